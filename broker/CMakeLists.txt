@@ -1,5 +1,4 @@
 # Meaning, and the program braid.
-find_package(Boost 1.81 EXACT REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
 find_package(CLI11 REQUIRED)
@@ -7,7 +6,7 @@ find_package(Threads REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(generated ${PROJECT_BINARY_DIR}/generated/broker)
-file(MAKE_DIRECTORY ${generated}/config ${generated}/observe)
+file(MAKE_DIRECTORY ${generated}/config ${generated}/runtime)
 
 set(key_table ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
   ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/config/generate_key_table.py)
@@ -36,9 +35,9 @@ add_custom_command(
 
 # Looks for a new commit in each build, and writes the header only then.
 add_custom_target(braid_revision
-  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUT=${generated}/observe/revision.h
-    -P ${CMAKE_CURRENT_SOURCE_DIR}/observe/revision.cmake
-  BYPRODUCTS ${generated}/observe/revision.h)
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION} -DOUT=${generated}/runtime/revision.h
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/runtime/revision.cmake
+  BYPRODUCTS ${generated}/runtime/revision.h)
 
 # Boost's compiled halves, each in one file without our warnings.
 add_library(braid_boost STATIC boost/asio.cc boost/json.cc)
@@ -48,9 +47,21 @@ if(BRAID_SANITIZE)
   target_compile_options(braid_boost PRIVATE -fsanitize=${BRAID_SANITIZE} -fno-omit-frame-pointer)
 endif()
 
-set(rooms . api cli config groups metadata net observe partition runtime)
+braid_precompile(broker DEPS braid_boost HEADERS
+  boost/asio.hpp boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
+
+set(folders
+  .
+  logging runtime config metrics
+  partition
+  metadata
+  coordinator/groups
+  api api/cluster api/configs api/data api/groups api/topics
+  net
+  http
+  cli)
 braid_library(braid_broker
-  FOLDERS ${rooms}
+  FOLDERS ${folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
   DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
 add_dependencies(braid_broker braid_revision)
@@ -58,7 +69,7 @@ braid_program(braid SOURCES main.cc DEPS braid_broker)
 
 braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
-braid_test(broker_test FOLDERS ${rooms}
+braid_test(broker_test FOLDERS ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

@@ -10,24 +10,25 @@
 #include <utility>
 
 #include "broker/api/api_table.h"
-#include "broker/api/features.h"
+#include "broker/api/cluster/features.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/http/http_server.h"
+#include "broker/http/metrics_snapshot.h"
+#include "broker/http/status_pages.h"
+#include "broker/http/store_figures.h"
 #include "broker/limits.h"
+#include "broker/logging/log.h"
 #include "broker/net/admission.h"
 #include "broker/net/connection_set.h"
-#include "broker/net/http_server.h"
 #include "broker/net/listener.h"
 #include "broker/node_parts.h"
-#include "broker/observe/build_info.h"
-#include "broker/observe/log.h"
-#include "broker/observe/metrics_snapshot.h"
-#include "broker/observe/status_pages.h"
-#include "broker/observe/store_figures.h"
 #include "broker/partition/data_directory.h"
+#include "broker/runtime/build_info.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/loop.h"
+#include "broker/runtime/process_figures.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/stop_signals.h"
 
@@ -245,7 +246,8 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
 void Broker::Wiring::gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot,
                                       const Done& done) {
   asio::post(loops[index]->context(), [this, index, snapshot, done] {
-    sets[index]->add_to(*snapshot);
+    sets[index]->add_to(snapshot->requests, snapshot->loops.emplace_back());
+    snapshot->growing.loops_ran += thread_ran();
     if (index + 1 < loops.size()) return gather_from_loop(index + 1, snapshot, done);
     asio::post(loops.front()->context(), [snapshot, done] { done(snapshot); });
   });

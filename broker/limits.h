@@ -5,7 +5,7 @@
 #include <cstdint>
 
 /// Every bound of broker/ that is no configuration key, with its reason. The group coordinator's are in
-/// broker/groups/limits.h.
+/// broker/coordinator/groups/limits.h.
 namespace braid::broker {
 
 // -- broker

@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "broker/api/node.h"
-#include "broker/groups/group_coordinator.h"
+#include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/runtime/lane.h"
 

@@ -1,5 +1,4 @@
 # Bytes, batches, messages: no files, no sockets, no logging. Each box depends only on those before it.
-find_package(Boost 1.81 EXACT REQUIRED)
 foreach(library libisal libzstd liblz4 snappy zlib)
   pkg_check_modules(${library} REQUIRED IMPORTED_TARGET ${library})
 endforeach()

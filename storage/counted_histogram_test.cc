@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace braid::storage {
+namespace braid::storage::counted_histogram_test {
 namespace {
 
 TEST(CountedHistogram, PutsEachValueIntoTheFirstBucketThatDoesNotEndBelowIt) {
@@ -30,4 +30,4 @@ TEST(CountedHistogram, AddsUp) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::counted_histogram_test

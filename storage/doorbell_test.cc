@@ -6,7 +6,7 @@
 #include <chrono>
 #include <thread>
 
-namespace braid::storage {
+namespace braid::storage::doorbell_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -66,4 +66,4 @@ TEST(Doorbell, NoRingIsLostBetweenTwoThreads) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::doorbell_test

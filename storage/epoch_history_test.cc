@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace braid::storage {
+namespace braid::storage::epoch_history_test {
 namespace {
 
 using Starts = std::vector<EpochStart>;
@@ -60,4 +60,4 @@ TEST(EpochHistory, StartsWithoutAnEpoch) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::epoch_history_test

@@ -6,7 +6,7 @@
 #include "broker/api/api_table.h"
 #include "broker/api/loop_tools.h"
 #include "broker/api/request.h"
-#include "broker/observe/request_counters.h"
+#include "broker/metrics/request_counters.h"
 #include "broker/runtime/byte_budget.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"

@@ -7,7 +7,7 @@
 #include "broker/testing/test_node.h"
 #include "protocol/base/hex.h"
 
-namespace braid::broker {
+namespace braid::broker::dispatch_test {
 namespace {
 
 const BrokerFacts kFacts{1, "cluster", {}};
@@ -63,4 +63,4 @@ TEST(ApiTable, HasRowsByRisingKeyWithinWhatTheProtocolHas) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::dispatch_test

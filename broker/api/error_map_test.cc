@@ -10,7 +10,7 @@
 #include "protocol/base/errc.h"
 #include "protocol/records/batch_errc.h"
 
-namespace braid::broker {
+namespace braid::broker::error_map_test {
 namespace {
 
 using protocol::BatchErrc;
@@ -54,4 +54,4 @@ INSTANTIATE_TEST_SUITE_P(
     [](const auto& given) { return given.param.name; });
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::error_map_test

@@ -11,13 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/produce_run.h"
+#include "broker/api/data/produce_run.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/00_produce.h"
 #include "storage/memory_store.h"
 
-namespace braid::broker {
+namespace braid::broker::held_reply_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -130,4 +130,4 @@ TEST_F(HeldReplyTest, AnEarlierPlaceInTheLogIsAwaitedBehindALaterOne) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::held_reply_test

@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/observe/error_tally.h"
+#include "broker/metrics/error_tally.h"
 #include "broker/runtime/byte_budget.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/recycled_memory.h"

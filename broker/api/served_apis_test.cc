@@ -44,7 +44,7 @@
 #include "protocol/messages/75_describe_topic_partitions.h"
 #include "protocol/wire/writer.h"
 
-namespace braid::broker {
+namespace braid::broker::served_apis_test {
 namespace {
 
 /// Asks in each version; ask() looks at the answer to its last byte.
@@ -130,4 +130,4 @@ TEST(ServedApis, RefuseTheVersionsBesideThem) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::served_apis_test

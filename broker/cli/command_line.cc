@@ -9,7 +9,7 @@
 #include "broker/cli/exit_code.h"
 #include "broker/cli/output.h"
 #include "broker/config/excerpt.h"
-#include "broker/observe/build_info.h"
+#include "broker/runtime/build_info.h"
 #include "protocol/base/printable.h"
 
 namespace braid::broker {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "broker/cli/inspect_options.h"
-#include "broker/observe/log.h"
+#include "broker/logging/log.h"
 
 namespace braid::broker {
 

@@ -10,7 +10,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/limits.h"
 
-namespace braid::broker {
+namespace braid::broker::config_test {
 namespace {
 
 ConfigEntry in_file(std::string key, std::string value) {
@@ -149,4 +149,4 @@ TEST(ConfigText, HidesASecretInAProblemToo) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::config_test

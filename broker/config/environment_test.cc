@@ -8,7 +8,7 @@
 
 #include "broker/config/config_key.h"
 
-namespace braid::broker {
+namespace braid::broker::environment_test {
 namespace {
 
 /// The variable that an image's user would set for `key`.
@@ -64,4 +64,4 @@ TEST(EnvironmentNames, LeadEachKeyToItselfAgain) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::environment_test

@@ -124,10 +124,10 @@ def resource_row(row):
 def resource_table(name, rows):
     lines = "\n".join(resource_row(row) for row in rows)
     return f"""std::span<const ResourceKey> {name}_keys() {{
-  static constexpr std::array<ResourceKey, {len(rows)}> kKeys = {{{{
+  static constexpr std::array<ResourceKey, {len(rows)}> kRows = {{{{
 {lines}
   }}}};
-  return kKeys;
+  return kRows;
 }}
 """
 

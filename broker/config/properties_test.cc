@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::broker {
+namespace braid::broker::properties_test {
 namespace {
 
 struct LineCase {
@@ -101,4 +101,4 @@ TEST(Properties, TakeBrokenUtf8AsLatin1) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::properties_test

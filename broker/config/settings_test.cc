@@ -6,7 +6,7 @@
 #include "broker/limits.h"
 #include "protocol/base/clock.h"
 
-namespace braid::broker {
+namespace braid::broker::settings_test {
 namespace {
 
 using Values = std::vector<std::pair<std::string, std::string>>;
@@ -227,4 +227,4 @@ TEST(Endpoints, AreShownWithBracketsWhereNeeded) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::settings_test

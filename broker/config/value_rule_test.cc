@@ -8,7 +8,7 @@
 #include "broker/config/value.h"
 #include "protocol/base/limits.h"
 
-namespace braid::broker {
+namespace braid::broker::value_rule_test {
 namespace {
 
 bool accepts(const ConfigKey& key, std::string_view value) { return !objection(key, value); }
@@ -231,4 +231,4 @@ TEST(RuleNotation, ThatIsUnknownIsNotGuessed) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::value_rule_test

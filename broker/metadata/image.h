@@ -9,7 +9,7 @@
 
 #include "broker/config/resource_key.h"
 #include "broker/metadata/shared_index.h"
-#include "broker/metadata/topic_settings.h"
+#include "broker/partition/topic_settings.h"
 #include "protocol/base/uuid.h"
 
 namespace braid::broker {

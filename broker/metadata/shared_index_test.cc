@@ -6,7 +6,7 @@
 #include <random>
 #include <string>
 
-namespace braid::broker {
+namespace braid::broker::shared_index_test {
 namespace {
 
 struct Named {
@@ -69,4 +69,4 @@ TEST(SharedIndex, IsAMapOfWhichCopiesStayAsTheyWere) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::shared_index_test

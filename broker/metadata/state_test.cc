@@ -10,7 +10,7 @@
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
 
-namespace braid::broker {
+namespace braid::broker::state_test {
 namespace {
 
 const protocol::Uuid kOrders = protocol::uuid_from_halves(7, 1);
@@ -114,4 +114,4 @@ TEST_F(MetadataStateTest, RefusesWhatItDoesNotKnow) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::state_test

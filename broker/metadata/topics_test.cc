@@ -11,7 +11,7 @@
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/22_init_producer_id.h"
 
-namespace braid::broker {
+namespace braid::broker::topics_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -231,4 +231,4 @@ TEST(Metadata, TakesIdsFrom12OnAndRefusesThemBefore) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::topics_test

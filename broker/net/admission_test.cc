@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::broker {
+namespace braid::broker::admission_test {
 namespace {
 
 TEST(Admission, CountsInAllAndByAddress) {
@@ -52,4 +52,4 @@ TEST(Admission, ForgetsAnAddressWithoutConnections) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::admission_test

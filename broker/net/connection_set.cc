@@ -7,8 +7,7 @@
 
 #include "broker/config/endpoint.h"
 #include "broker/limits.h"
-#include "broker/observe/log.h"
-#include "broker/runtime/process_figures.h"
+#include "broker/logging/log.h"
 
 namespace braid::broker {
 namespace {
@@ -114,10 +113,8 @@ void ConnectionSet::abort() {
   for (const auto& connection : connections_) connection->abort();
 }
 
-void ConnectionSet::add_to(MetricsSnapshot& snapshot) const {
-  dispatcher_.counters().add_to(snapshot.requests, clock_.now());
-  snapshot.growing.loops_ran += thread_ran();
-  ConnectionFigures& figures = snapshot.loops.emplace_back();
+void ConnectionSet::add_to(std::map<std::int16_t, RequestSum>& requests, ConnectionFigures& figures) const {
+  dispatcher_.counters().add_to(requests, clock_.now());
   figures.accepted = accepted_;
   figures.misbehaved = misbehaved_;
   for (const auto& connection : connections_) {

@@ -10,9 +10,10 @@
 #include <unordered_set>
 #include <vector>
 
+#include "broker/logging/log_rate.h"
+#include "broker/metrics/connection_figures.h"
+#include "broker/metrics/request_counters.h"
 #include "broker/net/connection.h"
-#include "broker/observe/log_rate.h"
-#include "broker/observe/metrics_snapshot.h"
 
 namespace braid::broker {
 
@@ -34,7 +35,7 @@ class ConnectionSet {
   /// Closes all at once.
   void abort();
   /// Adds what this loop has counted.
-  void add_to(MetricsSnapshot& snapshot) const;
+  void add_to(std::map<std::int16_t, RequestSum>& requests, ConnectionFigures& figures) const;
 
  private:
   void prepare(boost::asio::ip::tcp::socket& socket) const;

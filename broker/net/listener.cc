@@ -12,7 +12,7 @@
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/limits.h"
-#include "broker/observe/log.h"
+#include "broker/logging/log.h"
 
 namespace braid::broker {
 namespace {
@@ -21,7 +21,7 @@ namespace asio = boost::asio;
 using boost::system::error_code;
 using tcp = asio::ip::tcp;
 
-constexpr auto kAsTuple = asio::as_tuple(asio::use_awaitable);
+constexpr auto kAcceptToken = asio::as_tuple(asio::use_awaitable);
 
 /// An IPv4 client of a socket for both families is counted and shown by its IPv4 address.
 std::string address_text(const asio::ip::address& address) {
@@ -96,7 +96,7 @@ asio::awaitable<void> Listener::accept_all() {
       continue;
     }
     asio::io_context& loop = target_.next_loop();
-    auto [error, socket] = co_await acceptor_.async_accept(loop, kAsTuple);
+    auto [error, socket] = co_await acceptor_.async_accept(loop, kAcceptToken);
     // Another listener may have taken the last place meanwhile: this client waits, accepted but not served.
     while (!error && !admission_.has_room() && acceptor_.is_open()) co_await wait_for_room();
     if (!acceptor_.is_open()) co_return;
@@ -123,7 +123,7 @@ void Listener::report_full() {
 }
 
 asio::awaitable<void> Listener::wait_for_room() {
-  static_cast<void>(co_await room_.async_wait(kAsTuple));  // cancelling it is how it is woken
+  static_cast<void>(co_await room_.async_wait(kAcceptToken));  // cancelling it is how it is woken
 }
 
 asio::awaitable<void> Listener::pause(const error_code& error) {
@@ -133,13 +133,13 @@ asio::awaitable<void> Listener::pause(const error_code& error) {
   }
   if (!is_exhaustion(error)) co_return;  // the client gave up meanwhile
   pause_.expires_after(std::chrono::milliseconds(kAcceptPauseMs));
-  static_cast<void>(co_await pause_.async_wait(kAsTuple));  // cancelled only by a stop
+  static_cast<void>(co_await pause_.async_wait(kAcceptToken));  // cancelled only by a stop
 }
 
 /// More than max.connection.creation.rate wait in the kernel's queue.
 asio::awaitable<void> Listener::pause_for(std::chrono::nanoseconds length) {
   pause_.expires_after(length);
-  static_cast<void>(co_await pause_.async_wait(kAsTuple));  // cancelled only by a stop
+  static_cast<void>(co_await pause_.async_wait(kAcceptToken));  // cancelled only by a stop
 }
 
 void Listener::take(asio::io_context& loop, tcp::socket socket) {

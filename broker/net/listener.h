@@ -10,9 +10,9 @@
 #include <variant>
 
 #include "broker/config/listeners.h"
+#include "broker/logging/log_rate.h"
 #include "broker/net/admission.h"
 #include "broker/net/connection.h"
-#include "broker/observe/log_rate.h"
 
 namespace braid::broker {
 

@@ -6,7 +6,7 @@
 
 #include "broker/limits.h"
 
-namespace braid::broker {
+namespace braid::broker::receive_buffer_test {
 namespace {
 
 using protocol::as_bytes;
@@ -77,4 +77,4 @@ TEST(ReceiveBuffer, AsksForNoMoreThanIsMissing) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::receive_buffer_test

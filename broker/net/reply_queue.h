@@ -7,7 +7,7 @@
 #include <span>
 
 #include "broker/api/reply.h"
-#include "broker/observe/request_counters.h"
+#include "broker/metrics/request_counters.h"
 #include "protocol/base/bytes.h"
 
 namespace braid::broker {

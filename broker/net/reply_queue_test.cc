@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace braid::broker {
+namespace braid::broker::reply_queue_test {
 namespace {
 
 Reply reply(std::string_view text) {
@@ -113,4 +113,4 @@ TEST(ReplyQueue, KeepsTheOrderOfRequestsWhateverHappens) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::reply_queue_test

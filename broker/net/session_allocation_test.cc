@@ -15,7 +15,7 @@
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/memory_file_system.h"
 
-namespace braid::broker {
+namespace braid::broker::session_allocation_test {
 namespace {
 
 using protocol::Bytes;
@@ -142,4 +142,4 @@ TEST_F(SessionAllocations, AreNoneForAFetch) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::session_allocation_test

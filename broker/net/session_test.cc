@@ -11,7 +11,7 @@
 #include "broker/testing/test_node.h"
 #include "protocol/base/hex.h"
 
-namespace braid::broker {
+namespace braid::broker::session_test {
 namespace {
 
 using protocol::Bytes;
@@ -321,4 +321,4 @@ TEST_F(SessionTest, KeepsTheFirstReasonOfItsEnd) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::session_test

@@ -19,7 +19,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/writer.h"
 
-namespace braid::broker {
+namespace braid::broker::data_directory_test {
 namespace {
 
 using Opened = std::variant<std::unique_ptr<DataDirectory>, std::string>;
@@ -139,4 +139,4 @@ TEST_F(DataDirectoryTest, IsRefusedAndLeftAsItIsWithoutPermission) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::data_directory_test

@@ -7,7 +7,7 @@
 #include <limits>
 #include <string>
 
-namespace braid::broker {
+namespace braid::broker::fetch_session_test {
 namespace {
 
 FetchKey key_of(std::int32_t partition) { return {{}, "t", partition}; }
@@ -86,4 +86,4 @@ TEST(FetchSessionPlaces, AreNoneWithoutSlots) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::fetch_session_test

@@ -7,10 +7,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/metadata/topic_settings.h"
 #include "broker/partition/deadlines.h"
 #include "broker/partition/producer_table.h"
 #include "broker/partition/topic_counters.h"
+#include "broker/partition/topic_settings.h"
 #include "protocol/base/result.h"
 #include "storage/types.h"
 

@@ -12,7 +12,7 @@
 #include "broker/partition/partition_errc.h"
 #include "broker/runtime/system_clock.h"
 
-namespace braid::broker {
+namespace braid::broker::partition_parts_test {
 namespace {
 
 using storage::EpochStart;
@@ -116,4 +116,4 @@ TEST(Deadlines, DoNotPassOnceStopped) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::partition_parts_test

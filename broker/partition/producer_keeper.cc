@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/observe/log.h"
+#include "broker/logging/log.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 

@@ -13,7 +13,7 @@
 #include "storage/errors.h"
 #include "storage/memory_store.h"
 
-namespace braid::broker {
+namespace braid::broker::producer_keeper_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -195,4 +195,4 @@ TEST_F(ProducerKeeperTest, LeavesARemovedPartitionAlone) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::producer_keeper_test

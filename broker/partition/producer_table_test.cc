@@ -11,7 +11,7 @@
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
 
-namespace braid::broker {
+namespace braid::broker::producer_table_test {
 namespace {
 
 using protocol::ProducerId;
@@ -218,4 +218,4 @@ TEST(ProducerTable, TakesNothingFromBytesThatAreNotItsOwn) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::producer_table_test

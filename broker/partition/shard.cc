@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "broker/limits.h"
-#include "broker/observe/log.h"
+#include "broker/logging/log.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::broker {
+namespace braid::broker::age_clock_test {
 namespace {
 
 class SetClock final : public protocol::Clock {
@@ -32,4 +32,4 @@ TEST(AgeClock, GoesOnWhereverTheWallClockIsSet) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::age_clock_test

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-namespace braid::broker {
+namespace braid::broker::byte_budget_test {
 namespace {
 
 class ByteBudgetTest : public testing::Test {
@@ -162,4 +162,4 @@ TEST(ByteBudgetThreads, LoseNoByteAndNobodyWhoWaits) {
 }
 
 }  // namespace
-}  // namespace braid::broker
+}  // namespace braid::broker::byte_budget_test

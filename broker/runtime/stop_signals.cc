@@ -3,7 +3,7 @@
 #include <csignal>
 #include <utility>
 
-#include "broker/observe/log.h"
+#include "broker/logging/log.h"
 
 namespace braid::broker {
 

@@ -8,5 +8,6 @@ if(BRAID_TESTS)
       offsets_topic.cc produce_measures.cc read_measures.cc server_process.cc
       start_measures.cc ../../storage/bench/bench_program.cc ../../storage/bench/machine.cc ../../storage/bench/report.cc ../../storage/bench/workspace.cc
     DEPS braid_messages braid_storage_testing)
+  set_target_properties(bench_broker PROPERTIES UNITY_BUILD OFF)
   add_dependencies(bench_broker braid bench_floor)
 endif()

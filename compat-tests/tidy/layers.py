@@ -27,12 +27,20 @@ PROGRAMS = {
     "protocol/bench": PROTOCOL,
     "compat-tests": PROTOCOL | {"storage", "broker"},
 }
+# Inside broker/ and storage/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
+# Tests are exempt: they assemble whole stores and brokers.
+ORDER = {
+    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "coordinator", "api", "api/data",
+               "api/topics", "api/configs", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
+    "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
+                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "inspect"],
+}
 # What a box must not reach for in the outside world: protocol/ has no files, sockets or logging; storage has no sockets or logging.
 OUTSIDE = {
     "protocol/": re.compile(r"<(fstream|filesystem|iostream|thread|mutex|sys/socket\.h|unistd\.h|fcntl\.h|spdlog/.*|boost/asio.*)>"),
     "storage/": re.compile(r"<(iostream|sys/socket\.h|spdlog/.*|boost/asio.*)>"),
 }
-FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants|bench)/|^compat-tests/")
+FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^(protocol|storage)/bench/|^compat-tests/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
 
 
@@ -40,6 +48,26 @@ def box_of(path):
     """The box that a path from the project's root belongs to."""
     parts = str(path).split("/")
     return "/".join(parts[:2]) if parts[0] == "protocol" else parts[0]
+
+
+def place_of(path: str) -> str | None:
+    """The entry of ORDER that covers a file: its own name, else its nearest listed folder; "" at the top. None if its folder is not listed."""
+    box, *parts = path.rsplit(".", 1)[0].split("/")
+    candidates = ["/".join(parts[:length]) for length in range(len(parts), 0, -1)]
+    return next((name for name in candidates if name in ORDER[box]), "" if len(parts) == 1 else None)
+
+
+def order_violation(path: str, included: str) -> str | None:
+    """Why a file must not include another one of its own box."""
+    box = box_of(path)
+    if box not in ORDER or box_of(included) != box or FOR_TESTS.search(path):
+        return None
+    own, other = place_of(path), place_of(included)
+    if own is None or other is None:
+        return f"the folder of {path if own is None else included} has no place in layers.py"
+    if ORDER[box].index(other) > ORDER[box].index(own):
+        return f"{box}/{own} must not include {box}/{other}: move the code, not the rule"
+    return None
 
 
 def check_include(path, number, quoted, angled):
@@ -55,6 +83,8 @@ def check_include(path, number, quoted, angled):
             return Finding(path, number, f"{quoted} is for tests only")
         if target not in {box, "protocol/testing", *allowed}:
             return Finding(path, number, f"{box} must not include {target}: move the code, not the rule")
+        if violation := order_violation(str(path), quoted):
+            return Finding(path, number, violation)
     is_program = box in PROGRAMS
     for prefix, forbidden in OUTSIDE.items():
         if angled and str(path).startswith(prefix) and not is_program and not str(path).endswith("_test.cc"):

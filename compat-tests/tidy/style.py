@@ -58,9 +58,12 @@ def namespaces(path, numbered):
     top = path.parts[0]
     if path.suffix not in CODE or top not in TOP_FOLDERS:
         return []
+    allowed = {f"braid::{top}"}
+    if path.name.endswith("_test.cc"):  # the tests of a folder share a translation unit, so each file may have its own namespace
+        allowed.add(f"braid::{top}::{path.stem.lstrip('0123456789_')}")
     return [Finding(path, number, f"the namespace of {top}/ is braid::{top}")
             for number, text in numbered
-            for found in [NAMESPACE.match(text)] if found and found.group(1) != f"braid::{top}"]
+            for found in [NAMESPACE.match(text)] if found and found.group(1) not in allowed]
 
 
 def line_rules(path, numbered):

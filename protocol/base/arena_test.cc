@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-namespace braid::protocol {
+namespace braid::protocol::arena_test {
 namespace {
 
 TEST(Arena, HandsOutZeroedItemsThatKeepTheirPlaceWhileItGrows) {
@@ -77,4 +77,4 @@ TEST(Arena, CopiesTextAndBytes) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::arena_test

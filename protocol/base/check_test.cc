@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::protocol {
+namespace braid::protocol::check_test {
 namespace {
 
 TEST(CheckDeathTest, EndsTheProcessWithThePlaceAndTheReason) {
@@ -10,4 +10,4 @@ TEST(CheckDeathTest, EndsTheProcessWithThePlaceAndTheReason) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::check_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace braid::protocol {
+namespace braid::protocol::crc32c_test {
 namespace {
 
 struct CrcCase {
@@ -40,4 +40,4 @@ TEST(Crc32cInPieces, GoesOnWhereTheEarlierPieceEnded) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::crc32c_test

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-namespace braid::protocol {
+namespace braid::protocol::errc_test {
 namespace {
 
 TEST(Errc, EachCodeHasAMessageOfItsOwn) {
@@ -24,4 +24,4 @@ TEST(Errc, AnUnknownValueIsNamedByItsNumber) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::errc_test

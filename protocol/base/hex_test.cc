@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::protocol {
+namespace braid::protocol::hex_test {
 namespace {
 
 TEST(Hex, WritesTwoLowerCaseDigitsAByte) { EXPECT_EQ(to_hex(as_bytes("\x01\xab\xff")), "01abff"); }
@@ -22,4 +22,4 @@ TEST(Hex, RefusesOddDigitsAndOtherCharacters) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::hex_test

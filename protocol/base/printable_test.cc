@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::protocol {
+namespace braid::protocol::printable_test {
 namespace {
 
 TEST(Printable, LeavesTextAsItIs) { EXPECT_EQ(printable("topic-1 caf\xC3\xA9"), "topic-1 caf\xC3\xA9"); }
@@ -14,4 +14,4 @@ TEST(Printable, ShowsControlCharactersByTheirNumber) {
 TEST(Printable, ShowsBytesThatAreNoTextByTheirNumber) { EXPECT_EQ(printable("a\xff\xC3"), "a\\xff\\xc3"); }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::printable_test

@@ -9,7 +9,7 @@
 #include "protocol/base/limits.h"
 #include "protocol/testing/test_allocations.h"
 
-namespace braid::protocol {
+namespace braid::protocol::recycled_memory_test {
 namespace {
 
 TEST(RecycledMemory, AsksTheHeapForNothingOnceItHasWarmedUp) {
@@ -75,4 +75,4 @@ TEST(RecycledMemory, MayBeGivenBackOnAnotherThread) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::recycled_memory_test

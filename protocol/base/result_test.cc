@@ -4,7 +4,7 @@
 
 #include <memory>
 
-namespace braid::protocol {
+namespace braid::protocol::result_test {
 namespace {
 
 Result<int> half(int number) {
@@ -52,4 +52,4 @@ Result<int> unwrapped() {
 TEST(Result, TryMovesWhatCannotBeCopied) { EXPECT_EQ(*unwrapped(), 5); }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::result_test

@@ -6,7 +6,7 @@
 #include <type_traits>
 #include <unordered_set>
 
-namespace braid::protocol {
+namespace braid::protocol::strong_int_test {
 namespace {
 
 struct AppleTag;
@@ -28,4 +28,4 @@ TEST(StrongInt, IsAKeyOfHashedSets) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::strong_int_test

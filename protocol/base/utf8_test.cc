@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace braid::protocol {
+namespace braid::protocol::utf8_test {
 namespace {
 
 struct SequenceCase {
@@ -66,4 +66,4 @@ TEST(Utf8, IsWrittenAsItIsRead) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::utf8_test

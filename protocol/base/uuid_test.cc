@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace braid::protocol {
+namespace braid::protocol::uuid_test {
 namespace {
 
 TEST(Uuid, PrintsAsKafkaDoes) {
@@ -22,4 +22,4 @@ TEST(Uuid, HalvesAreBigEndian) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::uuid_test

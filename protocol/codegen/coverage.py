@@ -79,7 +79,7 @@ def skipped_faults(text, facts, handlers, capped):
 def served_here():
     """The facts of all APIs, the names of the handlers' files, and the last served version of those that end early."""
     facts = read_tsv(ROOT / "protocol" / "schema" / "apis.tsv")
-    handlers = {path.stem for path in (ROOT / "broker" / "api").glob("[0-9]*_*.cc")}
+    handlers = {path.stem for path in (ROOT / "broker" / "api").rglob("[0-9]*_*.cc")}
     table = (ROOT / "broker" / "api" / "api_table.cc").read_text(encoding="utf-8")
     return facts, handlers, {name: version for version, name in CAPPED.findall(table)}
 

@@ -38,13 +38,13 @@ braid_library(braid_messages
   DEPS braid_wire)
 add_dependencies(braid_messages braid_message_tables)
 # Several generated files in one compiler run: most of each small one is the same headers again.
-set_target_properties(braid_messages PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 6)
+set_target_properties(braid_messages PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE BATCH UNITY_BUILD_BATCH_SIZE 32)
 set_source_files_properties(api.cc encode_fault.cc field_forms.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For tests, tools and fuzzers only: what it costs at run time does not matter, what it costs to compile does.
 braid_library(braid_messages_json SOURCES json_text.cc registry.cc ${generated}/registry_table.cc ${json_sources} DEPS braid_messages)
 target_compile_options(braid_messages_json PRIVATE -O0)
-set_target_properties(braid_messages_json PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12)
+set_target_properties(braid_messages_json PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE BATCH UNITY_BUILD_BATCH_SIZE 64)
 set_source_files_properties(json_text.cc registry.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 set(codegen ${PROJECT_SOURCE_DIR}/protocol/codegen)

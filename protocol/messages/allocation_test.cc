@@ -9,7 +9,7 @@
 #include "protocol/messages/encoded.h"
 #include "protocol/testing/test_allocations.h"
 
-namespace braid::protocol {
+namespace braid::protocol::allocation_test {
 namespace {
 
 constexpr int kWarmUpRounds = 3;
@@ -110,4 +110,4 @@ TEST(Holes, FilledGiveTheSameBytesAsCopying) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::allocation_test

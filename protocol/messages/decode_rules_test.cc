@@ -13,7 +13,7 @@
 #include "protocol/messages/encoded.h"
 #include "protocol/wire/varint.h"
 
-namespace braid::protocol {
+namespace braid::protocol::decode_rules_test {
 namespace {
 
 template <class Message>
@@ -240,4 +240,4 @@ TEST(SurplusBytes, AreLeftToTheCaller) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::decode_rules_test

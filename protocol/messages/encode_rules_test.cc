@@ -15,7 +15,7 @@
 #include "protocol/messages/15_describe_groups.h"
 #include "protocol/messages/encoded.h"
 
-namespace braid::protocol {
+namespace braid::protocol::encode_rules_test {
 namespace {
 
 /// The encoding, and how many faults it counted. Builds with assertions die at the first instead: then `text` is
@@ -114,4 +114,4 @@ TEST(ABufferOfTheWrongSize, IsABrokenInvariant) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::encode_rules_test

@@ -11,7 +11,7 @@
 #include "protocol/messages/error_code.h"
 #include "protocol/testing/document_example.h"
 
-namespace braid::protocol {
+namespace braid::protocol::facts_test {
 namespace {
 
 using Row = std::map<std::string, std::string>;
@@ -103,4 +103,4 @@ TEST(ErrorCode, SaysWhatTheFactsSay) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::facts_test

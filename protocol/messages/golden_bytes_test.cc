@@ -14,7 +14,7 @@
 #include "protocol/messages/header_request.h"
 #include "protocol/messages/header_response.h"
 
-namespace braid::protocol {
+namespace braid::protocol::golden_bytes_test {
 namespace {
 
 class GoldenBytes : public testing::Test {
@@ -135,4 +135,4 @@ TEST_F(GoldenBytes, TransactionMarker) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::golden_bytes_test

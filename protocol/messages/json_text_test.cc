@@ -5,7 +5,7 @@
 #include <limits>
 #include <string>
 
-namespace braid::protocol {
+namespace braid::protocol::json_text_test {
 namespace {
 
 template <class Value>
@@ -69,4 +69,4 @@ TEST(JsonText, PrintsIdsAndBytes) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::json_text_test

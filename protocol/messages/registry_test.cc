@@ -11,7 +11,7 @@
 #include "protocol/messages/api.h"
 #include "protocol/messages/encode_fault.h"
 
-namespace braid::protocol {
+namespace braid::protocol::registry_test {
 namespace {
 
 /// Calls `visit(message, version)` for all of them.
@@ -111,4 +111,4 @@ TEST(EveryMessage, MadeOfRandomBytesIsAnErrorOrReachesAFixedPoint) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::registry_test

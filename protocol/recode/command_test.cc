@@ -8,7 +8,7 @@
 
 #include "protocol/base/limits.h"
 
-namespace braid::protocol {
+namespace braid::protocol::command_test {
 namespace {
 
 std::string answer_to(std::string_view line) {
@@ -143,4 +143,4 @@ TEST(HelpText, NamesEveryCommand) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::command_test

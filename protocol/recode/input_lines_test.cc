@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace braid::protocol {
+namespace braid::protocol::input_lines_test {
 namespace {
 
 /// The lines of `text` when it arrives in pieces of at most `piece_bytes`; "(too long)" for one above `bytes_max`.
@@ -61,4 +61,4 @@ TEST(InputLines, AreNotTakenForWholeWhenTheSourceFails) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::input_lines_test

@@ -12,7 +12,7 @@
 #include "protocol/testing/test_batches.h"
 #include "protocol/wire/writer.h"
 
-namespace braid::protocol {
+namespace braid::protocol::batch_validation_test {
 namespace {
 
 constexpr std::int32_t kRecordCount = 3;
@@ -491,4 +491,4 @@ TEST(BatchValidation, ForgetsTheRecordErrorsOfTheBatchBefore) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::batch_validation_test

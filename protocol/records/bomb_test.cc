@@ -17,7 +17,7 @@
 #include "protocol/testing/test_allocations.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::bomb_test {
 namespace {
 
 constexpr std::size_t kGiB = std::size_t{1} << 30;
@@ -279,4 +279,4 @@ TEST_P(SteadyState, OfValidationTouchesNoHeap) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::bomb_test

@@ -16,7 +16,7 @@
 #include "protocol/records/decompression.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::compression_test {
 namespace {
 
 constexpr std::size_t kNoBound = std::numeric_limits<std::size_t>::max();
@@ -392,4 +392,4 @@ TEST(Zstd, RefusesDictionariesAndOldFormats) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::compression_test

@@ -10,7 +10,7 @@
 #include "protocol/testing/test_allocations.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::out_of_memory_test {
 namespace {
 
 constexpr std::size_t kNoBound = std::numeric_limits<std::size_t>::max();
@@ -84,4 +84,4 @@ TEST_P(OutOfMemory, IsThrownByACompressorAndBreaksNoInvariant) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::out_of_memory_test

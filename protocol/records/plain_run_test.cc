@@ -13,7 +13,7 @@
 #include "protocol/records/record_shape.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::plain_run_test {
 namespace {
 
 /// The run as the exact reader sees it: as many records as `run` has.
@@ -107,4 +107,4 @@ TEST(PlainRun, PassesNothingButWhatTheExactReaderPasses) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::plain_run_test

@@ -9,7 +9,7 @@
 #include "protocol/records/record_batch_builder.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::recompression_test {
 namespace {
 
 constexpr RecompressionLimits kWide{.batch_bytes_max = 10'000'000, .content_bytes_max = 10'000'000};
@@ -110,4 +110,4 @@ TEST(Recompression, ReportsABodyThatDoesNotDecompress) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::recompression_test

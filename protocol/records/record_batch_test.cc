@@ -16,7 +16,7 @@
 #include "protocol/testing/document_example.h"
 #include "protocol/testing/test_batches.h"
 
-namespace braid::protocol {
+namespace braid::protocol::record_batch_test {
 namespace {
 
 /// The example of this name in the document; what follows // explains its line.
@@ -293,4 +293,4 @@ TEST(RecordIterator, GivesOffsetsOfABatchThatCompactionThinned) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::record_batch_test

@@ -11,7 +11,7 @@
 #include "protocol/testing/test_batches.h"
 #include "protocol/wire/reader.h"
 
-namespace braid::protocol {
+namespace braid::protocol::record_cursor_test {
 namespace {
 
 TEST(RecordCursor, SkipsToTheEndAndNoFurther) {
@@ -92,4 +92,4 @@ TEST(StreamCursor, StopsAtItsLimitThoughTheStreamGoesOn) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::record_cursor_test

@@ -11,7 +11,7 @@
 #include "protocol/testing/test_batches.h"
 #include "protocol/wire/writer.h"
 
-namespace braid::protocol {
+namespace braid::protocol::timestamp_validation_test {
 namespace {
 
 constexpr std::int64_t kNow = kExampleTimestamp;
@@ -202,4 +202,4 @@ TEST(RecordErrors, ListsABoundedNumberAndCountsAll) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::timestamp_validation_test

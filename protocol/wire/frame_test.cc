@@ -4,7 +4,7 @@
 
 #include "protocol/base/hex.h"
 
-namespace braid::protocol {
+namespace braid::protocol::frame_test {
 namespace {
 
 constexpr std::int32_t kBytesMax = 100;
@@ -73,4 +73,4 @@ TEST(ForeignProtocol, IsToldFromTheFirstFourBytes) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::frame_test

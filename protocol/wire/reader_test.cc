@@ -4,7 +4,7 @@
 
 #include "protocol/base/hex.h"
 
-namespace braid::protocol {
+namespace braid::protocol::reader_test {
 namespace {
 
 TEST(Reader, ReadsBigEndianFieldsInARow) {
@@ -68,4 +68,4 @@ TEST(Reader, StaysFailedOnceToldSo) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::reader_test

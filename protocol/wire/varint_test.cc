@@ -6,7 +6,7 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 
-namespace braid::protocol {
+namespace braid::protocol::varint_test {
 namespace {
 
 struct ZigzagCase {
@@ -78,4 +78,4 @@ TEST(Varint, CutShortFailsTheReader) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::varint_test

@@ -4,7 +4,7 @@
 
 #include "protocol/base/hex.h"
 
-namespace braid::protocol {
+namespace braid::protocol::writer_test {
 namespace {
 
 TEST(Writer, WritesBigEndianFieldsInARow) {
@@ -55,4 +55,4 @@ TEST(WriterDeathTest, AbortsBeforeItWritesPastTheEnd) {
 }
 
 }  // namespace
-}  // namespace braid::protocol
+}  // namespace braid::protocol::writer_test

@@ -12,7 +12,6 @@
 namespace braid::storage {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 constexpr std::array<std::uint32_t, 5> kPartitions{1, 16, 128, 1024, 10'000};
 constexpr double kStretchSeconds = 1;
 constexpr std::array<std::size_t, 2> kBatchBytes{1024, 16 * 1024};

@@ -13,8 +13,6 @@
 namespace braid::storage {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-
 struct Measure {
   std::string_view name;
   void (*run)(Bench&);

@@ -15,4 +15,6 @@ void measure_opening(Bench& bench);
 
 void measure_reads(Bench& bench);
 
+inline constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
+
 }  // namespace braid::storage

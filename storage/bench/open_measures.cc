@@ -10,9 +10,9 @@
 namespace braid::storage {
 namespace {
 
-constexpr std::uint32_t kPartitions = 10'000;
+constexpr std::uint32_t kOpenedPartitions = 10'000;
 
-Load::Shape shape() { return {.partitions = kPartitions, .batch_bytes = 16 * 1024, .records = 16}; }
+Load::Shape shape() { return {.partitions = kOpenedPartitions, .batch_bytes = 16 * 1024, .records = 16}; }
 
 Spread once(double value) { return {value, value, value}; }
 
@@ -30,23 +30,23 @@ void measure_idle_partitions(Bench& bench) {
   CommitLogOptions options = Load::usual_options();
   options.slab_bytes = std::int64_t{32} << 20;
   {
-    Load load(bench.workspace.files(), options, {.partitions = kPartitions, .batch_bytes = 1024});
-    load.append(std::uint64_t{kPartitions} * 1024, Durability::kSynced, false);
+    Load load(bench.workspace.files(), options, {.partitions = kOpenedPartitions, .batch_bytes = 1024});
+    load.append(std::uint64_t{kOpenedPartitions} * 1024, Durability::kSynced, false);
     load.close();
   }
   const std::uint64_t heap_before = heap_bytes();
   const std::uint64_t descriptors_before = open_descriptors();
-  Load load(bench.workspace.files(), options, {.partitions = kPartitions, .batch_bytes = 1024});
-  const auto used = static_cast<double>(heap_bytes() - heap_before) / kPartitions;
+  Load load(bench.workspace.files(), options, {.partitions = kOpenedPartitions, .batch_bytes = 1024});
+  const auto used = static_cast<double>(heap_bytes() - heap_before) / kOpenedPartitions;
   bench.report.add({.measure = "memory an idle partition",
                     .at = "10,000 P, opened again",
                     .unit = "B",
                     .figure = once(used),
                     .goal = Row::Goal::kAtMost,
                     .bound = 512});
-  load.append(std::uint64_t{kPartitions} * 1024, Durability::kSynced, false);
+  load.append(std::uint64_t{kOpenedPartitions} * 1024, Durability::kSynced, false);
   load.settle();
-  const auto after = static_cast<double>(heap_bytes() - heap_before) / kPartitions;
+  const auto after = static_cast<double>(heap_bytes() - heap_before) / kOpenedPartitions;
   bench.report.add({.measure = "memory an idle partition",
                     .at = "one batch each since then",
                     .unit = "B",

@@ -8,13 +8,13 @@
 
 #include "protocol/base/check.h"
 #include "storage/bench/machine.h"
+#include "storage/bench/measures.h"
 #include "storage/doorbell.h"
 
 namespace braid::storage {
 namespace {
 
 constexpr std::string_view kName = "raw";
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 constexpr std::size_t kBufferBytes = std::size_t{8} << 20;
 
 double rate(std::uint64_t bytes, double seconds) {

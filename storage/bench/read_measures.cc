@@ -10,11 +10,6 @@
 #include "storage/bench/raw_disk.h"
 
 namespace braid::storage {
-namespace {
-
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-
-}  // namespace
 
 void measure_reads(Bench& bench) {
   bench.workspace.clear();

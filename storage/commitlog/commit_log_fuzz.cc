@@ -17,7 +17,7 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/commitlog/superblock.h"
+#include "storage/commitlog/format/superblock.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/commitlog/queue_check.h"
-#include "storage/commitlog/store_lock.h"
+#include "storage/commitlog/recovery/queue_check.h"
 #include "storage/errors.h"
+#include "storage/store_lock.h"
 
 namespace braid::storage {
 namespace {

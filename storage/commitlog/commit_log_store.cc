@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "protocol/base/check.h"
-#include "storage/commitlog/checkpoint.h"
-#include "storage/commitlog/control_entry.h"
+#include "storage/commitlog/format/control_entry.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/errors.h"
 
 namespace braid::storage {

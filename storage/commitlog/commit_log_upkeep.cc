@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "protocol/base/check.h"
-#include "storage/commitlog/checkpoint.h"
 #include "storage/commitlog/commit_log_store.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/limits.h"
 
 namespace braid::storage {

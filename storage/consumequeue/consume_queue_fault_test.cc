@@ -11,7 +11,7 @@
 #include "storage/env/file_text.h"
 #include "storage/env/memory_file_system.h"
 
-namespace braid::storage {
+namespace braid::storage::consume_queue_fault_test {
 namespace {
 
 constexpr LogPosition kAllSynced{INT64_MAX};
@@ -157,4 +157,4 @@ TEST(ConsumeQueueFaults, AStaleDirectoryIsReplacedWhateverCallFails) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::consume_queue_fault_test

@@ -13,7 +13,7 @@
 #include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
 
-namespace braid::storage {
+namespace braid::storage::consume_queue_files_test {
 namespace {
 
 constexpr LogPosition kAllSynced{INT64_MAX};
@@ -344,4 +344,4 @@ TEST_F(ConsumeQueueFilesTest, KeepsFewFilesOpenHoweverManyQueuesThereAre) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::consume_queue_files_test

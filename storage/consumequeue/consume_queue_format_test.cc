@@ -11,7 +11,7 @@
 #include "storage/consumequeue/queue_run.h"
 #include "storage/consumequeue/queue_times_format.h"
 
-namespace braid::storage {
+namespace braid::storage::consume_queue_format_test {
 namespace {
 
 constexpr const char* kDocument = "docs/formats/consume_queue.md";
@@ -149,4 +149,4 @@ TEST(QueueTimesFormat, AnUnknownTimeIsZerosAndDamageIsUnknown) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::consume_queue_format_test

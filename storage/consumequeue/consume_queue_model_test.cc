@@ -15,7 +15,7 @@
 #include "storage/errors.h"
 #include "storage/testing/random_seed.h"
 
-namespace braid::storage {
+namespace braid::storage::consume_queue_model_test {
 namespace {
 
 constexpr LogPosition kAllSynced{INT64_MAX};
@@ -290,4 +290,4 @@ TEST(ConsumeQueueModel, RandomOperationsRestartsAndPowerCutsLeaveWhatTheVectorSa
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::consume_queue_model_test

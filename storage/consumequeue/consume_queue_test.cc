@@ -9,7 +9,7 @@
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/limits.h"
 
-namespace braid::storage {
+namespace braid::storage::consume_queue_test {
 namespace {
 
 constexpr LogPosition kAllSynced{INT64_MAX};
@@ -271,4 +271,4 @@ TEST(ConsumeQueue, StopsOnWhatOnlyABugCanAsk) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::consume_queue_test

@@ -5,7 +5,7 @@
 #include <deque>
 #include <random>
 
-namespace braid::storage {
+namespace braid::storage::run_ring_test {
 namespace {
 
 QueueRun run_from(std::int64_t first) {
@@ -69,4 +69,4 @@ TEST(RunRing, RefusesWhatWouldBreakItsOrder) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::run_ring_test

@@ -9,7 +9,7 @@
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
 
-namespace braid::storage {
+namespace braid::storage::tag_hash_test {
 namespace {
 
 TEST(TagHash, IsJavasHashCodeSignExtended) {
@@ -60,4 +60,4 @@ TEST(TagHash, OfBytesThatAreNotUtf8CountsReplacementCharactersAsJavaDoes) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::tag_hash_test

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-namespace braid::storage {
+namespace braid::storage::aligned_buffer_test {
 namespace {
 
 TEST(AlignedBuffer, StartsOnABlockAndIsZero) {
@@ -44,4 +44,4 @@ TEST(AlignedBufferDeathTest, OfPartsOfABlockIsRefused) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::aligned_buffer_test

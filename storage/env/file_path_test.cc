@@ -4,7 +4,7 @@
 
 #include <string>
 
-namespace braid::storage {
+namespace braid::storage::file_path_test {
 namespace {
 
 using namespace std::string_view_literals;
@@ -46,4 +46,4 @@ TEST(FilePath, SplitsIntoItsNames) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::file_path_test

@@ -19,7 +19,7 @@
 #include "storage/env/posix_file_system.h"
 #include "storage/env/temporary_directory.h"
 
-namespace braid::storage {
+namespace braid::storage::file_system_contract_test {
 namespace {
 
 namespace errc = boost::system::errc;
@@ -329,4 +329,4 @@ INSTANTIATE_TEST_SUITE_P(Subjects, FileSystemContract,
                          [](const testing::TestParamInfo<Subject>& tested) { return tested.param.name; });
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::file_system_contract_test

@@ -15,7 +15,7 @@
 #include "storage/env/memory_file_system.h"
 #include "storage/limits.h"
 
-namespace braid::storage {
+namespace braid::storage::file_system_fault_test {
 namespace {
 
 namespace errc = boost::system::errc;
@@ -358,4 +358,4 @@ TEST(Damage, ChangesBytesAtRest) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::file_system_fault_test

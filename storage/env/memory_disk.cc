@@ -6,12 +6,11 @@
 
 #include "protocol/base/check.h"
 #include "storage/env/file_path.h"
+#include "storage/env/memory_file.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
-
-std::uint64_t pages_for(std::uint64_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; }
 
 bool fits_a_file(std::uint64_t at, std::uint64_t bytes) {
   return at <= kMemoryFileBytesMax && bytes <= kMemoryFileBytesMax - at;

@@ -16,8 +16,6 @@ namespace {
 constexpr std::size_t kSectors = kPageBytes / kSectorBytes;
 constexpr FileCut kEverything{.variant = CutVariant::kNamesLost, .torn_sequence = 0, .old_pages = {}};
 
-std::uint64_t pages_for(std::uint64_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; }
-
 /// `before` with `bytes` over it from `at` on.
 PagePtr patched(const PagePtr& before, std::size_t at, protocol::ByteView bytes) {
   auto page = before == nullptr ? std::make_shared<Page>() : std::make_shared<Page>(*before);

@@ -67,4 +67,6 @@ class MemoryFile {
   std::deque<Change> unsynced_;
 };
 
+inline std::uint64_t pages_for(std::uint64_t bytes) { return (bytes + kPageBytes - 1) / kPageBytes; }
+
 }  // namespace braid::storage

@@ -10,7 +10,7 @@
 #include "storage/env/file_text.h"
 #include "storage/limits.h"
 
-namespace braid::storage {
+namespace braid::storage::memory_file_system_test {
 namespace {
 
 namespace errc = boost::system::errc;
@@ -138,4 +138,4 @@ TEST(MemoryFileSystem, ForgetsRemovedFilesOnceTheirRemovalIsDurable) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::memory_file_system_test

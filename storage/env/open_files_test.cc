@@ -10,7 +10,7 @@
 #include "storage/env/file_text.h"
 #include "storage/env/memory_file_system.h"
 
-namespace braid::storage {
+namespace braid::storage::open_files_test {
 namespace {
 
 class OpenFilesTest : public testing::Test {
@@ -143,4 +143,4 @@ TEST_F(OpenFilesTest, AFailedOpenIsNotKept) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::open_files_test

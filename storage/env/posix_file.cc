@@ -14,11 +14,6 @@
 namespace braid::storage {
 namespace {
 
-Result<void> outcome(int result) {
-  if (result < 0) return file_error(errno);
-  return protocol::ok();
-}
-
 Result<std::size_t> count(ssize_t result) {
   if (result < 0) return file_error(errno);
   return static_cast<std::size_t>(result);

@@ -46,4 +46,10 @@ int uninterrupted(Call call) {
   return result;
 }
 
+/// Turns the return value of a system call, and errno, into a Result.
+inline Result<void> outcome(int result) {
+  if (result < 0) return file_error(errno);
+  return protocol::ok();
+}
+
 }  // namespace braid::storage

@@ -23,11 +23,6 @@ namespace {
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
 
-Result<void> outcome(int result) {
-  if (result < 0) return file_error(errno);
-  return protocol::ok();
-}
-
 int open_flags(OpenMode mode) {
   switch (mode) {
     case OpenMode::kRead:

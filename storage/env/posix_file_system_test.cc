@@ -21,7 +21,7 @@
 #include "storage/env/file_text.h"
 #include "storage/env/temporary_directory.h"
 
-namespace braid::storage {
+namespace braid::storage::posix_file_system_test {
 namespace {
 
 namespace errc = boost::system::errc;
@@ -204,4 +204,4 @@ TEST(PosixFileSystemDeathTest, AWriteThatTheKernelCutsShortIsContinuedToItsError
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::posix_file_system_test

@@ -18,7 +18,7 @@
 #include "storage/env/memory_file_system.h"
 #include "storage/env/split_mix.h"
 
-namespace braid::storage {
+namespace braid::storage::power_cut_property_test {
 namespace {
 
 constexpr std::size_t kSector = 512;
@@ -216,4 +216,4 @@ TEST(PowerCutProperty, AForgottenSyncIsFoundSoon) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::power_cut_property_test

@@ -12,7 +12,7 @@
 #include "storage/env/file_text.h"
 #include "storage/env/memory_file_system.h"
 
-namespace braid::storage {
+namespace braid::storage::power_cut_test {
 namespace {
 
 using protocol::as_bytes;
@@ -277,4 +277,4 @@ TEST(PowerCut, TheSameSeedLeavesTheSameDisk) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::power_cut_test

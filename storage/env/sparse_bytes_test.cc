@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string>
 
-namespace braid::storage {
+namespace braid::storage::sparse_bytes_test {
 namespace {
 
 PagePtr page_of(char fill) {
@@ -67,4 +67,4 @@ TEST(SparseBytes, TellAllocatedFromWritten) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::sparse_bytes_test

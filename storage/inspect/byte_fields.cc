@@ -8,7 +8,7 @@
 #include "protocol/records/codec.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/reader.h"
-#include "storage/commitlog/commit_log_format.h"
+#include "storage/commitlog/format/commit_log_format.h"
 #include "storage/inspect/entry_text.h"
 
 namespace braid::storage {

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "storage/commitlog/shard_reading.h"
+#include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/read_only_files.h"
 

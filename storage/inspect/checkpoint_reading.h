@@ -4,8 +4,8 @@
 #include <string>
 
 #include "protocol/base/bytes.h"
-#include "storage/commitlog/checkpoint.h"
-#include "storage/commitlog/shard_state.h"
+#include "storage/commitlog/state/checkpoint.h"
+#include "storage/commitlog/state/shard_state.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/inspect.h"
 #include "storage/inspect/log_source.h"

@@ -9,13 +9,11 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/base/printable.h"
 #include "protocol/records/record_batch.h"
-#include "storage/commitlog/control_entry.h"
+#include "storage/commitlog/format/control_entry.h"
 #include "storage/inspect/json_row.h"
 
 namespace braid::storage {
 namespace {
-
-std::string number(std::int64_t value) { return std::to_string(value); }
 
 bool has_partition(EntryType type) {
   switch (type) {

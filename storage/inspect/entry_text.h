@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "protocol/base/uuid.h"
-#include "storage/commitlog/commit_log_format.h"
-#include "storage/commitlog/log_scan.h"
+#include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/read/log_scan.h"
 #include "storage/inspect/inspect.h"
 #include "storage/types.h"
 
@@ -44,5 +44,7 @@ std::string time_text(std::int64_t milliseconds);
 std::string entry_row(InspectFormat format, const LogScan::Found& found, std::string_view path, std::int64_t at,
                       const TopicNames& names);
 std::string entry_heading();
+
+inline std::string number(std::int64_t value) { return std::to_string(value); }
 
 }  // namespace braid::storage

@@ -18,8 +18,6 @@
 namespace braid::storage {
 namespace {
 
-std::string number(std::int64_t value) { return std::to_string(value); }
-
 std::string partition_text(const PartitionIdentity& identity) {
   return protocol::printable(identity.name) + "-" + number(identity.queue.value);
 }

@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "storage/commitlog/checkpoint.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/testing/inspected_store.h"
 
-namespace braid::storage {
+namespace braid::storage::inspect_checkpoint_test {
 namespace {
 
 class InspectCheckpoint : public testing::Test {
@@ -136,4 +136,4 @@ TEST_F(InspectCheckpoint, TellsAnotherStoresSlot) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::inspect_checkpoint_test

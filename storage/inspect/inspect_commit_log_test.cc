@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "storage/commitlog/commit_log_format.h"
-#include "storage/commitlog/superblock.h"
+#include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/format/superblock.h"
 #include "storage/testing/inspected_store.h"
 
-namespace braid::storage {
+namespace braid::storage::inspect_commit_log_test {
 namespace {
 
 class InspectCommitLog : public testing::Test {
@@ -317,4 +317,4 @@ TEST_F(InspectCommitLog, NamesAnotherStoresSuperblock) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::inspect_commit_log_test

@@ -15,7 +15,7 @@
 #include "storage/env/memory_file_system.h"
 #include "storage/testing/inspect_lines.h"
 
-namespace braid::storage {
+namespace braid::storage::inspect_consume_queue_test {
 namespace {
 
 constexpr const char* kFirstFile = "00000000000000000000";
@@ -213,4 +213,4 @@ TEST_F(InspectConsumeQueue, SaysOfEachFailedCallWhatItCost) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::inspect_consume_queue_test

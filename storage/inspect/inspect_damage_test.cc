@@ -18,7 +18,7 @@
 #include "storage/testing/inspected_store.h"
 #include "storage/testing/random_seed.h"
 
-namespace braid::storage {
+namespace braid::storage::inspect_damage_test {
 namespace {
 
 struct Inspection {
@@ -161,4 +161,4 @@ TEST(InspectDamage, EachInspectionStopsWhenTheSinkHasEnough) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::inspect_damage_test

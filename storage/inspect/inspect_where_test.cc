@@ -11,7 +11,7 @@
 #include "protocol/records/record_batch_builder.h"
 #include "storage/testing/inspected_store.h"
 
-namespace braid::storage {
+namespace braid::storage::inspect_where_test {
 namespace {
 
 class InspectWhere : public testing::Test {
@@ -202,4 +202,4 @@ TEST_F(InspectWhere, ShowsWhatStandsWhereTheTrailBreaks) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::inspect_where_test

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "protocol/base/bytes.h"
-#include "storage/commitlog/superblock.h"
+#include "storage/commitlog/format/superblock.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/read_only_files.h"
 

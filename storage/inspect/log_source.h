@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "storage/commitlog/identity.h"
-#include "storage/commitlog/log_geometry.h"
-#include "storage/commitlog/log_scan.h"
+#include "storage/commitlog/format/identity.h"
+#include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/read/log_scan.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/inspect.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "storage/commitlog/torn_tail.h"
+#include "storage/commitlog/recovery/torn_tail.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/entry_text.h"
 

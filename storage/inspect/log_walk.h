@@ -4,7 +4,7 @@
 #include <functional>
 #include <optional>
 
-#include "storage/commitlog/log_scan.h"
+#include "storage/commitlog/read/log_scan.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/inspect.h"
 #include "storage/inspect/log_source.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "storage/commitlog/control_entry.h"
+#include "storage/commitlog/format/control_entry.h"
 #include "storage/inspect/log_walk.h"
 
 namespace braid::storage {

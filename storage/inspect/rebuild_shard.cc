@@ -8,18 +8,18 @@
 #include <vector>
 
 #include "protocol/base/printable.h"
-#include "storage/commitlog/checkpoint.h"
-#include "storage/commitlog/log_scan.h"
-#include "storage/commitlog/replay.h"
-#include "storage/commitlog/shard_reading.h"
-#include "storage/commitlog/store_chores.h"
-#include "storage/commitlog/store_lock.h"
+#include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/read/log_scan.h"
+#include "storage/commitlog/recovery/replay.h"
+#include "storage/commitlog/recovery/shard_reading.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
 #include "storage/errors.h"
 #include "storage/inspect/json_row.h"
 #include "storage/limits.h"
+#include "storage/store_lock.h"
 
 namespace braid::storage {
 namespace {

@@ -12,7 +12,7 @@
 #include "storage/inspect/verify_shard.h"
 #include "storage/testing/inspected_store.h"
 
-namespace braid::storage {
+namespace braid::storage::rebuild_shard_test {
 namespace {
 
 InspectLines rebuild(FileSystem& files, const CommitLogOptions& options = small_store_options()) {
@@ -244,4 +244,4 @@ TEST(RebuildShard, TellsWhatTheLogHasLost) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::rebuild_shard_test

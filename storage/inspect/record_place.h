@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "storage/commitlog/log_scan.h"
+#include "storage/commitlog/read/log_scan.h"
 #include "storage/inspect/inspect.h"
 #include "storage/types.h"
 

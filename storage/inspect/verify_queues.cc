@@ -7,19 +7,20 @@
 #include <utility>
 
 #include "protocol/base/printable.h"
-#include "storage/commitlog/commit_log_format.h"
+#include "storage/commitlog/format/commit_log_format.h"
 #include "storage/consumequeue/queue_times_format.h"
 #include "storage/consumequeue/topic_directory.h"
+#include "storage/inspect/entry_text.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
 
-constexpr std::int64_t kChunkUnits = 3000;  // 100 chunks a file
+constexpr std::int64_t kVerifiedChunkUnits = 3000;  // 100 chunks a file
 constexpr std::uint64_t kProgressQueues = 1000;
 
-std::string partition_text(const PartitionIdentity& identity) {
+std::string queue_text(const PartitionIdentity& identity) {
   const std::string topic =
       identity.name.empty() ? protocol::to_text(identity.topic) : protocol::printable(identity.name);
   return topic + "-" + std::to_string(identity.queue.value);
@@ -31,8 +32,6 @@ std::string range_text(Offset begin, Offset end) {
 }
 
 bool same(const QueueUnit& a, const QueueUnit& b) { return a.position == b.position && a.size_bytes == b.size_bytes; }
-
-std::string number(std::int64_t value) { return std::to_string(value); }
 
 }  // namespace
 
@@ -89,7 +88,7 @@ bool QueueVerification::check_owner(const ShardPartition& partition, Findings& f
   const PartitionIdentity& identity = *partition.identity;
   const auto owner = TopicDirectories(files_, queues_).id_of(identity.name);
   if (owner.has_value() && *owner == identity.topic) return true;
-  findings.push_back({.what = partition_text(identity) + ": not the directory of topic id " +
+  findings.push_back({.what = queue_text(identity) + ": not the directory of topic id " +
                               protocol::to_text(identity.topic) + ", which has units in files",
                       .path = queues_ + "/" + identity.name + "/topic-id"});
   return false;
@@ -98,7 +97,7 @@ bool QueueVerification::check_owner(const ShardPartition& partition, Findings& f
 void QueueVerification::check_units(const ShardPartition& partition, Findings& findings) {
   const ConsumeQueue& queue = partition.queue;
   const PartitionIdentity& identity = *partition.identity;
-  protocol::Bytes chunk(static_cast<std::size_t>(kChunkUnits) * kQueueUnitBytes);
+  protocol::Bytes chunk(static_cast<std::size_t>(kVerifiedChunkUnits) * kQueueUnitBytes);
   Offset run_begin = queue.begin();
   QueueUnit run;
   const auto end_run = [&](Offset end) {
@@ -108,14 +107,15 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
       what = "tag hash " + number(run.tag_hash) + ", and this partition keeps no tags";
     if (what.empty()) return;
     const UnitPlace place = place_of(run_begin.value);
-    findings.push_back({.what = partition_text(identity) + ", " + range_text(run_begin, end) + ": " + what,
+    findings.push_back({.what = queue_text(identity) + ", " + range_text(run_begin, end) + ": " + what,
                         .path = queue_path(identity) + "/" + queue_file_name(place.file_number),
                         .at = static_cast<std::int64_t>(place.at_bytes)});
   };
   for (Offset at = queue.begin(); at < queue.written_end();) {
     const UnitPlace place = place_of(at.value);
     const std::int64_t file_end = (place.file_number + 1) * kQueueFileUnits;
-    const std::int64_t count = std::min({kChunkUnits, queue.written_end().value - at.value, file_end - at.value});
+    const std::int64_t count =
+        std::min({kVerifiedChunkUnits, queue.written_end().value - at.value, file_end - at.value});
     const std::string path = queue_path(identity) + "/" + queue_file_name(place.file_number);
     const auto file = files_.open(path, {.mode = OpenMode::kRead});
     const auto bytes = MutableBytes(chunk).first(static_cast<std::size_t>(count) * kQueueUnitBytes);
@@ -134,7 +134,7 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
     if (there == count) continue;
     end_run(at);
     const Offset missing_end{at.value + count - there};
-    findings.push_back({.what = partition_text(identity) + ", " + range_text(at, missing_end) +
+    findings.push_back({.what = queue_text(identity) + ", " + range_text(at, missing_end) +
                                 ": the units are not there" + (read.has_error() ? ": " + read.error().message() : ""),
                         .path = path,
                         .at = static_cast<std::int64_t>(place_of(at.value).at_bytes)});
@@ -164,9 +164,8 @@ void QueueVerification::check_times(const ShardPartition& partition, Findings& f
       const Offset begin{page * kQueuePageUnits};
       ++counts_.times;
       if (is_blank || decode_time(begin, slot) != kUnknownTimestamp) continue;
-      findings.push_back({.what = partition_text(*partition.identity) +
-                                  ": the check of the time of the page at offset " + number(begin.value) +
-                                  " does not match",
+      findings.push_back({.what = queue_text(*partition.identity) + ": the check of the time of the page at offset " +
+                                  number(begin.value) + " does not match",
                           .path = path,
                           .at = static_cast<std::int64_t>(index * kQueueTimeBytes),
                           .bytes = static_cast<std::int64_t>(kQueueTimeBytes)});
@@ -182,7 +181,7 @@ void QueueVerification::check_memory(const ShardPartition& partition, Findings& 
     const std::string what =
         entry_fault(*partition.identity, begin, end, {.position = run.position.value, .size_bytes = run.size_bytes});
     if (!what.empty())
-      findings.push_back({.what = partition_text(*partition.identity) + ", " + range_text(begin, end) +
+      findings.push_back({.what = queue_text(*partition.identity) + ", " + range_text(begin, end) +
                                   ", units not in files yet: " + what});
     counts_.units += static_cast<std::uint64_t>(end.value - begin.value);
     begin = end;

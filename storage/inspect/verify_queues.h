@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/commitlog/shard_reading.h"
+#include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"

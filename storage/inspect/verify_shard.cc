@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "storage/commitlog/shard_reading.h"
-#include "storage/commitlog/torn_tail.h"
+#include "storage/commitlog/recovery/shard_reading.h"
+#include "storage/commitlog/recovery/torn_tail.h"
 #include "storage/inspect/checkpoint_reading.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"

@@ -9,7 +9,7 @@
 
 #include "storage/testing/inspected_store.h"
 
-namespace braid::storage {
+namespace braid::storage::verify_shard_test {
 namespace {
 
 constexpr const char* kOrdersQueue = "consumequeue/orders/0/00000000000000000000";
@@ -220,4 +220,4 @@ TEST(VerifyShard, TellsHowFarItIs) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::verify_shard_test

@@ -2,11 +2,11 @@
 
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/writer.h"
-#include "storage/commitlog/checkpoint.h"
-#include "storage/commitlog/commit_log_format.h"
-#include "storage/commitlog/control_entry.h"
-#include "storage/commitlog/log_scan.h"
-#include "storage/commitlog/shard_reading.h"
+#include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/format/control_entry.h"
+#include "storage/commitlog/read/log_scan.h"
+#include "storage/commitlog/recovery/shard_reading.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/testing/small_store.h"
 
 namespace braid::storage {

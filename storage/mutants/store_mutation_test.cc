@@ -18,7 +18,7 @@
 #include "storage/testing/store_image.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_mutation_test {
 namespace {
 
 class SwitchedOn {
@@ -233,4 +233,4 @@ TEST(StoreMutation, NoticesThatAFailedSyncIsTriedAgain) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_mutation_test

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "storage/commitlog/commit_log_format.h"
+#include "storage/commitlog/format/commit_log_format.h"
 #include "storage/testing/store_image.h"
 #include "storage/testing/test_store.h"
 

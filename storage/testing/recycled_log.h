@@ -4,7 +4,7 @@
 
 #include "protocol/base/check.h"
 #include "protocol/wire/reader.h"
-#include "storage/commitlog/superblock.h"
+#include "storage/commitlog/format/superblock.h"
 #include "storage/testing/test_store.h"
 
 namespace braid::storage {

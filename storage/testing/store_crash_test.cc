@@ -7,7 +7,7 @@
 #include "storage/testing/crash_judge.h"
 #include "storage/testing/random_seed.h"
 
-namespace braid::storage {
+namespace braid::storage::store_crash_test {
 namespace {
 
 struct Judged {
@@ -65,4 +65,4 @@ TEST(StoreCrash, LosesNothingWhereAFreedFileBecomesTheLogsNext) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_crash_test

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "storage/commitlog/superblock.h"
+#include "storage/commitlog/format/superblock.h"
 #include "storage/env/split_mix.h"
 #include "storage/errors.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/store_image.h"
 
-namespace braid::storage {
+namespace braid::storage::store_damage_test {
 namespace {
 
 using protocol::Bytes;
@@ -287,4 +287,4 @@ TEST(StoreDamage, OneDamagedIdentitySlotIsRepairedAndTwoRefuseTheStart) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_damage_test

@@ -17,7 +17,7 @@
 #include "storage/testing/store_image.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_derived_test {
 namespace {
 
 using protocol::Bytes;
@@ -292,4 +292,4 @@ TEST(StoreDerivedFiles, WholeDirectoriesMayBeDeleted) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_derived_test

@@ -10,7 +10,7 @@
 #include "storage/testing/earlier_life.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_end_scenario_test {
 namespace {
 
 using Kind = RecoveryFinding::Kind;
@@ -370,4 +370,4 @@ TEST(StoreEndScenario, ASyncedPositionBeyondTheEndIsReportedAndTheLogGoesOnAbove
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_end_scenario_test

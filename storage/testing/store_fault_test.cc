@@ -15,7 +15,7 @@
 #include "storage/testing/random_seed.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_fault_test {
 namespace {
 
 using protocol::Instant;
@@ -369,4 +369,4 @@ TEST(StoreFaultOfReads, AnUnreadablePageOfAQueueCostsOnlyTheOffsetsInIt) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_fault_test

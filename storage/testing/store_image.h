@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "storage/commitlog/commit_log_format.h"
 #include "storage/commitlog/commit_log_store.h"
+#include "storage/commitlog/format/commit_log_format.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/testing/store_model.h"
 

@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <memory>
 
-#include "storage/commitlog/store_chores.h"
+#include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_preparation_test {
 namespace {
 
 /// How often blocks are zeroed while a log grows for 800 ms, after the first 100.
@@ -46,4 +46,4 @@ TEST(StorePreparation, ZeroesBlocksOnlyForALogThatIsSynced) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_preparation_test

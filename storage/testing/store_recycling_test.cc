@@ -9,7 +9,7 @@
 
 #include "storage/testing/recycled_log.h"
 
-namespace braid::storage {
+namespace braid::storage::store_recycling_test {
 namespace {
 
 using Kind = RecoveryFinding::Kind;
@@ -177,4 +177,4 @@ TEST_F(StoreFreeing, MakesBlocksThatRunShortBeforeTheNextFileGoes) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_recycling_test

@@ -10,7 +10,7 @@
 #include "storage/errors.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_scenario_test {
 namespace {
 
 using Kind = RecoveryFinding::Kind;
@@ -379,4 +379,4 @@ TEST(StoreScenario, AMissingMiddleFileIsReportedAndTheOthersAreServed) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_scenario_test

@@ -10,7 +10,7 @@
 #include "storage/limits.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_snapshot_test {
 namespace {
 
 const PowerCut kKilled{CutVariant::kKeepAll, 0};
@@ -100,4 +100,4 @@ TEST(StoreSnapshotOnAFullDisk, HasItsRoomAndWhatIsDeletedGoes) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_snapshot_test

@@ -25,7 +25,7 @@
 #include "storage/testing/test_clock.h"
 #include "storage/testing/test_lane.h"
 
-namespace braid::storage {
+namespace braid::storage::store_threads_stress_test {
 namespace {
 
 /// A read as the lane planned it, and what it may find: nothing but a beginning of this.
@@ -206,4 +206,4 @@ TEST(StoreThreadsStress, ReadersFindOnlyWhatTheModelHasOnADisk) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_threads_stress_test

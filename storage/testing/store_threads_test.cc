@@ -17,7 +17,7 @@
 #include "storage/testing/test_clock.h"
 #include "storage/testing/test_lane.h"
 
-namespace braid::storage {
+namespace braid::storage::store_threads_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -214,4 +214,4 @@ TEST_F(StoreThreadsTest, StoppingWritesWhatWasAppendedAndFinishesTheChore) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_threads_test

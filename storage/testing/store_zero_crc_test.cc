@@ -10,10 +10,10 @@
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
-#include "storage/commitlog/control_entry.h"
+#include "storage/commitlog/format/control_entry.h"
 #include "storage/testing/test_store.h"
 
-namespace braid::storage {
+namespace braid::storage::store_zero_crc_test {
 namespace {
 
 using Crc = std::function<std::uint32_t(std::uint32_t)>;
@@ -138,4 +138,4 @@ TEST(StoreZeroCrc, AControlEntryWhosePayloadsCrcIsZeroDoesNotEndTheLog) {
 }
 
 }  // namespace
-}  // namespace braid::storage
+}  // namespace braid::storage::store_zero_crc_test

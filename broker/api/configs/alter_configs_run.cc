@@ -1,0 +1,42 @@
+#include "broker/api/configs/alter_configs_run.h"
+
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include "broker/api/configs/logger_configs.h"
+
+namespace braid::broker {
+
+std::vector<std::optional<ConfigObjection>> wish_objections(const std::vector<ConfigWish>& wishes,
+                                                            std::int32_t node_id) {
+  std::map<std::pair<ConfigResource, std::string_view>, int> times;
+  for (const ConfigWish& wish : wishes) ++times[{wish.type, wish.name}];
+  std::vector<std::optional<ConfigObjection>> objections;
+  objections.reserve(wishes.size());
+  for (const ConfigWish& wish : wishes) {
+    if (times[{wish.type, wish.name}] > 1) {
+      objections.emplace_back(
+          ConfigObjection{protocol::ErrorCode::kInvalidRequest, "Each resource must appear at most once."});
+    } else if (wish.type == ConfigResource::kTopic && wish.name.empty()) {
+      objections.emplace_back(
+          ConfigObjection{protocol::ErrorCode::kInvalidRequest, "Default topic resources are not allowed."});
+    } else {
+      objections.push_back(resource_objection(wish.type, wish.name, node_id));
+    }
+  }
+  return objections;
+}
+
+boost::asio::awaitable<void> grant(Node& node, const ConfigWish& wish, bool validate_only, ConfigObjection& outcome) {
+  if (wish.type == ConfigResource::kBrokerLogger) {
+    outcome = alter_loggers(wish, validate_only);
+  } else if (validate_only) {
+    outcome = node.configs.preview(wish);
+  } else {
+    ConfigWish own = wish;
+    outcome = co_await node.configs.alter(std::move(own));
+  }
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,72 @@
+#include "broker/api/configs/logger_configs.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "broker/logging/log.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+
+constexpr std::string_view kRoot = "root";
+constexpr ConfigKey kKey = {.name = kRoot,
+                            .type = ConfigType::kString,
+                            .default_value = std::nullopt,
+                            .rule = "[TRACE, DEBUG, INFO, WARN, ERROR, FATAL]",
+                            .importance = Importance::kMedium,
+                            .update_mode = UpdateMode::kClusterWide,
+                            .effect = Effect::kActs,
+                            .sensitive = false,
+                            .internal = false,
+                            .own = false,
+                            .about = "the level from which on lines are logged"};
+
+struct LevelName {
+  std::string_view name;
+  LogLevel level;
+};
+/// The first of each level is the one that is shown.
+constexpr std::array<LevelName, 6> kLevels = {{{"DEBUG", LogLevel::kDebug},
+                                               {"INFO", LogLevel::kInfo},
+                                               {"WARN", LogLevel::kWarning},
+                                               {"ERROR", LogLevel::kError},
+                                               {"TRACE", LogLevel::kDebug},
+                                               {"FATAL", LogLevel::kError}}};
+
+ConfigObjection objection_to(const ConfigChange& change) {
+  if (change.operation == ConfigOperation::kAppend || change.operation == ConfigOperation::kSubtract)
+    return {ErrorCode::kInvalidRequest, "A logger's level can only be set."};
+  if (change.key != kRoot)
+    return {ErrorCode::kInvalidConfig, "Logger " + std::string(change.key) + " does not exist: there is only root."};
+  if (change.operation != ConfigOperation::kSet)
+    return {ErrorCode::kInvalidRequest, "Removing the log level of the root logger is not allowed."};
+  if (std::ranges::find(kLevels, change.value.value_or(""), &LevelName::name) == kLevels.end())
+    return {ErrorCode::kInvalidConfig, "A log level is TRACE, DEBUG, INFO, WARN, ERROR or FATAL."};
+  return {};
+}
+
+}  // namespace
+
+std::vector<ConfigLine> lines_of_loggers() {
+  ConfigLine line;
+  line.name = kRoot;
+  line.key = &kKey;
+  line.value = std::string(std::ranges::find(kLevels, log_level(), &LevelName::level)->name);
+  line.source = ConfigSource::kBrokerLogger;
+  return {line};
+}
+
+ConfigObjection alter_loggers(const ConfigWish& wish, bool validate_only) {
+  if (wish.replaces) return {ErrorCode::kInvalidRequest, "Loggers are altered one by one, by IncrementalAlterConfigs."};
+  for (const ConfigChange& change : wish.changes)
+    if (ConfigObjection no = objection_to(change); !no.none()) return no;
+  if (validate_only) return {};
+  for (const ConfigChange& change : wish.changes)
+    set_log_level(std::ranges::find(kLevels, *change.value, &LevelName::name)->level);
+  return {};
+}
+
+}  // namespace braid::broker

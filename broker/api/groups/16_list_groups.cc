@@ -1,0 +1,76 @@
+// ListGroups, key 16, versions 0-5: every group, also those that have only offsets.
+//
+// - COORDINATOR_LOAD_IN_PROGRESS while some are still being read at a start.
+// - 4 the state, and a filter by states; 5 the type, which is classic, and a filter by types. Case does not
+//   matter, nor do blanks around a state; an empty filter takes all, and a word that is none takes nothing.
+#include "broker/api/handlers.h"
+
+#include <algorithm>
+#include <cctype>
+#include <functional>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "broker/api/groups/group_request.h"
+#include "broker/api/later.h"
+#include "broker/config/value.h"
+#include "protocol/messages/16_list_groups.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::ListGroupsRequest;
+using protocol::ListGroupsResponse;
+
+constexpr std::string_view kType = "classic";
+
+bool same_word(std::string_view left, std::string_view right) {
+  return std::ranges::equal(left, right,
+                            [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); });
+}
+
+/// `read` takes a word of the filter out of what was sent.
+template <class Read = std::identity>
+bool takes(std::span<const std::string_view> filter, std::string_view word, Read read = {}) {
+  return filter.empty() ||
+         std::ranges::any_of(filter, [&](std::string_view each) { return same_word(each, word); }, read);
+}
+
+boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGroupsRequest>> request) {
+  const ListGroupsRequest& asked = request->message;
+  ListGroupsResponse response;
+  std::vector<ListedGroup> listed;
+  const protocol::Instant deadline = node.groups.deadline();
+  for (std::size_t i = 0; i < node.groups.logs().size(); ++i) {
+    GroupLog& log = *node.groups.logs()[i];
+    if (!log.is_loaded()) {
+      response.error_code = ErrorCode::kCoordinatorLoadInProgress;
+      continue;
+    }
+    std::vector<ListedGroup> some = log.machine().list();
+    const ErrorCode error = co_await log.durable_by(deadline);
+    if (error != ErrorCode::kNone) {
+      response.error_code = error;
+      continue;
+    }
+    listed.insert(listed.end(), std::make_move_iterator(some.begin()), std::make_move_iterator(some.end()));
+  }
+  std::vector<ListGroupsResponse::ListedGroup> told;
+  for (const ListedGroup& group : listed) {
+    if (!takes(asked.states_filter, name_of(group.state), trimmed) || !takes(asked.types_filter, kType)) continue;
+    told.push_back({group.group_id, group.protocol_type, name_of(group.state), kType});
+  }
+  response.groups = told;
+  request->reply(response);
+}
+
+}  // namespace
+
+protocol::Result<Answer> answer_list_groups(RequestContext& context) {
+  return answer_later<ListGroupsRequest>(context, list);
+}
+
+}  // namespace braid::broker

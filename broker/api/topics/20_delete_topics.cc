@@ -1,0 +1,135 @@
+// DeleteTopics, key 20, versions 1-6: for good, whatever is stored.
+//
+// - Up to 5 by name, from 6 on by name or id; both at once, or neither: INVALID_REQUEST for that one.
+// - A topic that is named twice stays, and is answered once: INVALID_REQUEST.
+// - delete.topic.enable=false: TOPIC_DELETION_DISABLED for each (INVALID_REQUEST before version 3).
+// - Unknown: UNKNOWN_TOPIC_OR_PARTITION by name, UNKNOWN_TOPIC_ID by id. The answer has name and id where they are
+//   known.
+// - An internal topic: INVALID_TOPIC_EXCEPTION. Offsets that groups committed for a topic go with it.
+// - Answered when the removal is durable; produces, and fetches that wait, get an error from then on.
+#include "broker/api/handlers.h"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/api/later.h"
+#include "broker/runtime/together.h"
+#include "protocol/messages/20_delete_topics.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::DeleteTopicsRequest;
+using protocol::DeleteTopicsResponse;
+using protocol::ErrorCode;
+
+namespace delete_topics_api {
+
+using Outcome = DeleteTopicsResponse::DeletableTopicResult;
+
+constexpr std::int16_t kDeletionDisabledFrom = 3;
+
+/// A topic that is to go, by its name or its id; or why it doesn't.
+struct Wish {
+  std::optional<std::string_view> name;
+  protocol::Uuid id;
+  std::string_view objection;
+};
+
+/// One for each topic: what is named twice, be it once by its id, is refused, once.
+class Wishes {
+ public:
+  explicit Wishes(const MetadataImage& image) : image_(image) {}
+
+  void add(std::optional<std::string_view> name, protocol::Uuid id) {
+    if (name.has_value() != id.unset()) {
+      all_.push_back({name, id, "A topic is named by its name or by its id."});
+      return;
+    }
+    const TopicImage* const topic = name ? image_.find(*name) : image_.find(id);
+    const Key key = topic == nullptr ? Key(name.value_or(""), id) : Key("", topic->id);
+    const auto [place, is_new] = places_.emplace(key, all_.size());
+    if (is_new) {
+      all_.push_back({name, id, {}});
+      return;
+    }
+    Wish& first = all_[place->second];
+    if (!first.name) first.name = name;
+    if (first.id.unset()) first.id = id;
+    first.objection = "The topic is named twice.";
+  }
+
+  const std::vector<Wish>& all() const { return all_; }
+
+ private:
+  using Key = std::pair<std::string_view, protocol::Uuid>;  // of what is there the id alone
+
+  const MetadataImage& image_;
+  std::vector<Wish> all_;
+  std::map<Key, std::size_t> places_;
+};
+
+void refuse(Outcome& outcome, ErrorCode error, std::string_view message) {
+  outcome.error_code = error;
+  outcome.error_message = message;
+}
+
+/// `outcome` names the topic as it was asked for.
+boost::asio::awaitable<void> remove(Node& node, const Wish& wish, protocol::Arena& arena, Outcome& outcome) {
+  if (!wish.objection.empty()) {
+    refuse(outcome, ErrorCode::kInvalidRequest, wish.objection);
+    co_return;
+  }
+  const auto image = node.metadata.image();
+  const TopicImage* topic = wish.name ? image->find(*wish.name) : image->find(wish.id);
+  if (topic == nullptr) {
+    refuse(outcome, wish.name ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kUnknownTopicId,
+           "This server does not host this topic.");
+    co_return;
+  }
+  outcome.name = arena.copy(topic->name);
+  outcome.topic_id = topic->id;
+  if (is_internal_topic(topic->name)) {
+    refuse(outcome, ErrorCode::kInvalidTopicException, "An internal topic can't be deleted.");
+    co_return;
+  }
+  const TopicOutcome removed = co_await node.topics.remove(topic->id);
+  if (!removed.good()) refuse(outcome, removed.error, arena.copy(removed.message));
+}
+
+boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptRequest<DeleteTopicsRequest>> request) {
+  const std::int16_t version = request->head.version;
+  const bool enabled = node.config.text("delete.topic.enable") == "true";
+  const auto image = node.metadata.image();
+  Wishes named(*image);
+  for (const auto& topic : request->message.topics) named.add(topic.name, topic.topic_id);
+  for (const std::string_view name : request->message.topic_names) named.add(name, {});
+  const std::vector<Wish>& wishes = named.all();
+  std::vector<Outcome> outcomes(wishes.size());
+  for (std::size_t i = 0; i < wishes.size(); ++i) {
+    outcomes[i].name = wishes[i].name;
+    outcomes[i].topic_id = wishes[i].id;
+    if (!enabled)
+      refuse(outcomes[i],
+             version < kDeletionDisabledFrom ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
+             "Topic deletion is disabled.");
+  }
+  const auto remove_it = [&](std::size_t i) { return remove(node, wishes[i], request->arena, outcomes[i]); };
+  if (enabled) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
+  DeleteTopicsResponse response;
+  response.responses = outcomes;
+  request->reply(response);
+}
+
+}  // namespace delete_topics_api
+}  // namespace
+
+protocol::Result<Answer> answer_delete_topics(RequestContext& context) {
+  return answer_later<DeleteTopicsRequest>(context, delete_topics_api::delete_topics);
+}
+
+}  // namespace braid::broker

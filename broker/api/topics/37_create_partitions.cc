@@ -1,0 +1,97 @@
+// CreatePartitions, key 37, versions 0-3: topics get more partitions.
+//
+// - One result for each topic; one that fails keeps no other from succeeding. A topic twice: INVALID_REQUEST.
+// - The count must grow, else INVALID_PARTITIONS; UNKNOWN_TOPIC_OR_PARTITION. Assignments, if there are any, must give
+//   each new partition to this broker, else INVALID_REPLICA_ASSIGNMENT.
+// - Answered when all of it is durable. validate_only checks everything and makes nothing.
+// - 2 is flexible; 3 is as 2, and its clients know that they may be throttled.
+#include "broker/api/handlers.h"
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/api/later.h"
+#include "broker/api/topics/named_topics.h"
+#include "broker/runtime/together.h"
+#include "protocol/messages/37_create_partitions.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::CreatePartitionsRequest;
+using protocol::CreatePartitionsResponse;
+using protocol::ErrorCode;
+
+namespace create_partitions_api {
+
+using Asked = CreatePartitionsRequest::CreatePartitionsTopic;
+using Told = CreatePartitionsResponse::CreatePartitionsTopicResult;
+
+TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
+
+/// Each new partition on this broker alone.
+std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_t partition_count,
+                                                 std::int32_t node_id) {
+  if (!asked.assignments) return std::nullopt;
+  const std::size_t added = static_cast<std::size_t>(asked.count - partition_count);
+  if (asked.assignments->size() != added)
+    return refused(ErrorCode::kInvalidReplicaAssignment,
+                   "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
+                       std::to_string(asked.assignments->size()) + " assignment(s) were specified.");
+  for (const auto& each : *asked.assignments) {
+    if (each.broker_ids.size() != 1 || each.broker_ids[0].value != node_id)
+      return refused(ErrorCode::kInvalidReplicaAssignment,
+                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only one.");
+  }
+  return std::nullopt;
+}
+
+std::optional<TopicOutcome> objection(const Node& node, const Asked& asked) {
+  if (auto no = node.topics.growth_objection(asked.name, asked.count)) return no;
+  const auto image = node.metadata.image();
+  return assignment_objection(asked, image->find(asked.name)->partition_count, node.facts.node_id);
+}
+
+using Growth = NamedTopic<Asked>;
+
+boost::asio::awaitable<void> grow_one(Node& node, Growth& growth, bool validate_only) {
+  const Asked& asked = *growth.asked;
+  if (!growth.named_once) {
+    growth.outcome = refused(ErrorCode::kInvalidRequest, "Duplicate topic name.");
+  } else if (auto no = objection(node, asked)) {
+    growth.outcome = *std::move(no);
+  } else if (!validate_only) {
+    std::string name(asked.name);
+    growth.outcome = co_await node.topics.grow(std::move(name), asked.count);
+  }
+}
+
+boost::asio::awaitable<void> create_partitions(Node& node,
+                                               std::unique_ptr<KeptRequest<CreatePartitionsRequest>> request) {
+  std::vector<Growth> all = named_topics<Asked>(request->message.topics);
+  const auto grow_it = [&](std::size_t i) { return grow_one(node, all[i], request->message.validate_only); };
+  co_await together(node.shard.lane().loop(), all.size(), grow_it);
+  std::vector<Told> results;
+  for (const Growth& each : all) {
+    Told& told = results.emplace_back();
+    told.name = each.asked->name;
+    told.error_code = each.outcome.error;
+    if (!each.outcome.good()) told.error_message = request->arena.copy(each.outcome.message);
+  }
+  CreatePartitionsResponse response;
+  response.results = results;
+  request->reply(response);
+}
+
+}  // namespace create_partitions_api
+}  // namespace
+
+protocol::Result<Answer> answer_create_partitions(RequestContext& context) {
+  return answer_later<CreatePartitionsRequest>(context, create_partitions_api::create_partitions);
+}
+
+}  // namespace braid::broker

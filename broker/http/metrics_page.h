@@ -1,0 +1,14 @@
+#pragma once
+
+#include <string>
+
+#include "broker/http/metrics_snapshot.h"
+#include "broker/runtime/process_figures.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// The page in Prometheus' text form; docs/operating.md lists what is on it. `before`: GrowthWindow's. Any thread.
+std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& before, const ProcessFigures& process);
+
+}  // namespace braid::broker

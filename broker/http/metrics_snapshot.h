@@ -1,0 +1,108 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/metrics/connection_figures.h"
+#include "broker/metrics/growth_window.h"
+#include "broker/metrics/request_counters.h"
+#include "broker/partition/shard.h"
+#include "broker/partition/topic_counters.h"
+#include "storage/log_footprint.h"
+
+namespace braid::broker {
+
+struct TopicFigures {
+  std::string name;
+  std::size_t partitions = 0;
+  TopicCounters counters;
+};
+
+struct PartitionFigures {
+  std::size_t topic = 0;  // place in `topics`
+  std::int32_t index = 0;
+  std::int64_t start = 0;
+  std::int64_t high_watermark = 0;
+  std::int64_t end = 0;
+  std::int64_t size_bytes = 0;
+  bool under_min_isr = false;
+  bool at_min_isr = false;
+};
+
+struct GroupFigures {
+  std::string name;
+  std::size_t members = 0;
+};
+
+/// What one group has left of one topic.
+struct GroupTopicFigures {
+  std::size_t group = 0;  // place in `groups`
+  std::string topic;
+  std::int64_t lag = 0;  // of all partitions with an offset
+};
+
+struct GroupOffsetFigures {
+  std::size_t of = 0;  // place in `group_topics`
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+  std::int64_t lag = 0;
+};
+
+/// The metadata log, as a quorum of one.
+struct QuorumFigures {
+  std::int32_t epoch = 0;
+  std::int64_t high_watermark = 0;
+  std::int64_t end = 0;
+};
+
+/// One bounded part of the memory.
+struct MemoryFigures {
+  std::size_t used_bytes = 0;
+  std::size_t limit_bytes = 0;
+  std::size_t waiting = 0;  // who wait for it
+};
+
+/// How much a page of metrics tells.
+enum class MetricsDetail : std::uint8_t { kBroker, kTopics, kPartitions };
+
+/// All that is counted, at about one moment. Gathered by those who own the parts, then only read. A value.
+struct MetricsSnapshot {
+  MetricsDetail detail = MetricsDetail::kTopics;
+  // Of the loops.
+  std::map<std::int16_t, RequestSum> requests;
+  std::vector<ConnectionFigures> loops;
+  // Of the lane.
+  TopicCounters all_topics;
+  std::size_t topic_count = 0;
+  std::size_t partition_count = 0;
+  std::size_t under_min_isr = 0;
+  std::size_t at_min_isr = 0;
+  std::vector<TopicFigures> topics;          // from kTopics on
+  std::vector<PartitionFigures> partitions;  // kPartitions
+  std::size_t group_count = 0;
+  std::size_t committed_offsets = 0;
+  std::vector<GroupFigures> groups;               // from kTopics on
+  std::vector<GroupTopicFigures> group_topics;    // from kTopics on
+  std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
+  QuorumFigures quorum;
+  Shard::LogFigures log;
+  storage::LogFootprint footprint;
+  std::int64_t partition_bytes = 0;  // of the log's files: what belongs to a partition
+  std::int64_t queue_units = 0;
+  std::size_t fetch_sessions = 0;
+  std::size_t waiting_for_room = 0;
+  MemoryFigures request_memory;
+  MemoryFigures fetch_memory;
+  // Of the configuration.
+  std::int32_t node_id = 0;
+  std::string layout;
+  std::int64_t tail_bytes_max = 0;
+  bool running = true;  // not stopping
+  GrowingFigures growing;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,160 @@
+#include "broker/http/store_figures.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <string>
+
+#include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/groups/group_value.h"
+#include "broker/http/limits.h"
+#include "broker/partition/fetch_session.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::int32_t kReplicas = 1;
+
+/// Counts what was looked at, and says when it is time for others.
+class Turn {
+ public:
+  bool is_over(std::size_t looked_at) {
+    looked_at_ += looked_at;
+    if (looked_at_ < kFiguresAtOnceMax) return false;
+    looked_at_ = 0;
+    return true;
+  }
+
+ private:
+  std::size_t looked_at_ = 0;
+};
+
+void add_partition(const Shard& shard, const Partition& partition, MetricsSnapshot& snapshot) {
+  const storage::PartitionView view = shard.view(partition);
+  const std::int32_t in_sync_min = partition.settings().in_sync_replicas_min;
+  const bool under_min_isr = in_sync_min > kReplicas;
+  const bool at_min_isr = in_sync_min == kReplicas;
+  ++snapshot.partition_count;
+  if (under_min_isr) ++snapshot.under_min_isr;
+  if (at_min_isr) ++snapshot.at_min_isr;
+  snapshot.partition_bytes += view.size_bytes;
+  snapshot.queue_units += view.end.value - view.start.value;
+  if (snapshot.detail != MetricsDetail::kPartitions) return;
+  snapshot.partitions.push_back({.topic = snapshot.topics.size() - 1,
+                                 .index = partition.place().index,
+                                 .start = view.start.value,
+                                 .high_watermark = partition.high_watermark().value,
+                                 .end = view.end.value,
+                                 .size_bytes = view.size_bytes,
+                                 .under_min_isr = under_min_isr,
+                                 .at_min_isr = at_min_isr});
+}
+
+asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  Shard& shard = node.shard;
+  const auto image = node.metadata.image();
+  Turn turn;
+  for (const auto& topic : image->by_name) {
+    ++snapshot->topic_count;
+    bool is_new = true;
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      Partition* const partition = shard.find(topic->id, index);
+      if (partition == nullptr) continue;  // being made
+      if (is_new && snapshot->detail != MetricsDetail::kBroker)
+        snapshot->topics.push_back(
+            {topic->name, static_cast<std::size_t>(topic->partition_count), partition->counters()});
+      is_new = false;
+      add_partition(shard, *partition, *snapshot);
+      if (turn.is_over(1)) co_await asio::post(shard.lane().loop(), asio::use_awaitable);
+    }
+  }
+}
+
+/// Of its last generation.
+std::size_t member_count(const DurableGroups::DurableGroup& group) {
+  protocol::Arena arena;
+  protocol::GroupMetadataValue last;
+  if (!group.metadata || parse_group(*group.metadata, arena, last).has_error()) return 0;
+  return last.members.size();
+}
+
+/// What the snapshot's last group has left of a topic.
+void add_group_topic(const Node& node, const std::string& name, const DurableGroups::Partitions& offsets,
+                     MetricsSnapshot& snapshot) {
+  const auto image = node.metadata.image();
+  const TopicImage* const topic = image->find(name);
+  if (topic == nullptr) return;  // it was deleted just now
+  GroupTopicFigures& figures = snapshot.group_topics.emplace_back(snapshot.groups.size() - 1, name, 0);
+  for (const auto& [index, committed] : offsets) {
+    const Partition* const partition = node.shard.find(topic->id, index);
+    if (partition == nullptr) continue;
+    const std::int64_t lag = std::max<std::int64_t>(0, partition->high_watermark().value - committed.offset);
+    figures.lag += lag;
+    if (snapshot.detail == MetricsDetail::kPartitions && snapshot.group_offsets.size() < kGroupOffsetsShownMax)
+      snapshot.group_offsets.push_back({snapshot.group_topics.size() - 1, index, committed.offset, lag});
+  }
+}
+
+/// Groups and their topics are found again by name after each turn: any of them may be gone.
+asio::awaitable<void> add_groups(const Node& node, const DurableGroups& groups,
+                                 std::shared_ptr<MetricsSnapshot> snapshot) {
+  Turn turn;
+  for (auto group = groups.groups().begin(); group != groups.groups().end();) {
+    const std::string name = group->first;
+    snapshot->groups.push_back({name, member_count(group->second)});
+    std::string last_topic;
+    for (const DurableGroups::DurableGroup* of = &group->second; of != nullptr; of = groups.find(name)) {
+      const auto topic = of->offsets.upper_bound(last_topic);
+      if (topic == of->offsets.end()) break;
+      last_topic = topic->first;
+      add_group_topic(node, last_topic, topic->second, *snapshot);
+      if (turn.is_over(topic->second.size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
+    }
+    if (turn.is_over(1)) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
+    group = groups.groups().upper_bound(name);
+  }
+}
+
+asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  for (std::size_t i = 0; i < node.groups.logs().size(); ++i) {
+    GroupLog& log = *node.groups.logs()[i];
+    if (!log.is_loaded()) continue;  // offsets of long ago would look like a lag
+    const DurableGroups& groups = log.machine().durable();
+    snapshot->group_count += groups.groups().size();
+    snapshot->committed_offsets += groups.offset_count();
+    if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, groups, snapshot);
+  }
+}
+
+MemoryFigures figures_of(const ByteBudget& budget) {
+  return {budget.used_bytes(), budget.limit_bytes(), budget.waiting_count()};
+}
+
+void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
+  const Partition& log = node.metadata.log();
+  const storage::PartitionView view = node.shard.view(log);
+  snapshot.quorum = {log.leader_epoch().value, log.high_watermark().value, view.end.value};
+  snapshot.partition_bytes += view.size_bytes;
+  snapshot.queue_units += view.end.value - view.start.value;
+  snapshot.growing.metadata_end = view.end.value;
+}
+
+}  // namespace
+
+asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  snapshot->log = node.shard.log_figures();
+  snapshot->growing.syncs_us = snapshot->log.groups.synced_us;
+  add_metadata_log(node, *snapshot);
+  co_await add_topics(node, snapshot);
+  co_await add_all_groups(node, snapshot);
+  snapshot->all_topics = node.shard.counters();
+  snapshot->fetch_sessions = node.fetch_sessions.size();
+  snapshot->waiting_for_room = node.shard.room_waiter_count();
+  snapshot->request_memory = figures_of(node.request_bytes);
+  snapshot->fetch_memory = figures_of(node.fetch_bytes);
+  snapshot->node_id = node.facts.node_id;
+}
+
+}  // namespace braid::broker

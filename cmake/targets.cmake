@@ -1,0 +1,140 @@
+# Rooms are named to the functions below, not files: what a file is for is said by its name, and a new one is found by the next build
+# (docs/decisions/builds_and_tests.md). x_test.cc is of the tests, x_fuzz.cc a fuzz target, main.cc or x_main.cc a program; all others are a library's.
+
+# braid_files(variable PATTERN folder ...): the files of these folders; without any, of this one.
+function(braid_files variable pattern)
+  set(files)
+  if(NOT ARGN)
+    set(ARGN .)
+  endif()
+  foreach(folder ${ARGN})
+    cmake_path(ABSOLUTE_PATH folder NORMALIZE)
+    cmake_path(APPEND folder ${pattern})
+    file(GLOB found CONFIGURE_DEPENDS ${folder})
+    list(APPEND files ${found})
+  endforeach()
+  set(${variable} ${files} PARENT_SCOPE)
+endfunction()
+
+# braid_library(name [FOLDERS folder ...] [SOURCES a.cc ...] [DEPS target ...]): what is in the folders, or the sources, or both.
+function(braid_library name)
+  cmake_parse_arguments(ARG "" "" "FOLDERS;SOURCES;DEPS" ${ARGN})
+  set(files)
+  if(ARG_FOLDERS OR NOT ARG_SOURCES)
+    braid_files(files *.cc ${ARG_FOLDERS})
+    list(FILTER files EXCLUDE REGEX "(_test|_fuzz|[/_]main)\\.cc$")
+  endif()
+  add_library(${name} STATIC ${files} ${ARG_SOURCES})
+  target_link_libraries(${name} PUBLIC braid_flags ${ARG_DEPS})
+  braid_speed_up(${name})
+endfunction()
+
+# braid_program(name SOURCES a.cc ... DEPS target ...): a program that lands in the top of the build folder.
+function(braid_program name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
+  add_executable(${name} ${ARG_SOURCES})
+  target_link_libraries(${name} PRIVATE braid_flags ${ARG_DEPS})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+  braid_speed_up(${name})
+endfunction()
+
+if(BRAID_TESTS)
+  find_package(GTest REQUIRED)
+  include(GoogleTest)
+endif()
+
+# ThreadSanitizer makes the tests that damage each byte of a store ten times as long.
+set(test_seconds_max 120)
+if(BRAID_SANITIZE STREQUAL "thread")
+  set(test_seconds_max 900)
+endif()
+
+# braid_test(name [OPTIMIZED] [FOLDERS folder ...] DEPS target ...): the x_test.cc of the folders as one GoogleTest program; each test is a ctest test.
+# Test code is compiled without optimisation, unless it is OPTIMIZED because its own loops dominate the run time.
+# Each folder also gets a program that is built only on request: test_broker_net has the tests of broker/net.
+function(braid_test name)
+  if(NOT BRAID_TESTS)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "OPTIMIZED" "" "FOLDERS;DEPS" ${ARGN})
+  if(NOT ARG_FOLDERS)
+    set(ARG_FOLDERS .)
+  endif()
+  add_executable(${name})
+  foreach(folder ${ARG_FOLDERS})
+    braid_files(files *_test.cc ${folder})
+    if(NOT files)
+      continue()
+    endif()
+    list(GET files 0 first)
+    braid_folder_id(id ${first})
+    add_library(${id}_tests OBJECT ${files})
+    target_link_libraries(${id}_tests PUBLIC braid_flags ${ARG_DEPS} GTest::gtest_main)
+    if(NOT ARG_OPTIMIZED)
+      target_compile_options(${id}_tests PRIVATE -O0)
+    elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
+      target_compile_options(${id}_tests PRIVATE -O1)
+    endif()
+    braid_speed_up(${id}_tests)
+    target_link_libraries(${name} PRIVATE ${id}_tests)
+    add_executable(test_${id} EXCLUDE_FROM_ALL)
+    target_link_libraries(test_${id} PRIVATE ${id}_tests)
+    set_target_properties(test_${id} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
+  endforeach()
+  # A case is called by its name: its value would be printed as raw bytes, addresses among them.
+  gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES PROPERTIES TIMEOUT ${test_seconds_max} DISCOVERY_TIMEOUT 60)
+endfunction()
+
+# braid_script_test(name COMMAND ...): a ctest test that runs a command; exit code 77 means "not run" and is counted as skipped.
+function(braid_script_test name)
+  if(NOT BRAID_TESTS)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "" "TIMEOUT;AFTER" "COMMAND" ${ARGN})
+  if(NOT ARG_TIMEOUT)
+    set(ARG_TIMEOUT ${test_seconds_max})
+  endif()
+  add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT ${ARG_TIMEOUT})
+  if(ARG_AFTER)
+    set_tests_properties(${name} PROPERTIES DEPENDS ${ARG_AFTER})
+  endif()
+endfunction()
+
+add_custom_target(micro_benchmarks)
+
+# braid_benchmarks([FOLDERS folder ...] DEPS target ...): each x_bench.cc as the Google Benchmark program x_bench, run by ./dev bench.
+function(braid_benchmarks)
+  if(NOT BRAID_TESTS)
+    return()
+  endif()
+  find_package(benchmark REQUIRED)
+  cmake_parse_arguments(ARG "" "" "FOLDERS;DEPS" ${ARGN})
+  braid_files(files *_bench.cc ${ARG_FOLDERS})
+  foreach(file ${files})
+    cmake_path(GET file STEM name)
+    braid_program(${name} SOURCES ${file} DEPS ${ARG_DEPS} benchmark::benchmark_main)
+    add_dependencies(micro_benchmarks ${name})
+  endforeach()
+endfunction()
+
+add_custom_target(fuzzers)
+
+# braid_fuzzers([FOLDERS folder ...] [SOURCES a.cc ...] DEPS target ...): each x_fuzz.cc as the libFuzzer program x_fuzz, run by ./dev fuzz; the
+# sources are for all of them. Only with clang (preset fuzz).
+function(braid_fuzzers)
+  if(NOT BRAID_FUZZ)
+    return()
+  endif()
+  cmake_parse_arguments(ARG "" "" "FOLDERS;SOURCES;DEPS" ${ARGN})
+  braid_files(files *_fuzz.cc ${ARG_FOLDERS})
+  foreach(file ${files})
+    cmake_path(GET file STEM name)
+    braid_program(${name} SOURCES ${file} ${ARG_SOURCES} DEPS ${ARG_DEPS})
+    target_link_options(${name} PRIVATE -fsanitize=fuzzer)
+    add_dependencies(fuzzers ${name})
+  endforeach()
+endfunction()
+
+# Whatever generates sources adds itself here, so that tools that only read code need not build it: add_dependencies(generated_sources x).
+add_custom_target(generated_sources)

@@ -1,0 +1,91 @@
+#include "storage/commitlog/maintenance/dead_files.h"
+
+#include <set>
+
+#include "storage/limits.h"
+
+namespace braid::storage {
+
+void DeadFiles::keep_room() {
+  const LogPosition end = shard_.tail.end();
+  const std::size_t partitions = shard_.state.partitions().size();
+  if (measured_end_ && end.value - measured_end_->value < kSnapshotMeasuredBytes &&
+      partitions < measured_partitions_ + kSnapshotMeasuredPartitions)
+    return;
+  measured_end_ = end;
+  measured_partitions_ = partitions;
+  shard_.blocks.keep_back(StateSnapshot::bytes_of(shard_.state));
+}
+
+void DeadFiles::step(LogPosition checkpointed) {
+  keep_room();
+  if (freeing_ != Freeing::kNone && shard_.progress.synced() < step_position_) return;
+  switch (freeing_) {
+    case Freeing::kNone: {
+      if (!look_ || shard_.progress.synced() < died_position_) return;
+      look_ = false;
+      dying_ = find();
+      // A snapshot that takes more than it gives back waits until more has died.
+      if (dying_.empty() ||
+          static_cast<std::int64_t>(dying_.size()) * shard_.geometry.file_bytes < StateSnapshot::bytes_of(shard_.state))
+        return;
+      snapshot_ = StateSnapshot(dying_);
+      freeing_ = Freeing::kFound;
+      [[fallthrough]];
+    }
+    case Freeing::kFound: {
+      const auto appended = snapshot_.append_piece(shard_.state, shard_.geometry, shard_.control);
+      if (appended.has_error()) return;  // there is no room for it: another time
+      step_position_ = *appended;
+      if (snapshot_.is_complete()) freeing_ = Freeing::kSnapshot;
+      break;
+    }
+    case Freeing::kSnapshot:
+      for (const LogPosition file : dying_) {
+        EntryHeader header;
+        header.type = EntryType::kFileFreed;
+        header.base = Offset{file.value};
+        const auto appended = shard_.control.append(header);
+        if (appended.has_error()) return;
+        step_position_ = *appended;
+      }
+      freeing_ = Freeing::kFreed;
+      break;
+    case Freeing::kFreed:
+      freeing_ = Freeing::kCheckpoint;
+      break;
+    case Freeing::kCheckpoint:
+      if (checkpointed < step_position_) return;
+      freed_.insert(freed_.end(), dying_.begin(), dying_.end());
+      freeing_ = Freeing::kNone;
+      break;
+  }
+}
+
+std::vector<LogPosition> DeadFiles::find() const {
+  const LogGeometry& geometry = shard_.geometry;
+  const LogPosition synced = shard_.progress.synced();
+  const LogPosition active = geometry.file_of(shard_.tail.end());
+  std::set<LogPosition> alive;
+  for (const auto& [id, partition] : shard_.state.partitions())
+    for (const Slice& slice : partition.slices.living(partition.start.shown(synced))) alive.insert(slice.file);
+  std::vector<LogPosition> dead;
+  for (const LogPosition file : shard_.state.files())
+    if (file < active && geometry.next_file(file) <= synced && !alive.contains(file)) dead.push_back(file);
+  return dead;
+}
+
+std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool disk_is_full) {
+  if (freed_.empty() || checkpointed < freed_before_) return nullptr;
+  const LogPosition file = freed_.front();  // one at a time: another chore may be due before the next
+  freed_.erase(freed_.begin());
+  auto chore =
+      std::make_unique<RemoveFiles>(shard_.files, shard_.open_files,
+                                    RemoveFiles::Options{.log_files = {file},
+                                                         .file_bytes = shard_.geometry.file_bytes,
+                                                         .pooled_max = disk_is_full ? 0 : shard_.blocks.pool_places()});
+  chore->then([this, &done = *chore](bool /*disk_full*/) { shard_.blocks.take_pooled(done.pooled()); });
+  return chore;
+}
+
+}  // namespace braid::storage

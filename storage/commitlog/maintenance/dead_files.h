@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/maintenance/block_supply.h"
+#include "storage/commitlog/maintenance/state_snapshot.h"
+#include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/state/shard_state.h"
+#include "storage/commitlog/write/control_log.h"
+#include "storage/commitlog/write/log_progress.h"
+#include "storage/commitlog/write/tail.h"
+#include "storage/env/file_system.h"
+#include "storage/env/open_files.h"
+#include "storage/types.h"
+
+namespace braid::storage {
+
+/// Log files in which nothing lives any more, on their way out: step by step, each synced before the next, as
+/// docs/storage.md has it under "Freeing a file". In the end maintenance removes them, or keeps them for the log. The
+/// lane's.
+class DeadFiles {
+ public:
+  /// All outlive it.
+  struct Shard {
+    FileSystem& files;
+    OpenFiles& open_files;
+    const Tail& tail;
+    const LogProgress& progress;
+    const ShardState& state;
+    ControlLog& control;
+    BlockSupply& blocks;
+    LogGeometry geometry;
+  };
+  /// `freed`: before the open, and still there. They go when a checkpoint is at or beyond `end`.
+  DeadFiles(const Shard& shard, std::vector<LogPosition> freed, LogPosition end)
+      : shard_(shard), freed_(std::move(freed)), freed_before_(freed_.empty() ? LogPosition{0} : end) {}
+
+  /// Something died, or a file is full: there may be dead files when the log is synced up to here.
+  void look_again() {
+    look_ = true;
+    died_position_ = shard_.tail.end();
+  }
+  /// The next step, if the one before is synced. `checkpointed`: no start needs files that were freed before it.
+  void step(LogPosition checkpointed);
+  /// Nothing goes on before a new checkpoint is on disk.
+  bool needs_checkpoint(LogPosition checkpointed) const {
+    return freeing_ == Freeing::kCheckpoint || (!freed_.empty() && checkpointed < freed_before_);
+  }
+  /// Null: none can go now. A full disk needs the space for other things than files that are kept.
+  std::unique_ptr<StoreChore> next_chore(LogPosition checkpointed, bool disk_is_full);
+
+ private:
+  /// What was done last.
+  enum class Freeing { kNone, kFound, kSnapshot, kFreed, kCheckpoint };
+
+  std::vector<LogPosition> find() const;
+  /// On a full disk nothing goes unless there is room for a snapshot first.
+  void keep_room();
+
+  const Shard shard_;
+  bool look_ = true;
+  LogPosition died_position_;
+  Freeing freeing_ = Freeing::kNone;
+  std::vector<LogPosition> dying_;           // being freed
+  StateSnapshot snapshot_;                   // without them
+  LogPosition step_position_;                // must be synced before the next step
+  std::optional<LogPosition> measured_end_;  // of the log, when keep_room() last looked
+  std::size_t measured_partitions_ = 0;
+  std::vector<LogPosition> freed_;  // to go,
+  const LogPosition freed_before_;  // once a checkpoint is there; those that came later have theirs
+};
+
+}  // namespace braid::storage

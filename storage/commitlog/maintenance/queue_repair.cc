@@ -1,0 +1,99 @@
+#include "storage/commitlog/maintenance/queue_repair.h"
+
+#include <algorithm>
+#include <boost/system/errc.hpp>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include "storage/limits.h"
+
+namespace braid::storage {
+
+Result<void> QueueRepair::rebuild_now(const std::vector<PartitionId>& damaged) {
+  const std::shared_ptr<QueueRebuild> rebuild = rebuild_of(damaged);
+  if (!rebuild) return protocol::ok();
+  Result<void> built = protocol::ok();
+  while (built.has_value() && !rebuild->done()) built = rebuild->step(shard_.queues);
+  if (built.has_value()) built = shard_.files.sync_all();
+  if (built.has_error() && built.error() == boost::system::errc::no_space_on_device) {
+    rebuild_ = rebuild;
+    return protocol::ok();
+  }
+  mark_done(*rebuild);
+  return built;
+}
+
+std::unique_ptr<StoreChore> QueueRepair::check_chore() {
+  if (!unchecked_.slot && unchecked_.queues.empty()) return nullptr;
+  std::vector<QueueInFiles> queues;
+  while (!unchecked_.queues.empty() && queues.size() < kQueuesCheckedAtOnceMax) {
+    const PartitionId id = unchecked_.queues.back();
+    unchecked_.queues.pop_back();
+    const ShardPartition* const partition = shard_.state.partition(id);
+    if (partition != nullptr && partition->queue.written_end() > partition->queue.begin())
+      queues.push_back({id, partition->identity, partition->queue.begin(), partition->queue.written_end()});
+  }
+  auto chore = std::make_unique<CheckDerived>(shard_.files, shard_.queues, shard_.store,
+                                              std::exchange(unchecked_.slot, {}), std::move(queues));
+  chore->then([this, &done = *chore](bool /*disk_full*/) {
+    if (const auto slot = done.bad_slot())
+      shard_.report.add({RecoveryFinding::Kind::kBadCheckpoint, "checkpoint/" + std::to_string(*slot), {}, 0});
+    for (const PartitionId id : done.bad_queues()) rebuild_later(id);
+  });
+  return chore;
+}
+
+std::unique_ptr<StoreChore> QueueRepair::rebuild_chore() {
+  if (shard_.reader.take_doubts())
+    for (const auto& [id, partition] : shard_.state.partitions())
+      if (partition.identity->queue_doubted.exchange(false)) rebuild_later(id);
+  if (rebuild_) std::ranges::copy(rebuild_->drop_stale(), std::back_inserter(damaged_));
+  if (!rebuild_ && !damaged_.empty()) rebuild_ = rebuild_of(std::exchange(damaged_, {}));
+  if (!rebuild_) return nullptr;
+  auto chore = std::make_unique<RebuildQueues>(shard_.files, shard_.queues, rebuild_);
+  chore->then([this](bool disk_full) {
+    if (disk_full || !rebuild_->done()) return;
+    mark_done(*rebuild_);
+    rebuild_.reset();
+  });
+  return chore;
+}
+
+void QueueRepair::rebuild_later(PartitionId id) {
+  const ShardPartition* const partition = shard_.state.partition(id);
+  if (partition == nullptr || partition->identity->queue_rebuilt.load()) return;
+  if (std::ranges::find(damaged_, id) == damaged_.end()) damaged_.push_back(id);
+}
+
+/// Null when there is nothing of them in files.
+std::shared_ptr<QueueRebuild> QueueRepair::rebuild_of(const std::vector<PartitionId>& partitions) {
+  std::vector<QueueRebuild::Queue> queues;
+  for (const PartitionId id : partitions) {
+    const ShardPartition* const partition = shard_.state.partition(id);
+    if (partition == nullptr || partition->identity->name.empty()) continue;
+    const ConsumeQueue& queue = partition->queue;
+    const std::span<const Slice> living = partition->slices.living(queue.begin());
+    if (living.empty() || queue.written_end() <= queue.begin()) continue;
+    const PartitionIdentity& identity = *partition->identity;
+    shard_.report.add({RecoveryFinding::Kind::kBadQueue,
+                       "consumequeue/" + identity.name + "/" + std::to_string(identity.queue.value),
+                       living.front().file, 0});
+    queues.push_back({.partition = id,
+                      .identity = partition->identity,
+                      .indexing = partition->indexing,
+                      .begin = queue.begin(),
+                      .end = queue.written_end(),
+                      .from = living.front().file});
+  }
+  if (queues.empty()) return nullptr;
+  const QueueRebuild::Options options{.seed = shard_.seed, .tags = shard_.tags, .to = shard_.progress.synced()};
+  return std::make_shared<QueueRebuild>(shard_.files, shard_.geometry, shard_.state.files(), options,
+                                        std::move(queues));
+}
+
+void QueueRepair::mark_done(const QueueRebuild& rebuild) {
+  for (const QueueRebuild::Queue& queue : rebuild.queues()) queue.identity->queue_rebuilt.store(true);
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,116 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+
+#include "protocol/base/recycled_memory.h"
+#include "protocol/base/result.h"
+#include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/read/read_ahead.h"
+#include "storage/commitlog/state/shard_state.h"
+#include "storage/commitlog/write/tail.h"
+#include "storage/consumequeue/consume_queue_files.h"
+#include "storage/env/open_files.h"
+#include "storage/errors.h"
+#include "storage/log_store.h"
+
+namespace braid::storage {
+
+using Extents = protocol::RecycledVector<Extent>;
+
+/// What the lane knows of a read: a ReadPlan's source. Never changes once it is made.
+struct PlannedRead {
+  std::shared_ptr<const PartitionIdentity> identity;
+  Offset files_end;  // units below it are in the queue's files
+  Extents extents;   // of the units in memory behind that, or from the request on
+};
+
+/// Plans a read on the lane: from what of the partition's queue is in memory, up to what is written.
+std::shared_ptr<const PlannedRead> plan_of(const ShardPartition& partition, const ReadRequest& request,
+                                           LogPosition written);
+
+/// Fetches planned reads from the tail, else from the log's files, where neighbours are read at once; checks all that
+/// was on a disk. Any thread.
+class LogReader {
+ public:
+  struct Options {
+    LogGeometry geometry;
+    std::uint32_t seed = 0;
+    std::int64_t entry_bytes_max = 0;  // no entry of this store is larger
+    LogPosition opened_at;             // the log's end then
+  };
+  /// All outlive it.
+  LogReader(Options options, const Tail& tail, OpenFiles& log_files, ConsumeQueueFiles& queues)
+      : options_(options), tail_(tail), log_files_(log_files), queues_(queues) {}
+
+  Result<ReadBatches> read(const ReadPlan& plan);
+
+  /// What was taken from the log's files, and what of it was asked for: entries between neighbours are not.
+  struct FileBytes {
+    std::uint64_t read = 0;
+    std::uint64_t asked = 0;
+  };
+  FileBytes bytes_from_files() const {
+    return {read_bytes_.load(std::memory_order_relaxed), asked_bytes_.load(std::memory_order_relaxed)};
+  }
+
+  /// Any thread: this queue's files don't hold what they should.
+  void doubt(const PartitionIdentity& identity) {
+    identity.queue_doubted.store(true);
+    some_doubted_.store(true);
+  }
+  /// Lane: whether queue_doubted was set anywhere since the last call.
+  bool take_doubts() { return some_doubted_.load(std::memory_order_relaxed) && some_doubted_.exchange(false); }
+
+ private:
+  /// A queue that was trimmed since the plan lost its files rightly.
+  void doubt_unless_trimmed(const ReadPlan& plan, const PlannedRead& planned) {
+    if (plan.request.from.value >= planned.identity->start.load()) doubt(*planned.identity);
+  }
+  /// What a read says that found no units there: a new queue will have them, if there was none yet.
+  static StorageErrc answer_without_units(const PartitionIdentity& identity) {
+    return identity.queue_rebuilt.load() ? StorageErrc::corrupt : StorageErrc::not_yet;
+  }
+  /// The plan from where a record with the time that is looked for may be. Times that can't be read say nothing.
+  ReadPlan without_earlier(ReadPlan plan, const PlannedRead& planned);
+  Result<ReadBatches> fetch_planned(const ReadPlan& plan, const PlannedRead& planned);
+  /// What may be handed out: up to the first that exceeds the limit.
+  Result<Extents> extents_of(const ReadPlan& plan, const PlannedRead& planned);
+  /// The extents of units in the queue's files, from the request on; `complete` if they reach files_end.
+  Result<Extents> extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete);
+  /// An entry can lie there.
+  bool is_possible(const QueueUnit& unit) const;
+  /// Has the disk fetch what readers will come to next, where they take all of the log.
+  void fetch_ahead(std::span<const Extent> extents);
+  struct Fetched {
+    std::size_t count = 0;
+    bool known_good = false;  // all of them: checked when they came, and in memory since
+  };
+  /// Reads the first extent, and its neighbours if all can be read; none if not even the first can.
+  Fetched fetch_some(std::span<const Extent> extents, MutableBytes into);
+  /// Extents of neighbours are read at once: how many of them, from the first on.
+  std::size_t neighbours(std::span<const Extent> extents) const;
+  bool copy_from_tail(std::span<const Extent> extents, MutableBytes into) const;
+  Result<void> read_from_file(std::span<const Extent> extents, MutableBytes into);
+  bool leads_there(const PlannedRead& planned, const ReadHeader& read, const Extent& extent, Offset due) const;
+  /// Of the payload it says nothing.
+  bool is_due(const PlannedRead& planned, const ReadHeader& read, const Extent& extent, Offset from,
+              std::optional<Offset> next) const;
+
+  const Options options_;
+  const Tail& tail_;
+  OpenFiles& log_files_;
+  ConsumeQueueFiles& queues_;
+  std::atomic<bool> some_doubted_{false};
+  std::atomic<std::uint64_t> read_bytes_{0};
+  std::atomic<std::uint64_t> asked_bytes_{0};
+  std::mutex ahead_mutex_;
+  ReadAhead ahead_;  // under the mutex
+};
+
+}  // namespace braid::storage
