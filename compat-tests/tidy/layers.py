@@ -31,7 +31,7 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "coordinator", "api", "api/data",
-               "api/topics", "api/configs", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
+               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "inspect"],
 }
