@@ -50,6 +50,7 @@ else()
 endif()
 
 include(cmake/build_speed.cmake)
+include(cmake/embed.cmake)
 include(cmake/targets.cmake)
 
 add_subdirectory(protocol)
