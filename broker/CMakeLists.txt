@@ -3,6 +3,7 @@ find_package(spdlog REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
 find_package(CLI11 REQUIRED)
 find_package(Threads REQUIRED)
+pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(generated ${PROJECT_BINARY_DIR}/generated/broker)
@@ -63,7 +64,7 @@ set(folders
 braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
-  DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core)
+  DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core PkgConfig::libsystemd)
 add_dependencies(braid_broker braid_revision)
 braid_program(braid SOURCES main.cc DEPS braid_broker)
 

@@ -30,6 +30,7 @@
 #include "broker/runtime/loop.h"
 #include "broker/runtime/process_figures.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/service_state.h"
 #include "broker/runtime/stop_signals.h"
 
 namespace braid::broker {
@@ -285,6 +286,7 @@ int Broker::Wiring::run() {
   // Tools that start a broker wait for these words of Kafka's.
   log(LogLevel::kInfo, "broker",
       "[BrokerLifecycleManager id=" + std::to_string(settings.node_id) + "] Transitioning from RECOVERY to RUNNING");
+  report_service_state(ServiceState::kReady);
   loops.front()->run();
   threads.clear();
   request_bytes.end_waiting();
@@ -309,6 +311,7 @@ void Broker::Wiring::asked_to_stop(int times) {
 
 void Broker::Wiring::drain() {
   stopping = true;
+  report_service_state(ServiceState::kStopping);
   parts->fetch_sessions.end_waiting();
   parts->groups.end_waiting();
   for (const auto& listener : listeners) listener->close();

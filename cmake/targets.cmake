@@ -135,6 +135,3 @@ function(braid_fuzzers)
     add_dependencies(fuzzers ${name})
   endforeach()
 endfunction()
-
-# Whatever generates sources adds itself here, so that tools that only read code need not build it: add_dependencies(generated_sources x).
-add_custom_target(generated_sources)

@@ -106,6 +106,8 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   Texts texts;
   CLI::App* const serve = app.add_subcommand("serve", "run the broker");
   add_serve_options(*serve, options, texts);
+  HealthOptions health_options;
+  const CLI::App* const health_command = add_health_command(app, health_options);
   InspectOptions inspect_options;
   const CLI::App* const inspect = add_inspect_command(app, inspect_options);
   CLI::App* const show_version = app.add_subcommand("version", "print version and commit");
@@ -123,6 +125,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
     return {.exit_code = kExitUsage};
   }
   if (show_version->parsed()) return {.exit_code = print(version_text() + "\n")};
+  if (health_command->parsed()) return {.health = health_options};
   if (inspect->parsed()) return {.inspect = inspect_options};
   if (!take_variables(*serve, texts) || !take_texts(*serve, texts, options)) return {.exit_code = kExitUsage};
   return {.serve = options};

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cli/health.h"
 #include "broker/cli/inspect_options.h"
 #include "broker/logging/log.h"
 
@@ -25,6 +26,7 @@ struct ServeOptions {
 struct CommandLine {
   std::optional<ServeOptions> serve = std::nullopt;
   std::optional<InspectOptions> inspect = std::nullopt;
+  std::optional<HealthOptions> health = std::nullopt;
   int exit_code = 0;
 };
 

@@ -5,5 +5,6 @@ namespace braid::broker {
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFailure = 1;
 inline constexpr int kExitUsage = 2;  // bad command line or configuration
+inline constexpr int kExitUnhealthy = 10;
 
 }  // namespace braid::broker

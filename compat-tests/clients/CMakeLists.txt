@@ -19,3 +19,5 @@ endforeach()
 braid_clients_test(crosswise 3 crosswise_test.py)
 braid_clients_test(kcat_that_ends 1 kcat_test.py)
 braid_clients_test(quick_start 1 quick_start_test.py)
+# It compiles librdkafka first, so only ./dev full runs it.
+set_tests_properties(clients.node_rdkafka_with_1_loops clients.groups_node_rdkafka_with_1_loops PROPERTIES LABELS full)

@@ -2,25 +2,25 @@
 """The long versions of everything: `./dev full [WORD ...]`, hours on two cores.
 
 It goes on where it was interrupted: a part that passed at this revision is not run again. WORD: the parts with one of them in their names, whether
-they passed or not. After each part it writes docs/measurements/full-DATE.md, which is committed with the change that it speaks for.
+they passed or not. After each part it replaces that part's rows in docs/test_results.md, which is committed with the change that it speaks for.
 
 BRAID_FUZZ_SECONDS is the time for each fuzz target (600), BRAID_FULL_SEEDS are the seeds of the conformance runs (1 2 3 4 5), BRAID_FULL_MIXES says how
 many mixes of random requests Apache Kafka and Braid are asked (300).
 """
 
 import dataclasses
-import datetime
+import itertools
 import json
 import os
-import platform
 import re
 import subprocess
 import sys
 
 from fuzz import fuzz
-from steps import JOBS, LOGS, ROOT, Outcome, close, last_line, say, step, tests_of
+from steps import LOGS, ROOT, Outcome, close, last_line, say, step, tests_of
 
 ROWS = ROOT / "build/full"  # a file a part, with its last outcomes
+TABLE_HEAD = "| step | result | seconds | revision | detail |\n| --- | --- | --- | --- | --- |\n"
 RELEASE = ROOT / "build/release"
 
 
@@ -45,6 +45,10 @@ def suite(name):
     return [step(f"tests of {name} itself", "./dev", "compat", name)]
 
 
+def fresh_root(name: str, *arguments: str) -> list[Outcome]:
+    return [step(name, sys.executable, "-B", "compat-tests/installation/fresh_root_test.py", *arguments)]
+
+
 def conformance():
     return [step(f"codec conformance, seed {seed}", sys.executable, "compat-tests/codec_conformance/run.py", "--build", "build/release", "--seed", seed)
             for seed in os.environ.get("BRAID_FULL_SEEDS", "1 2 3 4 5").split()]
@@ -64,6 +68,8 @@ def bad_frames():
 PARTS = {
     "release tests": lambda: [tests_of("release")],
     "lint": lambda: [step("clang-format and clang-tidy", "./dev", "tidy")],
+    "fresh Debian 12": lambda: fresh_root("README commands and .deb on a fresh Debian 12", "bookworm", "test"),
+    "fresh Debian 13": lambda: fresh_root("./dev serve and .deb on a fresh Debian 13", "trixie"),
     "power cuts": lambda: random_test("power cuts at every call, failing calls", "storage/store_test", "*StoreCrash*:*StoreFault*"),
     "random stores": lambda: random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
     "random queues": lambda: random_test("random operations on queues", "storage/commitlog_test", "ConsumeQueueModel*"),
@@ -100,7 +106,7 @@ def git(*words):
 def current_revision():
     """None of a tree with uncommitted changes stands for it."""
     revision = git("rev-parse", "--short", "HEAD").stdout.strip() or "unknown"
-    return revision if git("diff", "--quiet", "HEAD").returncode == 0 else f"{revision} with uncommitted changes"
+    return revision if git("diff", "--quiet", "HEAD", "--", ":!docs").returncode == 0 else f"{revision} with uncommitted changes"
 
 
 def rows_of(part):
@@ -123,27 +129,21 @@ def run_part(part, revision):
     return outcomes
 
 
-def output_of(step_name, heading, lines_max):
-    """The last lines that a step wrote, for the summary."""
-    log = LOGS / f"{step_name}.log"
-    if not log.exists():
-        return ""
-    lines = [line for line in log.read_text(errors="replace").splitlines() if not line.startswith("dev:")][-lines_max:]
-    return f"\n## {heading}\n\n```\n" + "\n".join(lines) + "\n```\n"
+def with_rows(page: str, rows: list[tuple[str, Outcome]]) -> str:
+    """The page with these rows in its table of steps. A row replaces the one of the same name; the others stay."""
+    before, head, rest = page.partition(TABLE_HEAD)
+    assert head, "docs/test_results.md has no table of steps"
+    old = list(itertools.takewhile(lambda line: line.startswith("|"), rest.splitlines(keepends=True)))
+    table = {line.split("|")[1].strip(): line for line in old}
+    for revision, outcome in rows:
+        table[outcome.name] = (f"| {outcome.name} | {outcome.passed} passed, {outcome.failed} failed, {outcome.skipped} not run | {outcome.seconds} | "
+                               f"{revision} | {outcome.detail.replace('|', '/')} |\n")
+    return before + head + "".join(table.values()) + rest[len("".join(old)):]
 
 
-def write_summary():
-    today = datetime.datetime.now(datetime.timezone.utc).date().isoformat()
-    rows = [row for part in PARTS for row in rows_of(part)]
-    table = "".join(f"| {outcome.name} | {outcome.passed} passed, {outcome.failed} failed, {outcome.skipped} not run | {outcome.seconds} | {revision} | "
-                    + outcome.detail.replace("|", "/") + " |\n" for revision, outcome in rows)
-    passed, failed, skipped = (sum(getattr(outcome, kind) for _, outcome in rows) for kind in ("passed", "failed", "skipped"))
-    page = ROOT / f"docs/measurements/full-{today}.md"
-    page.write_text(f"# Full run of {today}\n\n{JOBS} cores, {platform.freedesktop_os_release()['PRETTY_NAME']}. Command: `./dev full`; each row names the "
-                    f"revision that it ran at.\n\n| step | result | seconds | revision | detail |\n| --- | --- | --- | --- | --- |\n{table}"
-                    f"\nAll: {passed} passed, {failed} failed, {skipped} not run.\n"
-                    + output_of("coverage", "Coverage, at the revision of its row", 40)
-                    + output_of("micro_benchmarks", "Micro-benchmarks, at the revision of their row", 60))
+def write_summary(part):
+    page = ROOT / "docs/test_results.md"
+    page.write_text(with_rows(page.read_text(), rows_of(part)))
     say(f"wrote {page.relative_to(ROOT)}")
 
 
@@ -159,7 +159,7 @@ def main(words):
             say(f"{part}: passed before at {revision}")
             continue
         outcomes += run_part(part, revision)
-        write_summary()
+        write_summary(part)
     return close(outcomes)
 
 

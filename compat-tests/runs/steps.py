@@ -14,6 +14,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build/logs"
 JOBS = str(os.cpu_count())
 NOT_RUN = 77  # the exit code of what can't run on this machine
+HUGE_PAGES = "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"  # for the heap: they make the compiler faster
 NOT_BUILT = "it does not build"
 
 
@@ -72,18 +73,19 @@ def build(preset, target, *definitions):
     """False: it does not build, and standard error says why."""
     say(f"building {preset}")
     return (run("cmake", "--preset", preset, "--log-level=WARNING", *definitions) == 0 and
-            run("cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", target) == 0)
+            run("cmake", "--build", f"build/{preset}", "-j", JOBS, "--target", target, GLIBC_TUNABLES=HUGE_PAGES) == 0)
 
 
-def tests_of(preset):
-    """Every ctest test of a preset, each counted for itself."""
+def tests_of(preset, *selection, **environment):
+    """Every ctest test of a preset, or those that ctest's options select, each counted for itself."""
     name, begin = f"tests of the {preset} build", time.monotonic()
     report = ROOT / "build" / preset / "ctest.xml"
     report.unlink(missing_ok=True)
     if not build(preset, "all", "-DBRAID_TESTS=ON"):
         return Outcome(name, 0, 1, 0, round(time.monotonic() - begin), NOT_BUILT)
     say(f"running the tests of build/{preset}")
-    run("ctest", "--test-dir", f"build/{preset}", "-j", JOBS, "--output-on-failure", "--test-output-truncation", "head", "--output-junit", str(report))
+    run("ctest", "--test-dir", f"build/{preset}", "-j", JOBS, "--output-on-failure", "--test-output-truncation", "head", "--output-junit", str(report),
+        *selection, **environment)
     seconds = round(time.monotonic() - begin)
     text = report.read_text(encoding="utf-8") if report.exists() else "<none/>"
     passed, failed, skipped, names = tally.tally(text)
@@ -95,6 +97,8 @@ def tests_of(preset):
 
 def close(outcomes):
     """Says what failed, then counts: the end of a log is all that some readers get. The exit code."""
+    for outcome in outcomes:
+        say(f"{outcome.seconds:5} s  {outcome.name}")
     failures = [outcome for outcome in outcomes if outcome.failed]
     if failures:
         say("\n".join(["the last lines of what failed:", *[line for outcome in failures for line in outcome.tail]]))

@@ -1,22 +1,65 @@
 #!/usr/bin/env python3
-"""What must pass before a change lands: `./dev test`. BRAID_FUZZ_SECONDS is the time for each fuzz target (10)."""
+"""What must pass before a change lands: `./dev test [PATTERN]`.
 
+PATTERN is a regular expression. If it matches names of STAGES from their start, those stages run; otherwise the ctest tests that it matches.
+BRAID_FUZZ_SECONDS is the time for each fuzz target (5).
+"""
+
+import functools
 import os
+import re
 import sys
+import time
+from collections.abc import Callable
 
 from fuzz import fuzz
-from steps import close, step, tests_of
+from steps import NOT_BUILT, Outcome, build, close, step, tests_of
 
 
-def everyday(suite):
+def timed_build(preset: str, target: str, *definitions: str) -> Outcome:
+    """Counts only if it fails."""
+    begin = time.monotonic()
+    built = build(preset, target, *definitions)
+    return Outcome(f"{preset} build", 0, int(not built), 0, round(time.monotonic() - begin), "" if built else NOT_BUILT)
+
+
+def release_tests(*selection: str, **environment: str) -> list[Outcome]:
+    built = timed_build("release", "all", "-DBRAID_TESTS=ON")
+    return [built] if built.failed else [built, tests_of("release", *selection, **environment)]
+
+
+def everyday(suite: str) -> list[Outcome]:
     """What of a client's own suite runs every day."""
-    return step(f"tests of {suite} itself", sys.executable, "-B", "compat-tests/suites/run.py", "--everyday", suite)
+    built = timed_build("release", "braid")
+    return [built if built.failed else step(f"tests of {suite} itself", sys.executable, "-B", "compat-tests/suites/run.py", "--everyday", suite)]
+
+
+def linter(name: str) -> list[Outcome]:
+    return [step(name, sys.executable, "-B", "compat-tests/tidy/linters.py", name)]
+
+
+def short_fuzz() -> list[Outcome]:
+    built = timed_build("fuzz", "fuzzers")
+    return [built] if built.failed else [built, *fuzz(os.environ.get("BRAID_FUZZ_SECONDS", "5"))]
+
+
+STAGES: dict[str, Callable[[], list[Outcome]]] = {
+    "ctest": lambda: release_tests("--label-exclude", "full", BRAID_EVERYDAY="1"),
+    **{f"suite.{name}": functools.partial(everyday, name) for name in ("franz-go", "kafka-go", "kafka-tools")},
+    **{f"lint.{name}": functools.partial(linter, name) for name in ("ruff", "mypy", "eslint", "tsc")},
+    "lint.clang": lambda: [step("clang-format and clang-tidy", "./dev", "tidy", "--quick")],
+    "fuzz": short_fuzz,
+}
+
+
+def main(patterns: list[str]) -> int:
+    pattern = "|".join(patterns)
+    try:
+        stages = [stage for name, stage in STAGES.items() if re.match(pattern, name)]
+    except re.error as error:
+        return close([Outcome(pattern, 0, 1, 0, 0, f"not a regular expression: {error}")])
+    return close([outcome for stage in stages for outcome in stage()] if stages else release_tests("--tests-regex", pattern))
 
 
 if __name__ == "__main__":
-    sys.exit(close([
-        tests_of("release"),
-        *map(everyday, ("franz-go", "kafka-go", "kafka-tools")),
-        step("clang-format and clang-tidy", "./dev", "tidy", "--quick"),
-        *fuzz(os.environ.get("BRAID_FUZZ_SECONDS", "10")),
-    ]))
+    sys.exit(main(sys.argv[1:]))

@@ -38,6 +38,14 @@ class Layers(PlantedTree):
             with self.subTest(path=path, target=target):
                 self.assertEqual(len(self.rules(layers.check, path, f'#include "{target}"\n')), 1)
 
+    def test_folders_inside_broker_and_storage_have_an_order(self):
+        for lower, upper in [("broker/logging", "broker/http"), ("broker/partition", "broker/metadata"), ("broker/api", "broker/api/data"),
+                             ("broker/coordinator/groups", "broker/api"), ("storage/commitlog/format", "storage/commitlog")]:
+            with self.subTest(lower=lower, upper=upper):
+                self.assertEqual(self.rules(layers.check, f"{upper}/a.cc", f'#include "{lower}/b.h"\n'), [])
+                self.assertEqual(len(self.rules(layers.check, f"{lower}/a.cc", f'#include "{upper}/b.h"\n')), 1)
+        self.assertIn("no place", self.rules(layers.check, "broker/unlisted/a.cc", '#include "broker/limits.h"\n')[0])
+
     def test_the_outside_world_is_out_of_reach(self):
         for path, header in [("protocol/wire/a.cc", "<fstream>"), ("protocol/messages/a.h", "<spdlog/spdlog.h>"), ("storage/commitlog/a.cc", "<boost/asio.hpp>")]:
             with self.subTest(path=path):

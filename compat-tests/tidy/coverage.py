@@ -17,7 +17,7 @@ FOR_TESTS = re.compile(r"_(test|fuzz|bench)\.cc$|(^|/)(testing|mutants|bench|com
 
 def measure(build):
     run = subprocess.run(
-        ["gcovr", "--json-summary", "--root", str(ROOT), "--gcov-executable", "gcov-12", "--exclude-throw-branches",
+        ["gcovr", "--json-summary", "--root", str(ROOT), "--gcov-executable", "gcov", "--exclude-throw-branches",
          "--exclude-unreachable-branches", str(build)],
         cwd=ROOT, capture_output=True, text=True, check=False)
     if run.returncode != 0:

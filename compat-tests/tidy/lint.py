@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """clang-format and clang-tidy over the sources that people write (not the generated ones).
 
-usage: lint.py --build BUILD_DIR --clang-tidy PROGRAM [--jobs N] [--quick] [FILE ...]
+usage: lint.py --build BUILD_DIR [--clang-tidy PROGRAM] [--jobs N] [--quick] [FILE ...]
 
 BUILD_DIR needs compile_commands.json and the generated headers. What passed once is not looked at again while neither the file, nor a
 header of the project, nor the configuration changed: its stamp is kept in BUILD_DIR/lint.
@@ -11,15 +11,20 @@ import argparse
 import concurrent.futures
 import hashlib
 import json
+import os
 import pathlib
+import re
+import shlex
 import subprocess
 import sys
 
+from linters import exempt_files, python_tool
 from source_tree import files
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 CLANG_FORMAT = "clang-format-19"
-SECONDS_PER_FILE_MAX = 300
+SECONDS_PER_UNIT_MAX = 1200
+HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}
 # The commands are g++'s: clang takes them but for these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
 # The static analyzer takes most of the time of a file: it follows fewer paths, and calls of small functions alone.
@@ -39,45 +44,64 @@ def headers_digest():
     return digest.hexdigest()
 
 
-def tidy_one(command, source, headers, stamps):
-    stamp = stamps / (str(source).replace("/", "_") + ".ok")
-    digest = hashlib.sha256((ROOT / source).read_bytes() + f"{headers} {command}".encode()).hexdigest()
+def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: bool) -> list[tuple[list[pathlib.Path], list[str]]]:
+    """(sources, compiler flags) of each clang-tidy run: the wanted sources of each unity file together, or one by one."""
+    units, left = [], set(wanted)
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        main_file = pathlib.Path(entry["file"])
+        members = re.findall(r'#include "(.+)"', main_file.read_text()) if main_file.parent.name == "Unity" else [main_file]
+        sources = [path for member in members if (path := pathlib.Path(member).resolve()) in left]
+        left.difference_update(sources)
+        words = shlex.split(entry["command"])
+        flags = words[1:words.index("-o")]
+        units += [(sources, flags)] if unified and sources else [([source], flags) for source in sources]
+    return sorted(units, key=lambda unit: -len(unit[0]))
+
+
+def tidy_one(command, sources, flags, headers, stamps):
+    name = str(sources[0].relative_to(ROOT)).replace("/", "_")
+    stamp = stamps / (name + ".ok")
+    digest = hashlib.sha256(b"".join(source.read_bytes() for source in sources) + f"{headers} {command}".encode()).hexdigest()
     if stamp.exists() and stamp.read_text() == digest:
         return True, ""
-    run = subprocess.run([*command, str(source)], cwd=ROOT, capture_output=True, text=True,
-                         timeout=SECONDS_PER_FILE_MAX, check=False)
+    main_file = sources[0]
+    if len(sources) > 1:
+        main_file = stamps / f"UnifiedSource_{name}"  # only under this name does the static analyzer examine included sources
+        main_file.write_text("".join(f'#include "{source}"  // NOLINT(bugprone-suspicious-include)\n' for source in sources))
+    run = subprocess.run([*command, str(main_file), "--", *flags], cwd=ROOT, capture_output=True, text=True,
+                         timeout=SECONDS_PER_UNIT_MAX, check=False, env={**os.environ, **HUGE_PAGES})
     if run.returncode == 0:
         stamp.write_text(digest)
-    return run.returncode == 0, run.stdout
+    return run.returncode == 0, run.stdout or (run.stderr if run.returncode else "")
 
 
 def main():
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--build", type=pathlib.Path, required=True)
-    options.add_argument("--clang-tidy", required=True, help="version 22 or later: earlier ones take three times as long")
+    options.add_argument("--clang-tidy", help="default: the one from PyPI. Version 22 or later: earlier ones take three times as long")
     options.add_argument("--jobs", type=int, default=2)
-    options.add_argument("--quick", action="store_true", help="the static analyzer looks less deep: a third of the time")
+    options.add_argument("--quick", action="store_true", help="check each folder as one unit, with a shallower static analysis")
     options.add_argument("file", nargs="*", help="these alone (default: all)")
     given = options.parse_args()
 
     build = given.build.resolve()
     stamps = build / "lint"
     stamps.mkdir(exist_ok=True)
-    commands = json.loads((build / "compile_commands.json").read_text())
-    compiled = {pathlib.Path(entry["file"]).resolve() for entry in commands}
     written = [path for path in files(ROOT, ".h", ".cc") if not given.file or str(path) in given.file]
-    to_tidy = [path for path in written if (ROOT / path) in compiled and not path.name.endswith(("_test.cc", "_bench.cc")) and not path.name.startswith("test_")]
+    exempt = exempt_files()
+    units = translation_units(build, {ROOT / path for path in written if str(path) not in exempt}, given.quick)
+    to_tidy = [source for sources, _ in units for source in sources]
     if not to_tidy:
         print("clang-tidy: no source of the project is in compile_commands.json; build first")
         return 1
 
     well_formed, format_text = format_findings(written)
     print(format_text, end="")
-    command = [given.clang_tidy, "--quiet", "-p", str(build), *EXTRA, *(QUICK if given.quick else [])]
+    command = [given.clang_tidy or python_tool("clang-tidy"), "--quiet", f"--config-file={ROOT}/.clang-tidy", *EXTRA, *(QUICK if given.quick else [])]
     headers, bad = headers_digest(), 0
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
-        for good, text in pool.map(lambda source: tidy_one(command, source, headers, stamps), to_tidy):
-            print(text, end="")
+        for good, text in pool.map(lambda unit: tidy_one(command, *unit, headers, stamps), units):
+            print(text, end="", flush=True)
             bad += not good
     print(f"clang-format: {len(written)} files, {'clean' if well_formed else 'run ./dev format'}; clang-tidy: {len(to_tidy)} files, {bad} with findings")
     return 0 if well_formed and bad == 0 else 1

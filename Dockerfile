@@ -1,0 +1,20 @@
+FROM debian:bookworm-slim AS build
+WORKDIR /src
+COPY . .
+RUN ./dev package
+
+FROM debian:bookworm-slim
+COPY --from=build /src/build/packages/*.deb /tmp/
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends /tmp/*.deb \
+ && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
+ && useradd --uid 1000 --no-create-home braid \
+ && install -d -o braid -g root -m 775 /var/lib/kafka/data
+COPY packaging/docker-run /etc/kafka/docker/run
+USER 1000
+ENV KAFKA_HTTP_LISTENER=0.0.0.0:9404
+EXPOSE 9092 9404
+VOLUME /var/lib/kafka/data
+STOPSIGNAL SIGTERM
+HEALTHCHECK --interval=10s --start-period=60s CMD braid health || exit 1
+CMD ["/etc/kafka/docker/run"]

@@ -1,0 +1,9 @@
+// linters.py installs the packages into the build folder.
+const js = require("../../build/tools/node/node_modules/@eslint/js");
+const globals = require("../../build/tools/node/node_modules/globals");
+
+module.exports = [
+  js.configs.recommended,
+  { files: ["broker/**"], languageOptions: { globals: globals.browser } },
+  { files: ["compat-tests/**"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+];

@@ -1,0 +1,22 @@
+# What `cmake --install` installs, and the .deb and tarball that `./dev package` builds from it.
+install(TARGETS braid RUNTIME DESTINATION bin)
+install(FILES braid.1 DESTINATION share/man/man1)
+install(FILES braid.service DESTINATION lib/systemd/system)
+install(FILES server.properties DESTINATION share/braid)
+install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
+install(FILES ../README.md DESTINATION share/doc/braid)
+install(DIRECTORY ../docs DESTINATION share/doc/braid)
+# Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
+install(FILES server.properties DESTINATION /etc/braid COMPONENT debian EXCLUDE_FROM_ALL)
+
+set(CPACK_GENERATOR DEB TGZ)
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/per_generator.cmake)
+set(CPACK_PACKAGE_CONTACT "Braid maintainers")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Message broker for Kafka clients with one shared commit log")
+set(CPACK_PACKAGE_FILE_NAME braid-${PROJECT_VERSION}-linux-${CMAKE_SYSTEM_PROCESSOR})
+set(CPACK_STRIP_FILES ON)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION net)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/conffiles)
+include(CPack)
