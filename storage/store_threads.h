@@ -28,7 +28,7 @@ namespace braid::storage {
 ///       finish()
 ///
 /// While a group is on its way the next gathers: nobody waits on purpose, no timer is on the way to an acknowledgement,
-/// and a wake-up is paid for only by who finds the other asleep (docs/decisions/store_threads.md).
+/// and a wake-up is paid for only by who finds the other asleep (docs/decisions/storage.md).
 ///
 /// Made, used and stopped on the lane.
 class StoreThreads {

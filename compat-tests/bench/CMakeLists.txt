@@ -1,4 +1,4 @@
-# Run by ./dev bench broker; see docs/measurements/README.md.
+# Run by ./dev bench broker; see docs/performance.md.
 if(BRAID_TESTS)
   braid_program(bench_floor
     SOURCES bench_floor.cc inbox.cc

@@ -9,7 +9,7 @@
 #include "storage/bench/report.h"
 #include "storage/bench/workspace.h"
 
-/// What ./dev bench broker measures, a group each; what and why: docs/measurements/README.md.
+/// What ./dev bench broker measures, a group each; what and why: docs/performance.md.
 namespace braid::bench {
 
 /// Sizes of a run: small ones for everyday use, or those that the goals name.

@@ -15,7 +15,7 @@ namespace braid::storage {
 /// The few files that are open out of the many that exist: the least recently used one is closed for the next. No file
 /// is held per partition.
 ///
-/// Any thread: a mutex guards the table, never a call to the disk (docs/decisions/consume_queue_files.md).
+/// Any thread: a mutex guards the table, never a call to the disk (docs/decisions/storage.md).
 class OpenFiles {
  public:
   /// `files` outlives it. At most `files_max` > 0 are kept open; one more a thread while it uses a file that was closed

@@ -1,6 +1,6 @@
 // UpdateFeatures, key 57, versions 0-2: levels of features are raised or lowered, all of them or none.
 //
-// - Every feature has one level here (docs/decisions/feature_levels.md): an update to it succeeds and changes nothing.
+// - Every feature has one level here (docs/decisions/metadata.md): an update to it succeeds and changes nothing.
 // - Else INVALID_UPDATE_VERSION for the whole, with why: an unknown feature or upgrade type, another level.
 // - 0 has no upgrade type: it raises. Up to 1 a success names each feature.
 #include "broker/api/handlers.h"
