@@ -77,4 +77,4 @@ braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 braid_script_test(broker.key_table_generator
   COMMAND ${Python3_EXECUTABLE} -B -m unittest discover -s ${CMAKE_CURRENT_SOURCE_DIR}/config -p *_test.py)
 braid_script_test(broker.key_table_in_docs_is_current
-  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/config/generate_key_table.py check ${PROJECT_SOURCE_DIR}/docs/operating.md)
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/config/generate_key_table.py check ${PROJECT_SOURCE_DIR}/docs)

@@ -54,7 +54,7 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.footer(
       "A key's value comes from --override, else the environment, else the file, else it is the\n"
       "default. The variable KAFKA_KEY_NAME sets key.name ('.' is _, '_' is __, '-' is ___).\n"
-      "All keys: --print-config, and docs/operating.md.\n\n"
+      "All keys: --print-config, and docs/configuration.md.\n\n"
       "Exit codes: 0 stopped as asked, 1 failed or stopped in haste, 2 bad usage or configuration.");
 }
 

@@ -1,9 +1,9 @@
-"""Turns the key facts (kafka_keys.tsv, braid_keys.tsv, effects.tsv, topic_keys.tsv) into C++ tables, and into those of docs/operating.md.
+"""Turns the key facts (kafka_keys.tsv, braid_keys.tsv, effects.tsv, topic_keys.tsv) into C++ tables, and into the reference pages.
 
   generate_key_table.py cpp OUT.cc             writes the source of config_keys()
   generate_key_table.py resources OUT.cc       writes the source of topic_keys() and its kin, each from its NAME_keys.tsv
-  generate_key_table.py docs OPERATING.md      rewrites the tables between their marks
-  generate_key_table.py check OPERATING.md     fails when a table is not current
+  generate_key_table.py docs DOCS_FOLDER       rewrites the tables between their marks
+  generate_key_table.py check DOCS_FOLDER      fails when a table is not current
 """
 
 import pathlib
@@ -80,7 +80,7 @@ def cpp_row(row):
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
     effect = "kRefused" if row["effect"].startswith("refused") else "kActs" if row["effect"] else "kNone"
     flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["own"]))
-    about = row["effect"] or "known and checked, without an effect yet"
+    about = row["effect"] or "accepted and validated, but has no effect"
     return (f"    {{{cpp_string(row['key'])}, ConfigType::{enumerator(row['type'])}, {cpp_default(row['default'])}, {cpp_string(rule)}, "
             f"Importance::{enumerator(row['importance'])}, UpdateMode::{enumerator(row['update_mode'])}, Effect::{effect}, {flags},\n"
             f"     {cpp_string(about)}}},")
@@ -156,23 +156,13 @@ def docs_row(row):
     return f"| `{row['key']}` | {row['type'].lower()} | {cell(default)} | {cell(rule)} | {cell(row['effect'])} |"
 
 
-def docs_table(keys):
-    """Two tables: the keys that do something, then the others that are known and checked."""
-    head = "| key | type | default | values | what it does |\n| --- | --- | --- | --- | --- |"
-    acting = "\n".join(docs_row(row) for row in keys if row["effect"])
-    others = "\n".join(docs_row(row).rsplit("|", 2)[0] + "|" for row in keys if not row["effect"])
-    return f"""{BEGIN_MARK}
-### Keys that act
-
-{head}
-{acting}
-
-### Keys that are known and checked, and have no effect yet
-
-| key | type | default | values |
-| --- | --- | --- | --- |
-{others}
-{END_MARK}"""
+def docs_table(keys, effective=True):
+    """The table of the broker keys that have an effect, or of those that have none."""
+    lines = ["| key | type | default | values | description |", "| --- | --- | --- | --- | --- |"]
+    lines += [docs_row(row) for row in keys if bool(row["effect"]) == effective]
+    if not effective:
+        lines = [line.rsplit("|", 2)[0] + "|" for line in lines]
+    return "\n".join([BEGIN_MARK, *lines, END_MARK])
 
 
 def topic_docs_table(rows, acting):
@@ -186,7 +176,7 @@ def topic_docs_table(rows, acting):
         lines.append(docs_row({**row, "effect": ", ".join(brokers)}) + f" {cell(about)} |")
     table = "\n".join(lines)
     return f"""{TOPIC_BEGIN_MARK}
-| key | type | default | values | the broker's key | what it does |
+| key | type | default | values | broker default | description |
 | --- | --- | --- | --- | --- | --- |
 {table}
 {TOPIC_END_MARK}"""
@@ -212,6 +202,11 @@ def with_tables(text):
     return with_part(text, BEGIN_MARK, END_MARK, docs_table(read_keys()))
 
 
+def with_ignored_table(text):
+    """The document with the current table of keys that have no effect."""
+    return with_part(text, BEGIN_MARK, END_MARK, docs_table(read_keys(), effective=False))
+
+
 def run(arguments):
     if len(arguments) != 2 or arguments[0] not in ("cpp", "resources", "docs", "check"):
         raise Fault(__doc__)
@@ -222,12 +217,12 @@ def run(arguments):
     if action == "cpp":
         path.write_text(cpp_source(read_keys()), encoding="utf-8")
         return
-    text = path.read_text(encoding="utf-8")
-    wanted = with_tables(text)
-    if action == "docs":
-        path.write_text(wanted, encoding="utf-8")
-    elif wanted != text:
-        raise Fault(f"{path}: a table of keys is not current; run: python3 broker/config/generate_key_table.py docs docs/operating.md")
+    for page, update in ((path / "configuration.md", with_tables), (path / "configuration_ignored.md", with_ignored_table)):
+        text = page.read_text(encoding="utf-8")
+        if action == "docs":
+            page.write_text(update(text), encoding="utf-8")
+        elif update(text) != text:
+            raise Fault(f"{page} is out of date; run: python3 broker/config/generate_key_table.py docs docs")
 
 
 if __name__ == "__main__":

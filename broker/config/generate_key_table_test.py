@@ -62,6 +62,11 @@ class Facts(unittest.TestCase):
         self.assertIn("| `b.ms` | long | `1` |  |  | no effect yet: goes |\n", text)
         self.assertNotIn("c.ms", text)
 
+    def test_each_key_is_in_one_of_the_two_tables(self):
+        keys = self.read(row("a") + row("b"), effects="a\t-\tacts\n")
+        self.assertEqual(table.docs_table(keys).splitlines()[3:-1], ["| `a` | int | `1` | [1,...] | acts |"])
+        self.assertEqual(table.docs_table(keys, effective=False).splitlines()[3:-1], ["| `b` | int | `1` | [1,...] |"])
+
     def test_the_projects_own_facts_are_consistent(self):
         self.assertGreater(len(table.read_keys()), 380)
 

@@ -1,4 +1,4 @@
-"""The pages of monitoring: what is on them, that docs/operating.md says the same, and how the HTTP server is bounded."""
+"""The pages of monitoring: what is on them, that docs/metrics.md says the same, and how the HTTP server is bounded."""
 
 import contextlib
 import http.client
@@ -15,7 +15,7 @@ from group_calls import GroupClient
 from records_on_the_wire import create_topic, delete_topic, fetch, fetch_request, produce, record_batch
 from wire import Client, api_versions
 
-OPERATING = pathlib.Path(__file__).resolve().parents[2] / "docs" / "operating.md"
+METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
 ON = {"http.listener": "127.0.0.1:0"}
 SAMPLE = re.compile(r'^([a-z_]\w*)(?:\{(.*)\})? (\S+)$')
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
@@ -205,10 +205,10 @@ class Metrics(unittest.TestCase):
             served = scrape(broker, "/metrics?detail=partition")
         expected = [f"| `{name}` | {kind} | {', '.join(sorted(served.labels.get(name, ())))} | {served.helps[name]} |"
                     for name, kind in served.types.items()]
-        text = OPERATING.read_text(encoding="utf-8")
+        text = METRICS_PAGE.read_text(encoding="utf-8")
         table = text.split("<!-- metrics: begin -->\n")[1].split("<!-- metrics: end -->")[0].strip().splitlines()[2:]
         self.maxDiff = None
-        self.assertEqual(table, expected, "copy the lines that are served into docs/operating.md")
+        self.assertEqual(table, expected, "copy the lines that are served into docs/metrics.md")
 
 
 class Health(unittest.TestCase):
