@@ -106,10 +106,8 @@ inline constexpr std::size_t kRecycledReplyBytesMax = 16 * 1024;
 /// more. Below it the way there and back costs as much as the work.
 inline constexpr std::size_t kCompressedOnLoopBytesMax = 64 * 1024;
 
-/// What one fetch takes of the memory for fetches at most is half of what is left, but this much in any case; and what
-/// one that finds nothing left waits for.
-inline constexpr std::size_t kFetchShareBytesMin = 1024 * 1024;
-inline constexpr std::size_t kFetchWaitBytes = 64 * 1024;
+/// The smallest share of the fetch memory that a fetch is offered, and what it queues for when none is left.
+inline constexpr std::size_t kFetchShareBytesMin = 64 * 1024;
 
 /// A fetch that waits longer looks so often whether its client is still there: it may ask for weeks, and leave.
 inline constexpr std::int64_t kFetchClientLookMs = 5'000;

@@ -12,6 +12,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
+#include "storage/read_budget.h"
 #include "storage/reservation.h"
 #include "storage/types.h"
 
@@ -100,10 +101,13 @@ struct ReadPlan {
 };
 
 /// Whole batches in offset order; the first may begin before the requested offset. They point into `memory`.
+/// Offsets may have gaps (compaction): the first batch is the first that ends after the requested offset.
 struct ReadBatches {
   protocol::RecycledBytes memory;
   protocol::RecycledVector<ByteView> batches;
+  bool limited = false;  // read_many() left batches out to stay within a limit
 };
+using ReadResults = protocol::RecycledVector<Result<ReadBatches>>;
 
 /// What a step of the writer found to do.
 enum class Step : std::uint8_t { kIdle, kWorked };
@@ -162,6 +166,9 @@ class LogStore {
   /// when its place in the log has to be found anew: ask again when a chore has finished. A later one only ends the
   /// read. stale_read when there was a cut since, offset_out_of_range when the offset was trimmed away.
   virtual Result<ReadBatches> read(const ReadPlan& plan) = 0;
+  /// Any thread. Like read() for each plan, but returns only the batches that the budget admits, and lets the store
+  /// merge the I/O of different partitions. There is one result for each plan.
+  virtual ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
   /// Where to begin reading for the first record with this timestamp or a later one: at or before its batch, and not
   /// far before. The end if surely none. Never waits for the disk.
   virtual Offset find_time(PartitionId partition, std::int64_t timestamp) const = 0;

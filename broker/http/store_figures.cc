@@ -33,7 +33,7 @@ class Turn {
 
 void add_partition(const Shard& shard, const Partition& partition, MetricsSnapshot& snapshot) {
   const storage::PartitionView view = shard.view(partition);
-  const std::int32_t in_sync_min = partition.settings().in_sync_replicas_min;
+  const std::int32_t in_sync_min = std::min(partition.settings().in_sync_replicas_min, kReplicas);
   const bool under_min_isr = in_sync_min > kReplicas;
   const bool at_min_isr = in_sync_min == kReplicas;
   ++snapshot.partition_count;

@@ -51,7 +51,7 @@ asio::awaitable<std::string> MetadataLog::start(std::string_view cluster_id_if_n
 }
 
 asio::awaitable<Result<void>> MetadataLog::open_log(std::string_view cluster_id_if_new) {
-  if (const auto stored = shard_.store().find(log_id(), QueueId{0})) {
+  if (const auto stored = shard_.find_stored(log_id(), QueueId{0})) {
     log_ = &shard_.open(*stored, std::string(kMetadataTopic), log_settings());
     if (const auto replayed = replay_all(); replayed.has_error()) co_return replayed.error();
   }
@@ -80,8 +80,8 @@ Result<void> MetadataLog::replay_all() {
   Offset next = view.start;
   const Offset end = view.end;
   while (next < end) {
-    TRY(const storage::ReadPlan plan, shard_.store().plan_read(log_->place().stored, {next, end, kMetadataReadBytes}));
-    TRY(const storage::ReadBatches read, shard_.store().read(plan));
+    TRY(const storage::ReadPlan plan, shard_.plan_read(*log_, {next, end, kMetadataReadBytes}));
+    TRY(const storage::ReadBatches read, shard_.read(plan));
     if (read.batches.empty()) return make_error_code(StorageErrc::corrupt);
     for (const protocol::ByteView bytes : read.batches) {
       const protocol::RecordBatch batch(bytes);
@@ -108,7 +108,7 @@ asio::awaitable<Result<void>> MetadataLog::make_agree() {
   for (const auto& topic : image->by_id) {
     const protocol::Uuid& id = topic->id;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (const auto stored = shard_.store().find(id, QueueId{index})) {
+      if (const auto stored = shard_.find_stored(id, QueueId{index})) {
         const Partition& opened = shard_.open(*stored, topic->name, topic->settings);
         if (const std::int32_t epoch = opened.leader_epoch().value; epoch > 0)
           leader_epochs_.emplace(std::pair{id, index}, epoch);
@@ -118,17 +118,8 @@ asio::awaitable<Result<void>> MetadataLog::make_agree() {
       }
     }
   }
-  for (const storage::PartitionId stored : shard_.store().partitions()) {
-    const storage::PartitionView view = shard_.store().view(stored);
-    if (view.topic == log_id() || shard_.find(view.topic, view.queue.value) != nullptr) continue;
-    while (true) {
-      const auto removed = shard_.store().remove(stored);
-      if (removed.has_value()) break;
-      if (!is_not_yet(removed.error())) co_return removed.error();
-      co_await shard_.moved();
-    }
-  }
-  co_return protocol::ok();
+  const auto removed = co_await shard_.remove_unopened();
+  co_return removed;
 }
 
 std::int32_t MetadataLog::leader_epoch(const protocol::Uuid& topic, std::int32_t partition) const {
@@ -143,9 +134,7 @@ Result<LogPosition> MetadataLog::append(std::span<const MetadataRecord> records)
   for (const MetadataRecord& record : records)
     values.push_back({.timestamp = now.milliseconds, .key = {}, .value = protocol::ByteView(record), .headers = {}});
   TRY(const protocol::Bytes batch, protocol::build_batch({}, values, compressor_, kMetadataBatchBytesMax));
-  TRY(storage::Reservation room,
-      shard_.store().reserve(shard_.store().entry_bytes(batch.size()), storage::Purpose::kEssential));
-  const storage::Appended appended = shard_.append(*log_, batch, now, room);
+  TRY(const storage::Appended appended, shard_.append_internal(*log_, batch, now, storage::Purpose::kEssential));
   bytes_since_compaction_ += static_cast<std::int64_t>(batch.size());
   if (compacting_) return appended.end_position;  // it says what is so already
   for (const MetadataRecord& record : records)
@@ -162,7 +151,7 @@ void MetadataLog::compact_if_worth_it() {
 
 bool MetadataLog::renew() {
   {
-    const auto room = shard_.store().reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
+    const auto room = shard_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
     // Twice, for the heads of batches and entries. What does not fit into one file is tried piece by piece.
     if (room.has_error() && room.error() != make_error_code(StorageErrc::too_large)) return false;
   }
@@ -171,7 +160,7 @@ bool MetadataLog::renew() {
 }
 
 std::size_t MetadataLog::piece_of(std::span<const MetadataRecord> records) const {
-  const auto bytes_max = static_cast<std::size_t>(shard_.store().file_bytes()) / 4;
+  const auto bytes_max = static_cast<std::size_t>(shard_.file_bytes()) / 4;
   std::size_t bytes = 0;
   std::size_t count = 0;
   while (count < std::min(kMetadataRecordsAtOnceMax, records.size())) {

@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
+#include <vector>
 
 #include "broker/partition/partition.h"
 #include "protocol/base/clock.h"
@@ -17,10 +19,9 @@ class ProducerKeeper {
   ProducerKeeper(storage::LogStore& store, std::int64_t expiration_ms) : store_(store), expiration_ms_(expiration_ms) {}
 
   enum class Patience : std::uint8_t { kWaits, kGoesOn };
-  /// Of a partition that was opened and not served yet: what the store kept, then the headers of all batches behind it.
-  /// Waits for the disk. Batches that are damaged are left out. False: the partition's queue is being built anew, and
-  /// whoever waits should ask again.
-  bool restore(Partition& partition, protocol::WallTime now, Patience patience);
+  /// Restores partitions that are not served yet, from their stored state and the batches after it. Waits for the disk.
+  /// With kWaits, returns those whose queues are being rebuilt, to be tried again later.
+  std::vector<Partition*> restore(std::span<Partition* const> partitions, protocol::WallTime now, Patience patience);
 
   void set_expiration(std::int64_t expiration_ms) { expiration_ms_ = expiration_ms; }
 

@@ -8,6 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -102,8 +103,8 @@ Partition& Shard::open(storage::PartitionId stored, std::string topic_name,
   const storage::LeaderEpoch epoch = view.epochs.empty() ? storage::LeaderEpoch{0} : view.epochs.back().epoch;
   by_index[index] =
       std::make_unique<Partition>(topic.shared, Partition::Place{view.queue.value, stored}, view.end, epoch);
-  if (!producer_keeper_.restore(*by_index[index], age_now(), ProducerKeeper::Patience::kWaits))
-    unrestored_.push_back(by_index[index].get());
+  if (view.start < view.end || !view.kept_state.empty()) unrestored_.push_back(by_index[index].get());
+  ++topic.open_count;
   ++partition_count_;
   return *by_index[index];
 }
@@ -117,12 +118,23 @@ asio::awaitable<void> Shard::restore_producers() {
   const protocol::Instant end = clock_.now() + kQueueRebuildWaitMax;
   while (!unrestored_.empty() && !failed_) {
     const auto patience = clock_.now() < end ? ProducerKeeper::Patience::kWaits : ProducerKeeper::Patience::kGoesOn;
-    if (producer_keeper_.restore(*unrestored_.back(), age_now(), patience)) {
-      unrestored_.pop_back();
-    } else {
+    unrestored_ = producer_keeper_.restore(unrestored_, age_now(), patience);
+    if (!unrestored_.empty()) co_await moved();
+  }
+}
+
+asio::awaitable<Result<void>> Shard::remove_unopened() {
+  for (const storage::PartitionId stored : store_.partitions()) {
+    const storage::PartitionView found = store_.view(stored);
+    if (find(found.topic, found.queue.value) != nullptr) continue;
+    while (true) {
+      const auto removed = store_.remove(stored);
+      if (removed.has_value()) break;
+      if (removed.error() != make_error_code(storage::StorageErrc::not_yet)) co_return removed.error();
       co_await moved();
     }
   }
+  co_return protocol::ok();
 }
 
 Result<LogPosition> Shard::create(const storage::PartitionSpec& spec, std::shared_ptr<const TopicSettings> settings) {
@@ -140,7 +152,7 @@ Result<LogPosition> Shard::remove(Partition& partition) {
   partition.removed();
   graves_.push_back({std::move(place), position});
   --partition_count_;
-  if (std::ranges::all_of(by_index, [](const auto& each) { return each == nullptr; })) topics_.erase(topic);
+  if (--topic->second.open_count == 0) topics_.erase(topic);
   tell_writer_soon();
   return position;
 }
@@ -190,6 +202,29 @@ storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, 
   if (settings.flush.topic_interval) sync_by(partition, *settings.flush.topic_interval);
   tell_writer_soon();
   return appended;
+}
+
+Result<storage::Appended> Shard::append_internal(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
+                                                 storage::Purpose purpose) {
+  TRY(storage::Reservation reservation, reserve(store_.entry_bytes(batch.size()), purpose));
+  return append(partition, batch, now, reservation);
+}
+
+Result<storage::ReadPlan> Shard::plan_read(const Partition& partition, const storage::ReadRequest& request) {
+  return store_.plan_read(partition.place().stored, request);
+}
+
+void Shard::report_read_error(const Partition& partition, Offset offset, const boost::system::error_code& error) {
+  const auto suppressed = read_error_rate_.admit(clock_.now());
+  if (!suppressed) return;
+  std::string cause = error.message();
+  if (error == make_error_code(storage::StorageErrc::corrupt)) cause = "the stored batch is corrupt or unreadable";
+  if (error == make_error_code(storage::StorageErrc::not_yet)) cause = "the partition's index is being rebuilt";
+  log(LogLevel::kError, "partition", "cannot read records: " + cause,
+      {{"topic", partition.topic().name},
+       {"partition", std::to_string(partition.place().index)},
+       {"offset", std::to_string(offset.value)},
+       {"suppressed", std::to_string(*suppressed)}});
 }
 
 Shard::LogFigures Shard::log_figures() const {

@@ -8,10 +8,13 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "broker/logging/log_rate.h"
 #include "broker/partition/ack_queue.h"
 #include "broker/partition/deadlines.h"
 #include "broker/partition/partition.h"
@@ -44,7 +47,9 @@ class Shard {
   ~Shard();
 
   Lane& lane() { return lane_; }
+  /// Not for handlers, coordinators or metadata: they use the functions below.
   storage::LogStore& store() { return store_; }
+  std::int64_t file_bytes() const { return store_.file_bytes(); }
   const protocol::Clock& clock() const { return clock_; }
 
   /// Starts the store's threads. Until then it is not on any loop, and the caller acts as the lane.
@@ -55,11 +60,17 @@ class Shard {
 
   // -- partitions
 
-  /// One that the store has. Its high watermark is its end: what is found at a start is durable. What is known of its
-  /// producers is read again, which waits for the disk; restore_producers() before it is served.
+  /// One that the store has. Its high watermark is its end: what is found at a start is durable. Call
+  /// restore_producers() before it is served.
   Partition& open(storage::PartitionId stored, std::string topic_name, std::shared_ptr<const TopicSettings> settings);
-  /// Waits for queues that are built anew, for kQueueRebuildWaitMax at most, and reads again what could not be read
-  /// when their partitions were opened.
+  /// Finds a partition in the store, whether or not it is open.
+  std::optional<storage::PartitionId> find_stored(const storage::TopicId& topic, storage::QueueId queue) const {
+    return store_.find(topic, queue);
+  }
+  /// Removes the stored partitions that were not opened. Fails with disk_full or failed.
+  boost::asio::awaitable<protocol::Result<void>> remove_unopened();
+  /// Restores the producer state of all opened partitions. Waits for the disk, and for at most kQueueRebuildWaitMax
+  /// for queues that are being rebuilt.
   boost::asio::awaitable<void> restore_producers();
   /// Those of all partitions that the topic has.
   void set_settings(const storage::TopicId& topic, std::shared_ptr<const TopicSettings> settings);
@@ -87,12 +98,31 @@ class Shard {
 
   // -- appending
 
+  /// Reserves space in the log. Fails with not_yet (retry later), disk_full, too_large or failed.
+  protocol::Result<storage::Reservation> reserve(std::size_t bytes, storage::Purpose purpose) {
+    return store_.reserve(bytes, purpose);
+  }
+  /// Reserves space for a batch that the broker built, and appends it. Fails like reserve().
+  protocol::Result<storage::Appended> append_internal(Partition& partition, protocol::ByteView batch,
+                                                      protocol::WallTime now, storage::Purpose purpose);
   /// The batch is valid, the reservation suffices. Its records become visible when they are as durable as the topic
   /// asks.
   storage::Appended append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
                            storage::Reservation& reservation);
   /// Moves the log start; visible when it is synced. offset_out_of_range, not_yet, disk_full, failed.
   protocol::Result<storage::LogPosition> trim(Partition& partition, storage::Offset start);
+
+  // -- reading; LogStore states the contracts
+
+  protocol::Result<storage::ReadPlan> plan_read(const Partition& partition, const storage::ReadRequest& request);
+  /// Any thread.
+  protocol::Result<storage::ReadBatches> read(const storage::ReadPlan& plan) { return store_.read(plan); }
+  /// Any thread.
+  storage::ReadResults read_many(std::span<const storage::ReadPlan> plans, storage::ReadBudget budget) {
+    return store_.read_many(plans, budget);
+  }
+  /// Logs a failed read, at a limited rate because clients retry.
+  void report_read_error(const Partition& partition, storage::Offset offset, const boost::system::error_code& error);
 
   // -- waiting
 
@@ -151,6 +181,7 @@ class Shard {
   };
   struct Topic {
     std::vector<std::unique_ptr<Partition>> by_index;  // null: none
+    std::size_t open_count = 0;
     std::shared_ptr<PartitionedTopic> shared;
   };
   class Told;
@@ -176,6 +207,7 @@ class Shard {
   AckQueue synced_queue_;
   std::deque<std::unique_ptr<RoomWaiter>> room_waiters_;
   std::vector<Told*> moved_waiters_;
+  LogRate read_error_rate_;
   TopicCounters counters_;
   storage::DurationHistogram appends_us_{storage::kDurationFirstEndUs};
   storage::LogPosition appended_;  // the end of what was appended last

@@ -46,6 +46,12 @@ class Layers(PlantedTree):
                 self.assertEqual(len(self.rules(layers.check, f"{lower}/a.cc", f'#include "{upper}/b.h"\n')), 1)
         self.assertIn("no place", self.rules(layers.check, "broker/unlisted/a.cc", '#include "broker/limits.h"\n')[0])
 
+    def test_handlers_do_not_call_the_store(self):
+        for line in ["node.shard.store().read(plan);\n", "void read(storage::LogStore& store);\n"]:
+            for path, findings in [("broker/api/data/a.cc", 1), ("broker/metadata/a.cc", 1), ("broker/partition/a.cc", 0)]:
+                with self.subTest(path=path, line=line):
+                    self.assertEqual(len(self.rules(layers.check, path, line)), findings)
+
     def test_the_outside_world_is_out_of_reach(self):
         for path, header in [("protocol/wire/a.cc", "<fstream>"), ("protocol/messages/a.h", "<spdlog/spdlog.h>"), ("storage/commitlog/a.cc", "<boost/asio.hpp>")]:
             with self.subTest(path=path):

@@ -40,6 +40,9 @@ OUTSIDE = {
     "protocol/": re.compile(r"<(fstream|filesystem|iostream|thread|mutex|sys/socket\.h|unistd\.h|fcntl\.h|spdlog/.*|boost/asio.*)>"),
     "storage/": re.compile(r"<(iostream|sys/socket\.h|spdlog/.*|boost/asio.*)>"),
 }
+# These folders append and read through broker/partition, never through the store itself.
+ABOVE_THE_STORE = ("broker/api/", "broker/coordinator/", "broker/metadata/", "broker/net/")
+STORE_USE = re.compile(r"\bLogStore\b|(\.|->)store\(\)")
 FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^(protocol|storage)/bench/|^compat-tests/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
 
@@ -93,10 +96,17 @@ def check_include(path, number, quoted, angled):
     return None
 
 
+def bypasses_partition(path: str, line: str) -> bool:
+    """Whether a line of code uses the store from a folder that must not."""
+    return path.startswith(ABOVE_THE_STORE) and not FOR_TESTS.search(path) and bool(STORE_USE.search(line.split("//")[0]))
+
+
 def check(root):
     findings, sources = [], files(root, ".h", ".cc")
     for path in sources:
         for number, text in lines(root, path):
+            if bypasses_partition(str(path), text):
+                findings.append(Finding(path, number, "do not call LogStore here: go through broker/partition"))
             match = INCLUDE.match(text)
             if match:
                 finding = check_include(path, number, match.group(1), match.group(2))

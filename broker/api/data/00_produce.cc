@@ -8,6 +8,7 @@
 //   OUT_OF_ORDER_SEQUENCE_NUMBER, an older epoch INVALID_PRODUCER_EPOCH.
 // - acks 1 and -1 are answered when the high watermark has passed the records: they are on the disk (flush.mode=sync)
 //   or written (async). acks 0 has no answer; any error closes the connection. Others: INVALID_REQUIRED_ACKS.
+// - min.insync.replicas is capped at the number of replicas, as in Kafka, so a single replica always satisfies it.
 // - When the log has no room for now the request waits in the order of arrival, and its connection is not read on.
 // - A compressed batch above 64 KiB is checked by a worker; what comes behind it on its connection waits until it is
 //   appended, not until it is durable.

@@ -2,7 +2,8 @@
 //
 // - Answered at once when there is enough (min_bytes), when any partition has an error or another history than the
 //   client, or when the client does not want to wait; else when enough became readable, or max_wait_ms has passed.
-//   Bytes are counted up to the high watermark.
+//   Bytes are counted up to the high watermark; a partition that has more than its limit counts with that limit. A
+//   full response is never delayed.
 // - Whole batches only, the first of them the one that holds the offset. The first batch of the first partition that
 //   has any comes whatever the limits; apart from it max_bytes, the partition's bytes and fetch.max.bytes hold
 //   (KIP-74).

@@ -246,7 +246,7 @@ TEST(FetchMemory, IsWaitedForWhenThereIsNone) {
   EXPECT_EQ(decoded(node.answer(), 12).partitions.at(0).values, std::vector<std::string>{"a"});
 }
 
-TEST(FetchMemory, IsNotWaitedForBeyondMaxWait) {
+TEST(FetchMemory, IsWaitedForOnlyForALimitedTime) {
   TestNode node;
   create_topic(node, "t");
   store(node, {"a"});

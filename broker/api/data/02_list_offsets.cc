@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/data/partition_reads.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/partition/partition_reads.h"
 #include "broker/partition/time_lookup.h"
 #include "protocol/messages/02_list_offsets.h"
 
@@ -77,10 +77,10 @@ void tell(const protocol::Result<std::optional<TimedRecord>>& found, Told& told)
 
 asio::awaitable<void> look_up_time(Node& node, const protocol::Uuid topic, const std::int64_t timestamp, Told& told) {
   if (timestamp == kMaxTimestamp) {
-    const auto greatest = co_await find_greatest_time(node, topic, told.partition_index);
+    const auto greatest = co_await find_greatest_time(node.shard, node.workers, topic, told.partition_index);
     tell(greatest, told);
   } else {
-    const auto found = co_await find_time(node, topic, told.partition_index, timestamp);
+    const auto found = co_await find_time(node.shard, node.workers, topic, told.partition_index, timestamp);
     tell(found, told);
   }
 }

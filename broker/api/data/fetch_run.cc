@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
-#include <cstring>
 #include <utility>
 
 #include "broker/api/error_map.h"
 #include "broker/limits.h"
 #include "broker/partition/epoch_end.h"
+#include "broker/partition/limits.h"
 #include "broker/partition/partition_errc.h"
-#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -20,22 +19,9 @@ using protocol::BrokerId;
 using protocol::ErrorCode;
 using protocol::FetchResponse;
 using protocol::RecycledVector;
-using storage::Offset;
-using storage::StorageErrc;
 
 constexpr std::int16_t kStorageErrorFrom = 6;
 constexpr std::int16_t kLeaderHintsFrom = 16;
-
-/// The batches of a read, moved together: they lay between the headers of their entries.
-protocol::RecycledBytes joined(storage::ReadBatches&& read) {
-  std::size_t at = 0;
-  for (const protocol::ByteView batch : read.batches) {
-    std::memmove(read.memory.data() + at, batch.data(), batch.size());
-    at += batch.size();
-  }
-  read.memory.resize(at);
-  return std::move(read.memory);
-}
 
 }  // namespace
 
@@ -48,7 +34,8 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       session_(std::move(session)),
       complete_(complete),
       limits_(limits),
-      deadline_(serving.clock.now() + std::chrono::milliseconds(limits.wait_ms_max)),
+      arrived_at_(serving.clock.now()),
+      reader_(serving.shard, serving.workers),
       timer_(serving.shard.lane().loop()) {}
 
 void FetchRun::start() {
@@ -57,26 +44,13 @@ void FetchRun::start() {
 }
 
 void FetchRun::look() {
-  forget_found();
-  short_of_memory_ = false;
-  bool waits_for_disk = false;
-  for (FetchedPartition& partition : session_->news()) {
-    if (!complete_ && allowance_ >= 0 && found_bytes_ + planned_bytes_ >= allowance_ && !found_.empty()) break;
-    Found found = look_at(partition);
-    if (found.plan && found.plan->from_memory) {
-      read(node_.shard.store(), found, static_cast<std::size_t>(std::max<std::int64_t>(0, allowance_ - found_bytes_)),
-           found_bytes_ == 0);
-      found_bytes_ += static_cast<std::int64_t>(found.memory.size());
-    } else if (found.plan) {
-      waits_for_disk = true;
-    }
-    found_.push_back(std::move(found));
-  }
-  if (waits_for_disk) {
-    read_on_a_worker();
-  } else {
-    decide();
-  }
+  for (FetchedPartition& partition : session_->news()) found_.push_back(look_at(partition));
+  changed_during_read_ = false;
+  short_of_memory_ = !reader_.empty() && !take_share();
+  if (reader_.empty() || short_of_memory_) return decide();
+  session_->on_news = [this](std::size_t /*bytes*/) { changed_during_read_ = true; };
+  reader_.read(std::min(share_.bytes(), static_cast<std::size_t>(limits_.bytes_max)),
+               [self = shared_from_this()] { self->decide(); });
 }
 
 void FetchRun::resolve(FetchedPartition& partition) const {
@@ -103,7 +77,9 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
   found.start = view.start.value;
-  if (found.diverging.epoch < 0 && of.position.from < partition->high_watermark()) found.held_back = !plan(found);
+  if (found.diverging.epoch < 0 && of.position.from < partition->high_watermark())
+    found.read =
+        reader_.add(*partition, of.position.from, static_cast<std::size_t>(std::max(0, of.position.bytes_max)));
   return found;
 }
 
@@ -128,87 +104,41 @@ ErrorCode FetchRun::check(const FetchedPartition& of, const storage::PartitionVi
   return ErrorCode::kNone;
 }
 
-/// The offset was in range: if it is no more, records are being deleted, and nobody may hear of that before it is
-/// durable. Nothing is found, and whoever asks again is told.
-ErrorCode FetchRun::code_of(const boost::system::error_code& error) {
-  return error == make_error_code(StorageErrc::offset_out_of_range) ? ErrorCode::kNone : to_kafka(error);
-}
-
-bool FetchRun::plan(Found& found) {
-  if (allowance_ < 0 && !take_share()) return false;
-  const std::int64_t left = allowance_ - found_bytes_ - planned_bytes_;
-  const bool first = found_bytes_ == 0 && planned_bytes_ == 0;
-  if (left <= 0 && !first) return false;
-  const FetchedPartition& of = *found.of;
-  const auto bytes_max =
-      static_cast<std::size_t>(std::max<std::int64_t>(0, std::min<std::int64_t>(left, of.position.bytes_max)));
-  auto planned = node_.shard.store().plan_read(of.partition()->place().stored,
-                                               {of.position.from, of.partition()->high_watermark(), bytes_max});
-  if (planned.has_error()) {
-    found.error = code_of(planned.error());
-    return true;
-  }
-  if (!planned->from_memory) planned_bytes_ += std::max<std::int64_t>(1, static_cast<std::int64_t>(bytes_max));
-  found.plan = *std::move(planned);
-  return true;
-}
-
-/// Any thread: touches nothing but `found`. The first batch of the first partition that has one comes whole, whatever
-/// the limits (KIP-74); apart from it they hold.
-void FetchRun::read(storage::LogStore& store, Found& found, std::size_t bytes_left, bool first) {
-  const std::size_t bytes_max = std::min(bytes_left, found.plan->request.bytes_max);
-  auto read = store.read(*found.plan);
-  found.plan.reset();
-  if (read.has_error()) {
-    found.stale = read.error() == make_error_code(StorageErrc::stale_read);
-    if (!found.stale) found.error = code_of(read.error());
-    return;
-  }
-  while (!read->batches.empty()) {
-    std::size_t bytes = 0;
-    for (const protocol::ByteView batch : read->batches) bytes += batch.size();
-    if (bytes <= bytes_max || (first && read->batches.size() == 1)) break;
-    read->batches.pop_back();
-    found.held_back = true;
-  }
-  found.memory = joined(*std::move(read));
-}
-
-void FetchRun::read_on_a_worker() {
-  node_.workers.run(
-      [self = shared_from_this(), &loop = node_.shard.lane().loop(), &store = node_.shard.store()]() mutable {
-        for (Found& found : self->found_) {
-          if (!found.plan) continue;
-          const std::int64_t left = std::max<std::int64_t>(0, self->allowance_ - self->found_bytes_);
-          read(store, found, static_cast<std::size_t>(left), self->found_bytes_ == 0);
-          self->found_bytes_ += static_cast<std::int64_t>(found.memory.size());
-        }
-        asio::post(loop, [back = std::move(self)] { back->decide(); });
-      });
-}
-
+// The first fetch may take half of the memory. The fraction shrinks with what is left, so that many concurrent or
+// stalled consumers make responses smaller long before anyone has to queue.
 bool FetchRun::take_share() {
   ByteBudget& budget = node_.fetch_bytes;
-  const std::size_t left = budget.limit_bytes() - std::min(budget.limit_bytes(), budget.used_bytes());
-  const std::size_t most = std::max(kFetchShareBytesMin, left / 2);
-  const auto wanted = static_cast<std::size_t>(std::max<std::int64_t>(1, limits_.bytes_max));
-  const std::size_t taken = short_of_memory_ ? 0 : budget.take_up_to(std::min(wanted, most));
-  short_of_memory_ = taken == 0;
-  if (short_of_memory_) return false;
-  share_ = ByteShare(budget, taken);
-  allowance_ = std::min(limits_.bytes_max, static_cast<std::int64_t>(taken));
-  return true;
+  const auto left = static_cast<double>(budget.limit_bytes() - std::min(budget.limit_bytes(), budget.used_bytes()));
+  const auto fair = static_cast<std::size_t>(left * left / (2 * static_cast<double>(budget.limit_bytes())));
+  const std::size_t wanted = std::min(static_cast<std::size_t>(limits_.bytes_max), reader_.requested_bytes());
+  const std::size_t taken = budget.take_up_to(std::clamp<std::size_t>(wanted, 1, std::max(kFetchShareBytesMin, fair)));
+  if (share_.bytes() == 0) share_ = ByteShare(budget, 0);
+  share_.add(taken);
+  return share_.bytes() > 0;
 }
 
 void FetchRun::forget_found() {
   found_.clear();
-  found_bytes_ = planned_bytes_ = 0;
+  reader_.clear();
   share_.reset();
-  allowance_ = -1;
+}
+
+protocol::Instant FetchRun::deadline() const {
+  const std::chrono::milliseconds requested(limits_.wait_ms_max);
+  return arrived_at_ + (short_of_memory_ ? std::max(requested, kFetchMemoryWaitMin) : requested);
 }
 
 void FetchRun::decide() {
-  share_.become(static_cast<std::size_t>(found_bytes_));
+  session_->on_news = nullptr;
+  for (Found& found : found_) {
+    if (!found.read) continue;
+    FetchReader::Outcome& outcome = reader_.outcome(*found.read);
+    found.error = to_kafka(outcome.error);
+    found.memory = std::move(outcome.records);
+    found.held_back = outcome.has_more;
+    found.stale = outcome.stale;
+  }
+  share_.become(reader_.read_bytes());
   if (may_answer()) {
     answer();
   } else {
@@ -217,13 +147,15 @@ void FetchRun::decide() {
 }
 
 bool FetchRun::may_answer() const {
-  return must_answer_ || !node_.fetch_sessions.may_wait() || limits_.wait_ms_max <= 0 || session_->empty() ||
-         found_bytes_ >= limits_.bytes_min || node_.shard.failed() || node_.clock.now() >= deadline_ ||
+  const bool has_enough =
+      reader_.must_respond() || std::cmp_greater_equal(reader_.available_bytes(), limits_.bytes_min);
+  return must_answer_ || !node_.fetch_sessions.may_wait() || session_->empty() || (has_enough && !short_of_memory_) ||
+         node_.shard.failed() || node_.clock.now() >= deadline() ||
          std::ranges::any_of(found_, [](const Found& found) { return found.ends_waiting(); });
 }
 
 void FetchRun::wait() {
-  missing_bytes_ = limits_.bytes_min - found_bytes_;
+  missing_bytes_ = limits_.bytes_min - static_cast<std::int64_t>(reader_.available_bytes());
   // What was looked at and is as the client knows it is no news any more: thousands of quiet partitions cost nothing
   // from here on.
   for (const Found& found : found_)
@@ -232,16 +164,16 @@ void FetchRun::wait() {
   node_.fetch_sessions.waits(*this);
   session_->on_news = [this](std::size_t bytes) { got_news(bytes); };
   wake_in_time();
-  if (std::ranges::any_of(found_, &Found::stale)) got_news(0);
+  if (changed_during_read_ || std::ranges::any_of(found_, &Found::stale)) got_news(0);
   if (short_of_memory_) wait_for_memory();
   forget_found();  // it is read again: meanwhile it is in nobody's way
 }
 
 void FetchRun::wake_in_time() {
-  timer_.expires_at(std::min(deadline_, node_.clock.now() + std::chrono::milliseconds(kFetchClientLookMs)));
+  timer_.expires_at(std::min(deadline(), node_.clock.now() + std::chrono::milliseconds(kFetchClientLookMs)));
   timer_.async_wait([self = shared_from_this()](const boost::system::error_code& error) {
     if (error || !self->waiting_) return;
-    if (self->node_.clock.now() >= self->deadline_ || self->promise_.is_pointless()) return self->end_waiting();
+    if (self->node_.clock.now() >= self->deadline() || self->promise_.is_pointless()) return self->end_waiting();
     self->wake_in_time();
   });
 }
@@ -250,12 +182,15 @@ void FetchRun::wait_for_memory() {
   ByteBudget& budget = node_.fetch_bytes;
   if (waits_for_memory_ || budget.waiting_count() >= kFetchesInLineMax) return;
   waits_for_memory_ = true;
-  budget.wait(kFetchWaitBytes, 0, node_.shard.lane().loop(), [weak = weak_from_this(), &budget] {
-    budget.give_back(kFetchWaitBytes);
+  budget.wait(kFetchShareBytesMin, 0, node_.shard.lane().loop(), [weak = weak_from_this(), &budget] {
+    ByteShare granted(budget, kFetchShareBytesMin);
     const auto self = weak.lock();
     if (!self) return;
     self->waits_for_memory_ = false;
-    if (self->waiting_) self->got_news(0);
+    if (!self->waiting_) return;
+    self->share_ = std::move(granted);  // returning it would send this fetch to the back of the queue
+    self->stop_waiting();
+    self->look();
   });
 }
 
@@ -314,13 +249,21 @@ FetchResponse::NodeEndpoint FetchRun::own_endpoint() const {
   return self;
 }
 
+/// Whether the partition changed while a worker was reading.
+bool FetchRun::is_outdated(const Found& found) const {
+  if (!changed_during_read_) return false;
+  const Partition* const partition = found.of->partition();
+  return partition == nullptr || partition->high_watermark().value != found.high_watermark ||
+         node_.shard.view(*partition).start.value != found.start;
+}
+
 void FetchRun::settle(const Found& found) {
   FetchedPartition& of = *found.of;
   of.told_high_watermark = found.high_watermark;
   of.told_start = found.start;
   if (!found.memory.empty() || found.ends_waiting()) {
     session_->to_the_end(of);
-  } else if (!found.held_back && !found.stale) {
+  } else if (!found.held_back && !found.stale && !is_outdated(found)) {
     session_->no_news(of);
   }
 }

@@ -9,6 +9,7 @@
 
 #include "broker/api/node.h"
 #include "broker/api/request.h"
+#include "broker/partition/fetch_reader.h"
 #include "broker/partition/fetch_session.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
@@ -52,10 +53,10 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     std::int64_t start = -1;
     protocol::FetchResponseEpochEndOffset diverging;
     protocol::FetchResponseLeaderIdAndEpoch leader;  // as the client should know it; unset: it does
-    std::optional<storage::ReadPlan> plan;
-    protocol::RecycledBytes memory;  // whole batches, one behind the other
-    bool held_back = false;          // there is more, but no room for it in this answer
-    bool stale = false;              // the partition changed under the read
+    std::optional<std::size_t> read;                 // its index in the FetchReader
+    protocol::RecycledBytes memory;                  // whole batches, one behind the other
+    bool held_back = false;                          // there is more, but no room for it in this answer
+    bool stale = false;                              // the partition changed under the read
 
     bool ends_waiting() const { return error != protocol::ErrorCode::kNone || diverging.epoch >= 0; }
   };
@@ -64,16 +65,12 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void resolve(FetchedPartition& partition) const;
   Found look_at(FetchedPartition& partition);
   protocol::ErrorCode check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const;
-  static protocol::ErrorCode code_of(const boost::system::error_code& error);
-  /// Takes bytes for a plan from the answer's allowance; false: there are none left.
-  bool plan(Found& found);
   /// Takes what there is of the memory for fetches; false: nothing.
   bool take_share();
   void wait_for_memory();
   void forget_found();
-  static void read(storage::LogStore& store, Found& found, std::size_t bytes_left, bool first);
-  void read_on_a_worker();
   void decide();
+  protocol::Instant deadline() const;
   bool may_answer() const;
   void wait();
   void wake_in_time();
@@ -83,6 +80,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   bool to_be_told(const Found& found) const;
   protocol::FetchResponsePartitionData told(const Found& found) const;
   protocol::FetchResponseNodeEndpoint own_endpoint() const;
+  bool is_outdated(const Found& found) const;
   void settle(const Found& found);
   void count(const Found& found) const;
 
@@ -93,14 +91,13 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   const std::shared_ptr<FetchSession> session_;
   const bool complete_;
   const FetchLimits limits_;
-  const protocol::Instant deadline_;
+  const protocol::Instant arrived_at_;
   protocol::RecycledVector<Found> found_;
-  ByteShare share_;               // of the memory for fetches, from the first plan of a look on
-  std::int64_t allowance_ = -1;   // bytes that this look may find; negative: not taken yet
+  FetchReader reader_;
+  ByteShare share_;  // of the memory for fetches
+  bool changed_during_read_ = false;
   bool short_of_memory_ = false;  // this look had to leave something out for that
   bool waits_for_memory_ = false;
-  std::int64_t found_bytes_ = 0;
-  std::int64_t planned_bytes_ = 0;
   std::int64_t missing_bytes_ = 0;  // before it is worth looking again
   bool waiting_ = false;
   bool looks_soon_ = false;

@@ -19,8 +19,6 @@ using protocol::ErrorCode;
 using protocol::MutableBytes;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
-using storage::Durability;
-using storage::LogPosition;
 using storage::StorageErrc;
 
 constexpr std::int16_t kZstdFrom = 7;
@@ -194,10 +192,6 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
   if (acks != kAcksNone && acks != kAcksLeader && acks != kAcksAll) return part.refuse(ErrorCode::kInvalidRequiredAcks);
   if (is_internal_topic(part.image->name) && !from_admin_) return part.refuse(ErrorCode::kInvalidTopicException);
   const TopicSettings& settings = *part.image->settings;
-  constexpr std::int32_t kInSyncReplicas = 1;
-  if (acks == kAcksAll && settings.in_sync_replicas_min > kInSyncReplicas)
-    return part.refuse(ErrorCode::kNotEnoughReplicas);
-
   protocol::BatchRules rules = settings.rules;
   rules.now = now_;
   rules.zstd_allowed = head_.version >= kZstdFrom;
@@ -244,33 +238,21 @@ void ProduceRun::refuse_all(ErrorCode why) {
 
 bool ProduceRun::append() {
   Shard& shard = node_->shard;
-  std::size_t bytes = 0;
+  ProduceAppender appender(shard, now_);
   for (const ProducePart& part : parts_)
-    if (part.good()) bytes += shard.store().entry_bytes(part.batch.size());
-  storage::Reservation room;
-  if (bytes > 0) {
-    if (shard.failed()) {
-      refuse_all(ErrorCode::kKafkaStorageError);
-    } else {
-      auto reserved = shard.store().reserve(bytes, storage::Purpose::kProduce);
-      if (reserved.has_value()) {
-        room = *std::move(reserved);
-      } else if (reserved.error() == make_error_code(StorageErrc::not_yet)) {
-        return false;
-      } else {
-        refuse_all(to_kafka(reserved.error()));
-      }
-    }
+    if (part.good()) appender.expect(part.batch);
+  if (const auto reserved = appender.reserve(); reserved.has_error()) {
+    if (reserved.error() == make_error_code(StorageErrc::not_yet)) return false;
+    refuse_all(to_kafka(reserved.error()));
   }
-  Awaited awaited;
   for (ProducePart& part : parts_) {
-    if (part.good()) append_part(part, room, awaited);
+    if (part.good()) append_part(part, appender);
     if (!is_refused_for_contents(part)) continue;
     if (const Partition* const partition = find_partition(part))
       part.log_start_offset = shard.view(*partition).start.value;
   }
   count();
-  answer(awaited);
+  answer(appender);
   return true;
 }
 
@@ -287,56 +269,28 @@ void ProduceRun::count() const {
   }
 }
 
-void ProduceRun::Awaited::add(Durability durability, LogPosition position) {
-  LogPosition& place = durability == Durability::kSynced ? synced : written;
-  place = std::max(place, position);
-}
-
-void ProduceRun::append_part(ProducePart& part, storage::Reservation& room, Awaited& awaited) {
-  Shard& shard = node_->shard;
+void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
   Partition* const partition = part.partition = find_partition(part);
-  if (partition == nullptr) {  // removed meanwhile, or being made
-    part.log_append_time_ms = -1;
-    return part.refuse(ErrorCode::kUnknownTopicOrPartition);
-  }
-  const Durability durability = partition->settings().durability;
-  const auto producer = ProducerBatch::of(protocol::RecordBatch(part.batch));
-  if (producer) {
-    const auto judged = shard.producers(*partition).judge(*producer);
-    if (judged.has_error()) {
-      part.log_append_time_ms = -1;
-      return part.refuse(to_kafka(judged.error()));
-    }
-    if (judged->has_value()) {  // a retry waits for the same as the first try
-      part.base_offset = (*judged)->base.value;
-      part.log_append_time_ms = (*judged)->timestamp_max;
-      part.log_start_offset = shard.view(*partition).start.value;
-      return awaited.add(durability, (*judged)->end_position);
-    }
-  }
-  const storage::Appended appended = shard.append(*partition, part.batch, now_, room);
-  if (producer) partition->producers().stored(*producer, appended.base, appended.end_position, shard.age_now());
-  for (TopicCounters* const counters : {&shard.counters(), &partition->counters()}) {
-    counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);
-    counters->bytes_in += part.batch.size();
-  }
-  part.base_offset = appended.base.value;
-  part.log_start_offset = shard.view(*partition).start.value;
-  awaited.add(durability, appended.end_position);
+  if (partition == nullptr) return part.refuse(ErrorCode::kUnknownTopicOrPartition);  // deleted, or being created
+  const auto stored = appender.append(*partition, part.batch);
+  if (stored.has_error()) return part.refuse(to_kafka(stored.error()));
+  part.base_offset = stored->base.value;
+  part.log_append_time_ms = stored->original_timestamp.value_or(part.log_append_time_ms);
+  part.log_start_offset = node_->shard.view(*partition).start.value;
 }
 
-void ProduceRun::answer(const Awaited& awaited) {
+void ProduceRun::answer(const ProduceAppender& appender) {
   if (request_->acks == kAcksNone) {
     const auto bad = std::ranges::find_if(parts_, [](const ProducePart& part) { return !part.good(); });
     if (bad == parts_.end()) return promise_.complete(NoReply{});
     return promise_.complete(Refusal{"a Produce with acks=0 failed: " + std::string(protocol::name(bad->error))});
   }
   Shard& shard = node_->shard;
-  HeldReply& held = HeldReply::hold(std::move(promise_), head_, make_reply(), kProduceInstead, 2);
+  HeldReply& held =
+      HeldReply::hold(std::move(promise_), head_, make_reply(), kProduceInstead, ProduceAppender::kAcknowledgements);
   if (request_->acks == kAcksAll && request_->timeout_ms >= 0)
     shard.deadlines().add(held, shard.clock().now() + std::chrono::milliseconds(request_->timeout_ms));
-  shard.await(Durability::kWritten, awaited.written, held);
-  shard.await(Durability::kSynced, awaited.synced, held);
+  appender.await(held);
 }
 
 Reply ProduceRun::make_reply() const {

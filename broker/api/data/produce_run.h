@@ -12,6 +12,7 @@
 #include "broker/api/loop_tools.h"
 #include "broker/api/node.h"
 #include "broker/api/request.h"
+#include "broker/partition/produce_appender.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/records/batch_validation.h"
 
@@ -67,13 +68,8 @@ class ProduceRun {
   Partition* find_partition(const ProducePart& part) const;
   void count() const;
 
-  struct Awaited {
-    storage::LogPosition written;
-    storage::LogPosition synced;
-    void add(storage::Durability durability, storage::LogPosition position);
-  };
-  void append_part(ProducePart& part, storage::Reservation& room, Awaited& awaited);
-  void answer(const Awaited& awaited);
+  void append_part(ProducePart& part, ProduceAppender& appender);
+  void answer(const ProduceAppender& appender);
   Reply make_reply() const;
 
   Node* node_;

@@ -60,7 +60,7 @@ GroupCoordinator::GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& 
       topics_(topics),
       workers_(workers),
       config_(config),
-      settings_(settings_from(config, shard.store().file_bytes())),
+      settings_(settings_from(config, shard.file_bytes())),
       timer_(shard.lane().loop()),
       expiry_timer_(shard.lane().loop()) {}
 

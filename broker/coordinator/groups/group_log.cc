@@ -103,8 +103,7 @@ Result<std::size_t> GroupLog::append_some(std::span<const GroupRecord> records, 
   const protocol::WallTime now = shard_.clock().wall_now();
   TRY_DO(make_batch(records.first(count), now));
   const protocol::ByteView batch = tools_.batch;
-  TRY(storage::Reservation room, shard_.store().reserve(shard_.store().entry_bytes(batch.size()), purpose));
-  const storage::Appended appended = shard_.append(partition_, batch, now, room);
+  TRY(const storage::Appended appended, shard_.append_internal(partition_, batch, now, purpose));
   end_position_ = appended.end_position;
   RecordPlace place{appended.base.value, written_bytes_};
   for (const GroupRecord& record : records.first(count)) {

@@ -25,7 +25,7 @@ asio::awaitable<void> GroupLog::load(Workers& workers, std::function<bool(std::s
   Offset next = shard_.view(partition_).start;
   const Offset end = shard_.view(partition_).end;
   while (next < end) {
-    auto plan = shard_.store().plan_read(partition_.place().stored, {next, end, kGroupLoadBytes});
+    auto plan = shard_.plan_read(partition_, {next, end, kGroupLoadBytes});
     if (plan.has_error() && is_not_yet(plan.error())) {
       co_await shard_.moved();
       continue;
@@ -35,7 +35,7 @@ asio::awaitable<void> GroupLog::load(Workers& workers, std::function<bool(std::s
       break;
     }
     Result<storage::ReadBatches> read = storage::ReadBatches{};
-    const auto read_it = [&read, &plan, &store = shard_.store()] { read = store.read(*plan); };  // this may end first
+    const auto read_it = [&read, &plan, &shard = shard_] { read = shard.read(*plan); };  // this may end first
     co_await workers.finish(shard_.lane().loop(), read_it);
     if (read.has_error() && is_not_yet(read.error())) {
       co_await shard_.moved();

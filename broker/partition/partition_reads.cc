@@ -1,4 +1,4 @@
-#include "broker/api/data/partition_reads.h"
+#include "broker/partition/partition_reads.h"
 
 #include <algorithm>
 #include <limits>
@@ -17,14 +17,14 @@ using storage::StorageErrc;
 
 /// The greatest time for which the store does not rule out that a record has it or a later one; negative: it does so
 /// for all. Never waits for the disk.
-std::int64_t greatest_possible_time(Node& node, const Partition& partition) {
+std::int64_t greatest_possible_time(Shard& shard, const Partition& partition) {
   const storage::PartitionId stored = partition.place().stored;
-  const Offset end = node.shard.view(partition).end;
+  const Offset end = shard.view(partition).end;
   std::int64_t low = -1;
   std::int64_t high = std::numeric_limits<std::int64_t>::max() - 1;  // no record has it; high - low fits
   while (high - low > 1) {
     const std::int64_t middle = low + (high - low) / 2;
-    (node.shard.store().find_time(stored, middle) < end ? low : high) = middle;
+    (shard.store().find_time(stored, middle) < end ? low : high) = middle;
   }
   return low;
 }
@@ -37,38 +37,45 @@ bool takes_long(const storage::ReadBatches& read) {
 
 }  // namespace
 
-asio::awaitable<Result<storage::ReadBatches>> read_batches(Node& node, storage::ReadPlan plan) {
-  if (plan.from_memory) co_return node.shard.store().read(plan);
+asio::awaitable<Result<storage::ReadBatches>> read_batches(Shard& shard, Workers& workers, const Partition& partition,
+                                                           storage::ReadRequest request) {
+  const auto plan = shard.plan_read(partition, request);
+  if (plan.has_error()) co_return plan.error();
+  if (plan->from_memory) co_return shard.read(*plan);
   Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_it = [&] { read = node.shard.store().read(plan); };
-  co_await node.workers.finish(node.shard.lane().loop(), read_it);
+  const auto read_it = [&] { read = shard.read(*plan); };
+  co_await workers.finish(shard.lane().loop(), read_it);
   co_return read;
 }
 
-asio::awaitable<Result<std::optional<TimedRecord>>> find_time(Node& node, protocol::Uuid topic, std::int32_t partition,
-                                                              std::int64_t timestamp) {
+asio::awaitable<Result<std::optional<TimedRecord>>> find_time(Shard& shard, Workers& workers, protocol::Uuid topic,
+                                                              std::int32_t partition, std::int64_t timestamp) {
   protocol::Decompressor decompressor;
   Offset next{0};
   bool begun = false;
   while (true) {
-    Partition* const of = node.shard.find(topic, partition);
+    Partition* const of = shard.find(topic, partition);
     if (of == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
-    const Offset start = node.shard.view(*of).start;
+    const Offset start = shard.view(*of).start;
     const Offset end = of->high_watermark();
-    if (!begun) next = node.shard.store().find_time(of->place().stored, timestamp);
+    if (!begun) next = shard.store().find_time(of->place().stored, timestamp);
     begun = true;
     next = std::max(next, start);
     if (next >= end) co_return std::optional<TimedRecord>{};
-    auto plan = node.shard.store().plan_read(of->place().stored, {next, end, kTimeLookupReadBytes, timestamp});
-    if (plan.has_error()) co_return plan.error();
-    const auto read = co_await read_batches(node, *std::move(plan));
+    const storage::ReadRequest request{next, end, kTimeLookupReadBytes, timestamp};
+    const auto read = co_await read_batches(shard, workers, *of, request);
     if (read.has_error() && read.error() == make_error_code(StorageErrc::stale_read)) continue;
+    // Records were deleted or the read failed; only the latter is worth a log line.
+    if (read.has_error() && read.error() != make_error_code(StorageErrc::offset_out_of_range)) {
+      if (const Partition* const failed = shard.find(topic, partition))
+        shard.report_read_error(*failed, next, read.error());
+    }
     if (read.has_error()) co_return read.error();
     if (read->batches.empty()) co_return std::optional<TimedRecord>{};
     Result<std::optional<TimedRecord>> found = std::optional<TimedRecord>{};
     const auto look = [&] { found = find_time(*read, timestamp, start, end, decompressor, next); };
     if (takes_long(*read)) {
-      co_await node.workers.finish(node.shard.lane().loop(), look);
+      co_await workers.finish(shard.lane().loop(), look);
     } else {
       look();
     }
@@ -79,16 +86,16 @@ asio::awaitable<Result<std::optional<TimedRecord>>> find_time(Node& node, protoc
 
 // Nearly always the first look finds it: the store's greatest time is that of a batch. If none of its records can be
 // seen (trimmed away, or not below the high watermark yet), what is left is halved with each look.
-asio::awaitable<Result<std::optional<TimedRecord>>> find_greatest_time(Node& node, protocol::Uuid topic,
-                                                                       std::int32_t partition) {
-  const Partition* const of = node.shard.find(topic, partition);
+asio::awaitable<Result<std::optional<TimedRecord>>> find_greatest_time(Shard& shard, Workers& workers,
+                                                                       protocol::Uuid topic, std::int32_t partition) {
+  const Partition* const of = shard.find(topic, partition);
   if (of == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
   std::optional<TimedRecord> greatest;
-  std::int64_t asked = greatest_possible_time(node, *of);
+  std::int64_t asked = greatest_possible_time(shard, *of);
   std::int64_t low = 0;  // greater than all that was found
   std::int64_t high = asked + 1;
   while (low < high) {
-    const auto found = co_await find_time(node, topic, partition, asked);
+    const auto found = co_await find_time(shard, workers, topic, partition, asked);
     if (found.has_error()) co_return found.error();
     if (*found) {
       greatest = *found;

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+namespace braid::broker {
+
+/// A fetch copies at most about this much from memory on the lane. More would delay appends, and goes to a worker.
+inline constexpr std::size_t kFetchOnLaneBytesMax = std::size_t{2} << 20;
+
+/// A round of a fetch plans this much beyond the response's limit, so that a rough estimate rarely costs another round.
+inline constexpr std::size_t kFetchRoundSlackBytes = std::size_t{64} << 10;
+
+/// A fetch that has records but no memory for them queues this long even if its max_wait_ms is shorter.
+inline constexpr std::chrono::milliseconds kFetchMemoryWaitMin{500};
+
+/// Restoring producers reads about this much at a time, shared among at most this many partitions.
+inline constexpr std::size_t kRestoreRoundBytes = std::size_t{8} << 20;
+inline constexpr std::size_t kRestorePartitionsMax = 4096;
+
+}  // namespace braid::broker

@@ -1,0 +1,48 @@
+#include "broker/partition/produce_appender.h"
+
+#include <algorithm>
+
+#include "protocol/records/record_batch.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+void ProduceAppender::expect(protocol::ByteView batch) { expected_bytes_ += shard_.store().entry_bytes(batch.size()); }
+
+protocol::Result<void> ProduceAppender::reserve() {
+  if (expected_bytes_ == 0) return protocol::ok();
+  if (shard_.failed()) return make_error_code(storage::StorageErrc::failed);
+  TRY(reservation_, shard_.reserve(expected_bytes_, storage::Purpose::kProduce));
+  return protocol::ok();
+}
+
+protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& partition, protocol::ByteView batch) {
+  const auto producer = ProducerBatch::of(protocol::RecordBatch(batch));
+  if (producer) {
+    TRY(const std::optional<RememberedBatch> original, shard_.producers(partition).judge(*producer));
+    if (original) {
+      require(partition, original->end_position);  // the original may not be durable yet
+      return Stored{original->base, original->timestamp_max};
+    }
+  }
+  const storage::Appended appended = shard_.append(partition, batch, now_, reservation_);
+  if (producer) partition.producers().stored(*producer, appended.base, appended.end_position, shard_.age_now());
+  for (TopicCounters* const counters : {&shard_.counters(), &partition.counters()}) {
+    counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);
+    counters->bytes_in += batch.size();
+  }
+  require(partition, appended.end_position);
+  return Stored{.base = appended.base};
+}
+
+void ProduceAppender::await(AckWaiter& waiter) const {
+  shard_.await(storage::Durability::kWritten, written_, waiter);
+  shard_.await(storage::Durability::kSynced, synced_, waiter);
+}
+
+void ProduceAppender::require(const Partition& partition, storage::LogPosition position) {
+  storage::LogPosition& required = partition.settings().durability == storage::Durability::kSynced ? synced_ : written_;
+  required = std::max(required, position);
+}
+
+}  // namespace braid::broker

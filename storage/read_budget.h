@@ -1,0 +1,29 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace braid::storage {
+
+/// The byte limit that the partitions of one read share, in order (KIP-74).
+struct ReadBudget {
+  std::size_t bytes_left = 0;
+  bool first_batch_exempt = true;  // the first batch of all may exceed every limit, so that a consumer makes progress
+
+  bool exhausted() const { return bytes_left == 0 && !first_batch_exempt; }
+
+  /// Admits the next batch of a partition that has `partition_bytes` so far. False ends that partition's read.
+  bool take(std::size_t batch_bytes, std::size_t partition_bytes, std::size_t partition_bytes_max) {
+    if (!std::exchange(first_batch_exempt, false)) {
+      // Kafka fills the rest of the response with a partial batch, so later partitions get nothing there either.
+      if (batch_bytes > bytes_left && partition_bytes > 0 && partition_bytes + bytes_left <= partition_bytes_max)
+        bytes_left = 0;
+      if (batch_bytes > bytes_left || partition_bytes + batch_bytes > partition_bytes_max) return false;
+    }
+    bytes_left -= std::min(bytes_left, batch_bytes);
+    return true;
+  }
+};
+
+}  // namespace braid::storage
