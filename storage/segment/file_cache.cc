@@ -1,0 +1,36 @@
+#include "storage/segment/file_cache.h"
+
+namespace braid::storage {
+
+std::size_t FileCache::open_count() const {
+  const std::lock_guard lock(mutex_);
+  return slots_.size();
+}
+
+Result<std::shared_ptr<File>> CachedFile::open() {
+  auto& slots = cache_.slots_;
+  if (const std::lock_guard lock(cache_.mutex_); slot_) {
+    slots.splice(slots.begin(), slots, *slot_);
+    return slots.front().file;
+  }
+  TRY(std::shared_ptr<File> file, cache_.files_.open(path_, {.mode = cache_.mode_}));
+  std::shared_ptr<File> evicted;  // closed after the mutex is released
+  const std::lock_guard lock(cache_.mutex_);
+  if (slot_) return (*slot_)->file;
+  slot_ = slots.insert(slots.begin(), {this, file});
+  if (slots.size() > cache_.open_max_) {
+    evicted = std::move(slots.back().file);
+    slots.back().owner->slot_.reset();
+    slots.pop_back();
+  }
+  return file;
+}
+
+void CachedFile::close() {
+  std::list<FileCache::Slot> closing;  // closed after the mutex is released
+  const std::lock_guard lock(cache_.mutex_);
+  if (slot_) closing.splice(closing.end(), cache_.slots_, *slot_);
+  slot_.reset();
+}
+
+}  // namespace braid::storage

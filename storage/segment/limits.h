@@ -1,0 +1,21 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+/// The bounds of storage/segment.
+namespace braid::storage {
+
+/// Index entries hold file positions and relative offsets as signed 32-bit integers.
+inline constexpr std::int64_t kSegmentSpanMax = INT32_MAX;
+
+/// Index entries are buffered up to this size, so that an index costs about one write per MiB of records.
+inline constexpr std::size_t kIndexBufferBytes = 2048;
+
+/// A seek reads this much at a time: enough to get from one index entry to the next at the default interval.
+inline constexpr std::size_t kSegmentSeekWindowBytes = 4096 + 512;
+
+/// Recovery and verification read this much at a time, on each of their threads.
+inline constexpr std::size_t kSegmentScanWindowBytes = std::size_t{256} << 10;
+
+}  // namespace braid::storage

@@ -1,0 +1,139 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "storage/log_store.h"
+#include "storage/segment/batch_scanner.h"
+#include "storage/segment/file_cache.h"
+#include "storage/segment/segment_format.h"
+#include "storage/segment/sparse_index.h"
+
+namespace braid::storage {
+
+/// The default of index.interval.bytes.
+inline constexpr std::int64_t kIndexIntervalBytes = 4096;
+
+/// A batch and its byte position in a .log file.
+struct LocatedBatch {
+  std::int64_t position = 0;
+  BatchSummary batch;
+};
+
+enum class SegmentRead : std::uint8_t {
+  kStopped,  // at a limit of the request, or before a corrupt batch
+  kReachedEnd,
+};
+
+struct SegmentRecovery {
+  std::int64_t truncated_bytes = 0;
+  bool reindexed = false;
+};
+
+/// Something wrong with a file.
+struct FileFinding {
+  std::string path;
+  std::string text;
+};
+
+/// One .log file with its .index and .timeindex, in Kafka's formats. Offsets increase and may have gaps.
+///
+/// A segment does not record how much of it is durable. Its owner takes info(), calls sync(), stores the info, and
+/// passes it to the constructor after a restart. To replace segments, the owner writes new ones under other names,
+/// stores the new list, and then removes the old ones.
+///
+/// One thread at a time may modify a segment, while any threads read or sync it. info() never waits for the disk.
+class Segment {
+ public:
+  /// Refers to existing files without opening them. `stem` is their path without the suffix; see segment_stem().
+  Segment(FileCache& cache, const std::string& stem, const SegmentInfo& known);
+  /// Creates empty files, replacing any of the same names. The directory must exist.
+  static Result<std::shared_ptr<Segment>> create(FileCache& cache, const std::string& stem, Offset base);
+
+  SegmentInfo info() const;
+  const std::string& log_path() const { return log_.path(); }
+
+  /// Appends whole batches at the offsets in their headers, which must not be below info().end. The segment must stay
+  /// within kSegmentSpanMax bytes and offsets. After an error nothing was appended and the call may be repeated.
+  Result<void> append(std::span<const ByteView> batches, std::int64_t index_interval_bytes = kIndexIntervalBytes);
+  /// Adds the maximum timestamp to the time index, where Kafka expects it in a rolled segment.
+  void seal();
+  /// What info() would be without the batches that end after `end`.
+  Result<SegmentInfo> prefix(Offset end);
+  /// Shrinks the files to a result of prefix(), or to an earlier info().
+  Result<void> truncate(const SegmentInfo& kept);
+  /// Unlinks the files. Later reads fail with stale_read.
+  Result<void> remove();
+
+  /// Makes the records durable, and the file names of a new segment. After a failure every later sync fails too.
+  Result<void> sync_log();
+  /// As sync_log, and also the indexes.
+  Result<void> sync();
+  /// For syncing many segments at once: flush() each, call FileSystem::sync_all, then pass the result to mark_synced().
+  Result<std::uint64_t> flush();
+  void mark_synced(std::uint64_t version);
+
+  /// Reconciles the files with info() after a restart; required before appending, not before reading. If `adopted` is
+  /// given, valid batches that follow without a gap are kept and passed to it. Any other trailing bytes are truncated,
+  /// and incomplete indexes are rebuilt. Fails with corrupt if the log is shorter than info() says.
+  Result<SegmentRecovery> recover(const std::function<void(const BatchSummary&)>& adopted = {});
+  /// Rebuilds both indexes from the log.
+  Result<void> reindex();
+  /// Checks every batch and index entry. Reports the first problem of each file.
+  std::vector<FileFinding> verify();
+
+  /// The first batch that ends after `from` and, if given, reaches `timestamp_min`.
+  Result<std::optional<LocatedBatch>> locate(Offset from, std::optional<std::int64_t> timestamp_min = {});
+  /// Adds verified batches to `out`, up to request.bytes_max in all; the first may be larger.
+  Result<SegmentRead> read(const ReadRequest& request, protocol::RecycledBytes& out);
+
+ private:
+  /// A batch boundary: all batches before `position` end at or below `offset`.
+  struct Cursor {
+    Offset offset;
+    std::int64_t position = 0;
+  };
+
+  Result<std::shared_ptr<File>> open_log();
+  void publish(const SegmentInfo& changed);
+  void index_batch(SegmentInfo& state, const BatchSummary& batch, std::int64_t interval_bytes);
+  void index_timestamp(SegmentInfo& state);
+  static void extend(SegmentInfo& state, const BatchSummary& batch);
+  static bool follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch);
+  Cursor seek(BatchScanner& scanner, Offset from);
+  Offset seek_time(std::int64_t timestamp);
+
+  FileSystem& files_;
+  const Offset base_;
+  CachedFile log_;
+  SparseIndex offsets_;
+  SparseIndex times_;
+  std::atomic<bool> removed_{false};
+  std::atomic<std::uint64_t> version_{0};  // counts modifications
+
+  mutable std::mutex mutex_;  // never held during a system call
+  SegmentInfo info_;
+  Cursor last_read_;  // a sequential reader continues here without an index lookup
+  std::uint64_t truncations_ = 0;
+
+  std::mutex sync_mutex_;  // the kernel reports a writeback error to only one of several concurrent fsyncs
+  std::uint64_t synced_version_ = 0;
+  bool names_synced_ = true;
+  bool sync_failed_ = false;
+};
+
+/// Segments in offset order that do not overlap.
+using SegmentList = std::vector<std::shared_ptr<Segment>>;
+
+/// Reads whole batches, starting with the first that ends after request.from. Fails only if that batch is unreadable; a
+/// later problem ends the read. Any thread.
+Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request);
+
+}  // namespace braid::storage

@@ -1,0 +1,103 @@
+// Finding and reading batches in a Segment.
+#include <algorithm>
+#include <iterator>
+
+#include "protocol/records/record_batch.h"
+#include "storage/errors.h"
+#include "storage/segment/limits.h"
+#include "storage/segment/segment.h"
+
+namespace braid::storage {
+
+/// The CRC does not cover the base offset, so it is checked against the neighbouring batch.
+bool Segment::follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch) {
+  return batch.end <= state.end && (state.has_gaps ? batch.base >= previous_end : batch.base == previous_end);
+}
+
+/// A place at or before the batch that holds `from`. If the index is unusable, that is the start of the file.
+Segment::Cursor Segment::seek(BatchScanner& scanner, Offset from) {
+  if (const std::lock_guard lock(mutex_); last_read_.offset == from) return last_read_;
+  if (from <= base_) return {base_, 0};
+  const auto found = offsets_.below(&SparseIndex::Entry::key, from.value - base_.value + 1);
+  if (found.has_error() || !found->last) return {base_, 0};
+  const auto batch = scanner.header_at(found->last->value);
+  if (batch.has_error() || !*batch || (*batch)->last().value - base_.value != found->last->key) return {base_, 0};
+  return {(*batch)->base, found->last->value};
+}
+
+/// An offset below which all timestamps are earlier. If the index is unusable, that is the base offset.
+Offset Segment::seek_time(std::int64_t timestamp) {
+  const auto found = times_.below(&SparseIndex::Entry::key, timestamp);
+  if (found.has_error() || !found->last) return base_;
+  const auto located = locate(Offset{protocol::add_delta(base_.value, found->last->value)});
+  if (located.has_error() || !*located || (*located)->batch.timestamp_max != found->last->key) return base_;
+  return (*located)->batch.end;
+}
+
+Result<std::optional<LocatedBatch>> Segment::locate(Offset from, std::optional<std::int64_t> timestamp_min) {
+  const SegmentInfo state = info();
+  const std::int64_t earliest = timestamp_min.value_or(INT64_MIN);
+  if (from >= state.end || state.timestamp_max < earliest) return std::optional<LocatedBatch>();
+  if (timestamp_min) from = std::max(from, seek_time(earliest));
+  TRY(const std::shared_ptr<File> file, open_log());
+  BatchScanner scanner(*file, state.bytes, kSegmentSeekWindowBytes);
+  for (Cursor at = seek(scanner, from); at.position < state.bytes;) {
+    TRY(const std::optional<BatchSummary> batch, scanner.header_at(at.position));
+    if (!batch || !follows(state, at.offset, *batch)) return make_error_code(StorageErrc::corrupt);
+    if (batch->end > from && batch->timestamp_max >= earliest) return std::optional(LocatedBatch{at.position, *batch});
+    at = {batch->end, at.position + batch->bytes};
+  }
+  if (!timestamp_min && state.bytes > 0) return make_error_code(StorageErrc::corrupt);  // the batches end too early
+  return std::optional<LocatedBatch>();
+}
+
+Result<SegmentRead> Segment::read(const ReadRequest& request, protocol::RecycledBytes& out) {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t truncations = truncations_;
+  lock.unlock();
+  TRY(const std::optional<LocatedBatch> first,
+      locate(request.from, out.empty() ? request.timestamp_min : std::nullopt));
+  if (!first) return SegmentRead::kReachedEnd;
+  const SegmentInfo state = info();
+  if (first->position >= state.bytes) return make_error_code(StorageErrc::stale_read);
+  const auto first_bytes = static_cast<std::size_t>(first->batch.bytes);
+  const std::size_t begin = out.size();
+  const std::size_t budget = request.bytes_max - std::min(request.bytes_max, begin);
+  if (first->batch.base >= request.end || (begin > 0 && first_bytes > budget)) return SegmentRead::kStopped;
+
+  TRY(const std::shared_ptr<File> file, open_log());
+  out.resize(begin + std::max(first_bytes, std::min(budget, static_cast<std::size_t>(state.bytes - first->position))));
+  const auto count = file->read(static_cast<std::uint64_t>(first->position), MutableBytes(out).subspan(begin));
+  ByteView rest = ByteView(out).subspan(begin, count.has_value() ? *count : 0);
+  Cursor at{first->batch.base, first->position};
+  while (const std::optional<BatchSummary> batch = summarize_batch(rest)) {
+    const auto size = static_cast<std::size_t>(batch->bytes);
+    if (size > rest.size() || batch->base >= request.end || !follows(state, at.offset, *batch) ||
+        !protocol::RecordBatch(rest.first(size)).crc_matches())
+      break;
+    at = {batch->end, at.position + batch->bytes};
+    rest = rest.subspan(size);
+  }
+  out.resize(begin + static_cast<std::size_t>(at.position - first->position));
+  if (count.has_error()) return count.error();
+  if (out.size() == begin) return make_error_code(StorageErrc::corrupt);
+  lock.lock();
+  if (truncations == truncations_) last_read_ = at;
+  return at.position == state.bytes ? SegmentRead::kReachedEnd : SegmentRead::kStopped;
+}
+
+Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request) {
+  ReadBatches result;
+  auto segment =
+      std::ranges::partition_point(segments, [&](const auto& each) { return each->info().end <= request.from; });
+  for (; segment != segments.end() && (*segment)->info().base < request.end; ++segment) {
+    const Result<SegmentRead> read = (*segment)->read(request, result.memory);
+    if (read.has_error() && result.memory.empty()) return read.error();
+    if (read.has_error() || *read == SegmentRead::kStopped) break;
+  }
+  for (ByteView rest = result.memory; !rest.empty(); rest = rest.subspan(result.batches.back().size()))
+    result.batches.push_back(rest.first(static_cast<std::size_t>(summarize_batch(rest)->bytes)));
+  return result;
+}
+
+}  // namespace braid::storage
