@@ -159,6 +159,19 @@ void walk(ByteView field, Tools& tools) {
   }
 }
 
+/// Whatever the input did to the reused contexts, the next client's valid body must still be readable.
+void check_contexts_are_clean(Tools& tools) {
+  const ByteView content = as_bytes("the records of another client");
+  for (const Codec codec : {Codec::kGzip, Codec::kSnappy, Codec::kLz4, Codec::kZstd}) {
+    Bytes compressed;
+    tools.compressor.start(codec, level_range(codec).ordinary, compressed, kContentBytesMax);
+    check(tools.compressor.write(content).has_value() && tools.compressor.finish().has_value(),
+          "a reused compressor works");
+    const auto read = decompress(codec, compressed, kContentBytesMax, tools.decompressor, tools.buffer);
+    check(read.has_value() && std::ranges::equal(*read, content), "a reused decompressor reads a valid body");
+  }
+}
+
 /// Makes the frame right, so that mutated bodies get past it.
 void repair(Bytes& field) {
   if (field.size() < kBatchHeaderBytes) return;
@@ -191,5 +204,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   walk(field, tools);
   if ((selector & 64) == 0) repair(field);
   judge(std::move(field), rules_by(selector), tools);
+  check_contexts_are_clean(tools);
   return 0;
 }

@@ -6,6 +6,7 @@
 #include <snappy.h>
 #include <zstd.h>
 
+#include <algorithm>
 #include <limits>
 #include <random>
 #include <string>
@@ -389,6 +390,59 @@ TEST(Zstd, RefusesDictionariesAndOldFormats) {
     EXPECT_EQ(unpack(Codec::kZstd, *from_hex(std::string(magic) + "2000010000")).error(),
               make_error_code(Errc::malformed));
   }
+}
+
+Bytes compress_with(Compressor& compressor, Codec codec, ByteView content) {
+  Bytes compressed;
+  compressor.start(codec, level_range(codec).ordinary, compressed, kNoBound);
+  EXPECT_TRUE(compressor.write(content).has_value());
+  EXPECT_TRUE(compressor.finish().has_value());
+  return compressed;
+}
+
+/// Like compress_with, but lz4 and zstd frames state their content size.
+Bytes compress_with_content_size(Compressor& compressor, Codec codec, ByteView content) {
+  if (codec != Codec::kLz4 && codec != Codec::kZstd) return compress_with(compressor, codec, content);
+  LZ4F_preferences_t preferences{};
+  preferences.frameInfo.blockMode = LZ4F_blockIndependent;
+  preferences.frameInfo.contentSize = content.size();
+  Bytes frame(2 * content.size());
+  frame.resize(codec == Codec::kLz4
+                   ? LZ4F_compressFrame(frame.data(), frame.size(), content.data(), content.size(), &preferences)
+                   : ZSTD_compress(frame.data(), frame.size(), content.data(), content.size(), 1));
+  return frame;
+}
+
+TEST_P(EachCodec, ReadsAValidBodyAfterATruncatedCorruptOrOversizedOne) {
+  Compressor compressor;
+  Decompressor decompressor;
+  Bytes buffer;
+  const Bytes content = random_bytes(5, 300, 4);
+  const Bytes good = compress_with(compressor, GetParam(), content);
+  const auto reads_good_after = [&](ByteView bad) {
+    static_cast<void>(decompress(GetParam(), bad, 1000, decompressor, buffer));  // only its aftermath matters
+    const auto read = decompress(GetParam(), good, kNoBound, decompressor, buffer);
+    return read.has_value() && std::ranges::equal(*read, content);
+  };
+  const Bytes sized = compress_with_content_size(compressor, GetParam(), random_bytes(6, 200, 4));
+  for (std::size_t at = 0; at < sized.size(); ++at) {
+    ASSERT_TRUE(reads_good_after(ByteView(sized).first(at))) << "truncated at " << at;
+    Bytes corrupt = sized;
+    corrupt[at] ^= std::byte{0x55};
+    ASSERT_TRUE(reads_good_after(corrupt)) << "corrupt at " << at;
+  }
+  EXPECT_TRUE(reads_good_after(compress_with_content_size(compressor, GetParam(), Bytes(400'000))));
+}
+
+TEST_P(EachCodec, WritesAValidBodyAfterOneThatExceededItsLimit) {
+  Compressor compressor;
+  Bytes abandoned;
+  compressor.start(GetParam(), level_range(GetParam()).ordinary, abandoned, 100);
+  ASSERT_TRUE(compressor.write(random_bytes(1, 200'000, 256)).has_error() || compressor.finish().has_error());
+  const Bytes content = random_bytes(5, 300, 4);
+  const auto read = unpack(GetParam(), compress_with(compressor, GetParam(), content));
+  ASSERT_TRUE(read.has_value());
+  EXPECT_EQ(*read, content);
 }
 
 }  // namespace

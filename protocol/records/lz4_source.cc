@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <new>
+#include <utility>
 
 #include "protocol/records/codec_memory.h"
 
@@ -24,16 +25,22 @@ Result<void> check_frame_header(ByteView frame) {
   return ok();
 }
 
+LZ4F_dctx* new_lz4_context() {
+  LZ4F_dctx* context = nullptr;
+  if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)) != 0) throw std::bad_alloc();
+  return context;
+}
+
 }  // namespace
 
-Lz4Source::Lz4Source() {
-  if (LZ4F_isError(LZ4F_createDecompressionContext(&context_, LZ4F_VERSION)) != 0) throw std::bad_alloc();
-}
+Lz4Source::Lz4Source() : context_(new_lz4_context()) {}
 
 Lz4Source::~Lz4Source() { LZ4F_freeDecompressionContext(context_); }
 
 void Lz4Source::start(ByteView compressed) {
-  LZ4F_resetDecompressionContext(context_);
+  // Only a frame that was read to its end leaves the context clean. In lz4 1.9.4, LZ4F_resetDecompressionContext keeps
+  // the remaining content size of an unfinished frame, and the next frame without a content size fails.
+  if (begun_ && !ended_) LZ4F_freeDecompressionContext(std::exchange(context_, new_lz4_context()));
   rest_ = compressed;
   begun_ = false;
   ended_ = false;
