@@ -16,12 +16,13 @@ add_custom_command(
   OUTPUT ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
   COMMAND ${key_table} cpp ${generated}/config/key_table.cc
   COMMAND ${key_table} resources ${generated}/config/resource_key_tables.cc
-  DEPENDS config/generate_key_table.py ${key_lists}
+  DEPENDS config/generate_key_table.py partition/topic_settings.cc ${key_lists}
   COMMENT "Generating the tables of configuration keys")
 
 # Records of the metadata log, by the generator that makes Kafka's messages.
 set(message_folder ${PROJECT_BINARY_DIR}/generated/protocol/messages)
 file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema)
+file(GLOB message_generator CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/protocol/codegen/*.py)
 set(metadata_sources)
 foreach(schema_file ${metadata_schemas})
   get_filename_component(name ${schema_file} NAME_WE)
@@ -31,7 +32,7 @@ add_custom_command(
   OUTPUT ${metadata_sources}
   COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
     ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/protocol/codegen/generate.py messages --out ${message_folder} ${metadata_schemas}
-  DEPENDS ${metadata_schemas}
+  DEPENDS ${metadata_schemas} ${message_generator}
   COMMENT "Generating records of the metadata log")
 
 # Looks for a new commit in each build, and writes the header only then.

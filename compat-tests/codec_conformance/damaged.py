@@ -51,7 +51,7 @@ def verdict(theirs, ours):
     if we_refuse:
         return _explained("only we refuse", expected_differences.REFUSED_BY_US, oddities)
     if written == TEXT_CHANGED:
-        return "both accept; Kafka replaces text that is not UTF-8, Braid keeps its bytes", True
+        return "both accept text that is not UTF-8; the replacement is not compared", True
     return ("both write the same", True) if written == ours else ("both accept and write different bytes", False)
 
 

@@ -32,6 +32,24 @@ bool begins_with_character(std::string_view text, std::size_t bytes) {
   return code_point >= least_code_point(bytes) && code_point <= kCodePointMax && !surrogate;
 }
 
+/// How many bytes one U+FFFD replaces: the longest prefix that could begin a character. Java counts an encoded
+/// surrogate as one sequence.
+std::size_t ill_formed_bytes(std::string_view text) {
+  const auto lead = static_cast<std::uint8_t>(text.front());
+  unsigned low = 0x80;
+  if (lead == 0xE0) low = 0xA0;
+  if (lead == 0xF0) low = 0x90;
+  unsigned high = lead == 0xF4 ? 0x8F : 0xBF;
+  std::size_t bytes = 1;
+  for (; bytes < std::min(text.size(), announced_bytes(lead)); ++bytes) {
+    const unsigned byte = static_cast<std::uint8_t>(text[bytes]);
+    if (byte < low || byte > high) break;
+    low = 0x80;
+    high = 0xBF;
+  }
+  return bytes;
+}
+
 char continuation(char32_t code_point, unsigned shift) {
   return static_cast<char>(0x80 | (code_point >> shift & 0x3F));
 }
@@ -45,12 +63,29 @@ std::size_t utf8_sequence_bytes(std::string_view text) {
 }
 
 bool is_utf8(std::string_view text) {
+  unsigned all_bits = 0;
+  for (const char byte : text) all_bits |= static_cast<std::uint8_t>(byte);
+  if (all_bits < 0x80) return true;  // ASCII, like nearly every string of a request
+
   while (!text.empty()) {
     const std::size_t bytes = utf8_sequence_bytes(text);
     if (bytes == 0) return false;
     text.remove_prefix(bytes);
   }
   return true;
+}
+
+std::string to_valid_utf8(std::string_view text, std::size_t bytes_max) {
+  constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
+  std::string valid;
+  while (!text.empty()) {
+    const std::size_t bytes = utf8_sequence_bytes(text);
+    const std::string_view character = bytes == 0 ? kReplacement : text.substr(0, bytes);
+    if (valid.size() + character.size() > bytes_max) break;
+    valid += character;
+    text.remove_prefix(bytes == 0 ? ill_formed_bytes(text) : bytes);
+  }
+  return valid;
 }
 
 std::size_t utf16_units(std::string_view text) {

@@ -13,6 +13,10 @@ std::size_t utf8_sequence_bytes(std::string_view text);
 /// Sequences from begin to end; so is an empty text.
 bool is_utf8(std::string_view text);
 
+/// `text` with each ill-formed sequence replaced by U+FFFD, as Java decodes it. Characters that would take the result
+/// above `bytes_max` are dropped.
+std::string to_valid_utf8(std::string_view text, std::size_t bytes_max);
+
 /// UTF-16 units of the text: its length in Java, in which Kafka's bounds on texts are. What is no sequence counts a
 /// byte as one, like the U+FFFD that Java reads.
 std::size_t utf16_units(std::string_view text);

@@ -65,5 +65,14 @@ TEST(Utf8, IsWrittenAsItIsRead) {
   EXPECT_EQ(text, "a\xC3\xA4\xE2\x82\xAC\xF0\x9D\x84\x9E");
 }
 
+TEST(Utf8, IllFormedSequencesAreReplacedAsInJava) {
+  EXPECT_EQ(to_valid_utf8("caf\xC3\xA9", 100), "caf\xC3\xA9");
+  EXPECT_EQ(to_valid_utf8("caf\xE9", 100), "caf\uFFFD");
+  EXPECT_EQ(to_valid_utf8("\xF0\x9F\x98!", 100), "\uFFFD!") << "truncated";
+  EXPECT_EQ(to_valid_utf8("\xE0\x80\x80", 100), "\uFFFD\uFFFD\uFFFD") << "overlong";
+  EXPECT_EQ(to_valid_utf8("\xED\xA0\x80", 100), "\uFFFD") << "surrogate";
+  EXPECT_EQ(to_valid_utf8("\xFF\xFF\xFF", 8), "\uFFFD\uFFFD") << "the limit does not split a character";
+}
+
 }  // namespace
 }  // namespace braid::protocol::utf8_test

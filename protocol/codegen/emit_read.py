@@ -75,7 +75,7 @@ class _Fields(StructForm):
         kind = self._plan.element_type(entry)
         if entry.type in ("string", "bytes", "records"):
             shape = "string" if entry.type == "string" else "bytes"
-            call = f"{self._field_form(entry)}_{shape}(in"
+            call = f"{self._field_form(entry)}_{shape}(in" + (", arena" if shape == "string" else "")
             if element or entry.nullable.empty:
                 return f"{call})"
             return f"nullable_{call}, {self._null_allowed(entry)})"

@@ -10,7 +10,7 @@
 namespace braid::protocol {
 
 /// Reads one message; `in` then stands behind it, and surplus bytes are the caller's to judge. Fields that the version
-/// does not have get their defaults. Views in `out` live as long as the bytes of `in`, arrays as long as the arena's.
+/// does not have get their defaults. Views in `out` point into the bytes of `in` or into the arena.
 ///
 /// Errc::unsupported_version: no encoding by that number. Errc::malformed: the bytes are not such a message, or end
 /// early. Errc::too_large: the arena is exhausted.

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "protocol/base/limits.h"
+#include "protocol/base/utf8.h"
 
 namespace braid::protocol {
 namespace {
@@ -39,9 +40,18 @@ std::optional<ByteView> nullable_value(Reader& in, std::int64_t length, bool nul
 
 ByteView value(Reader& in, std::int64_t length) { return nullable_value(in, length, false).value_or(ByteView{}); }
 
-std::optional<std::string_view> nullable_text(const std::optional<ByteView>& bytes) {
+std::string_view valid_text(Reader& in, Arena& arena, ByteView bytes) {
+  const std::string_view text = as_text(bytes);
+  if (is_utf8(text)) [[likely]]
+    return text;
+  const std::string_view valid = arena.copy(to_valid_utf8(text, kStringBytesMax));
+  if (valid.empty()) in.fail();
+  return valid;
+}
+
+std::optional<std::string_view> nullable_text(Reader& in, Arena& arena, const std::optional<ByteView>& bytes) {
   if (!bytes) return std::nullopt;
-  return as_text(*bytes);
+  return valid_text(in, arena, *bytes);
 }
 
 std::optional<std::size_t> nullable_count(Reader& in, std::int64_t length, std::size_t smallest_bytes,
@@ -68,13 +78,17 @@ ByteView cut(std::string_view text) {
 
 }  // namespace
 
-std::string_view classic_string(Reader& in) { return as_text(value(in, classic_string_length(in))); }
-std::string_view flexible_string(Reader& in) { return as_text(value(in, flexible_length(in, kStringMax))); }
-std::optional<std::string_view> nullable_classic_string(Reader& in, bool null_allowed) {
-  return nullable_text(nullable_value(in, classic_string_length(in), null_allowed));
+std::string_view classic_string(Reader& in, Arena& arena) {
+  return valid_text(in, arena, value(in, classic_string_length(in)));
 }
-std::optional<std::string_view> nullable_flexible_string(Reader& in, bool null_allowed) {
-  return nullable_text(nullable_value(in, flexible_length(in, kStringMax), null_allowed));
+std::string_view flexible_string(Reader& in, Arena& arena) {
+  return valid_text(in, arena, value(in, flexible_length(in, kStringMax)));
+}
+std::optional<std::string_view> nullable_classic_string(Reader& in, Arena& arena, bool null_allowed) {
+  return nullable_text(in, arena, nullable_value(in, classic_string_length(in), null_allowed));
+}
+std::optional<std::string_view> nullable_flexible_string(Reader& in, Arena& arena, bool null_allowed) {
+  return nullable_text(in, arena, nullable_value(in, flexible_length(in, kStringMax), null_allowed));
 }
 
 ByteView classic_bytes(Reader& in) { return value(in, classic_length(in, kBytesMax)); }

@@ -21,10 +21,11 @@ namespace braid::protocol {
 
 // -- reading
 
-std::string_view classic_string(Reader& in);
-std::string_view flexible_string(Reader& in);
-std::optional<std::string_view> nullable_classic_string(Reader& in, bool null_allowed);
-std::optional<std::string_view> nullable_flexible_string(Reader& in, bool null_allowed);
+/// Strings are always valid UTF-8. One that is not is copied to the arena with U+FFFD for its bad bytes, as in Kafka.
+std::string_view classic_string(Reader& in, Arena& arena);
+std::string_view flexible_string(Reader& in, Arena& arena);
+std::optional<std::string_view> nullable_classic_string(Reader& in, Arena& arena, bool null_allowed);
+std::optional<std::string_view> nullable_flexible_string(Reader& in, Arena& arena, bool null_allowed);
 ByteView classic_bytes(Reader& in);
 ByteView flexible_bytes(Reader& in);
 std::optional<ByteView> nullable_classic_bytes(Reader& in, bool null_allowed);

@@ -24,7 +24,8 @@ typename Map::iterator place_of(Map& map, std::string_view name) {
 }  // namespace
 
 Result<void> DurableGroups::replay(ByteView key, const std::optional<ByteView>& value, RecordPlace place) {
-  TRY(const GroupRecordKey parsed, parse_key(key));
+  protocol::Arena arena;
+  TRY(const GroupRecordKey parsed, parse_key(key, arena));
   LiveRecord record;
   record.place = place;
   record.bytes = kRecordHeadBytes + static_cast<std::int64_t>(key.size() + value.value_or(ByteView{}).size());

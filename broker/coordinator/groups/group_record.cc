@@ -84,9 +84,8 @@ std::optional<GroupRecord> record_with_new_id(std::string_view group, ByteView v
 
 GroupRecord record_of_no_group(std::string_view group) { return {key_bytes(group), std::nullopt}; }
 
-Result<GroupRecordKey> parse_key(ByteView key) {
+Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena) {
   Reader in(key);
-  protocol::Arena arena;
   const std::int16_t number = in.i16();
   if (!in.ok()) return make_error_code(Errc::malformed);
   if (number == kLegacyOffsetKey || number == kOffsetKey) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
 
@@ -46,7 +47,7 @@ GroupRecord record_of_no_offset(const OffsetKey& key);
 GroupRecord record_of_no_group(std::string_view group);
 
 /// Errc::malformed: it begins like a key that is known and does not go on like one.
-protocol::Result<GroupRecordKey> parse_key(protocol::ByteView key);
+protocol::Result<GroupRecordKey> parse_key(protocol::ByteView key, protocol::Arena& arena);
 /// Errc::malformed, Errc::unsupported_version.
 protocol::Result<CommittedOffset> parse_offset(protocol::ByteView value);
 

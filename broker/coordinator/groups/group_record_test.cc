@@ -65,7 +65,8 @@ TEST(GroupRecords, AGroupIsWrittenAsKafkaWritesIt) {
 TEST(GroupRecords, OldAndNewerOffsetsAreReadToo) {
   protocol::Bytes old_key = record_of_no_offset({"g", "t", 3}).key;
   old_key[1] = std::byte{0};
-  const auto key = parse_key(old_key);
+  protocol::Arena arena;
+  const auto key = parse_key(old_key, arena);
   ASSERT_TRUE(key.has_value());
   EXPECT_EQ(std::get<OffsetKey>(*key).partition, 3);
 }
@@ -73,12 +74,21 @@ TEST(GroupRecords, OldAndNewerOffsetsAreReadToo) {
 TEST(GroupRecords, KeysOfOtherKindsAreKnownAsUnknownAndBrokenOnesRefused) {
   protocol::Bytes other = record_of_no_group("g").key;
   other[1] = std::byte{3};
-  const auto unknown = parse_key(other);
+  protocol::Arena arena;
+  const auto unknown = parse_key(other, arena);
   ASSERT_TRUE(unknown.has_value());
   EXPECT_TRUE(std::holds_alternative<UnknownKey>(*unknown));
   const protocol::Bytes whole = record_of_no_offset({"g", "t", 3}).key;
   for (std::size_t size = 0; size < whole.size(); ++size)
-    EXPECT_TRUE(parse_key(protocol::ByteView(whole).first(size)).has_error()) << size;
+    EXPECT_TRUE(parse_key(protocol::ByteView(whole).first(size), arena).has_error()) << size;
+}
+
+TEST(GroupRecordKeys, StoredWithInvalidUtf8GetTheNameThatRequestsNowCarry) {
+  const GroupRecord stored = record_of_no_offset({"caf\xE9", "t", 0});
+  protocol::Arena arena;
+  const auto key = parse_key(stored.key, arena);
+  ASSERT_TRUE(key.has_value());
+  EXPECT_EQ(std::get<OffsetKey>(*key).group, "caf\uFFFD");
 }
 
 }  // namespace
