@@ -19,6 +19,7 @@
 #include "broker/http/store_figures.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/net/addresses.h"
 #include "broker/net/admission.h"
 #include "broker/net/connection_set.h"
 #include "broker/net/listener.h"
@@ -30,6 +31,7 @@
 #include "broker/runtime/loop.h"
 #include "broker/runtime/process_figures.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/resource_limits.h"
 #include "broker/runtime/service_state.h"
 #include "broker/runtime/stop_signals.h"
 
@@ -50,7 +52,7 @@ BrokerFacts facts_from(const BrokerSettings& settings) {
 /// One loop for each processor but one, which is left to the disk and to everything else.
 std::size_t loop_count(unsigned configured) {
   if (configured > 0) return configured;
-  return std::max(1U, std::thread::hardware_concurrency() - 1);
+  return static_cast<std::size_t>(std::max<std::int64_t>(1, read_resource_limits().cpu_count - 1));
 }
 
 }  // namespace
@@ -99,9 +101,11 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<NodeParts> parts;
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
   Admission admission;
+  std::uint64_t limits_requested = 0;  // updates of the admission limits, whose DNS lookups may finish in any order
+  std::uint64_t limits_applied = 0;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::unique_ptr<StatusPages> pages;
-  std::unique_ptr<HttpServer> http;
+  std::vector<std::unique_ptr<HttpServer>> http;  // one per address
   std::size_t next_loop = 0;
   bool stopping = false;
   std::size_t sets_to_drain = 0;
@@ -132,6 +136,7 @@ Broker::Wiring::~Wiring() = default;
 
 /// On the thread that will run the first loop: it acts as the lane until the broker serves.
 std::string Broker::Wiring::open_storage() {
+  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dir}});
   auto opened = open_data_directory(settings.storage, clock);
   if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
   data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
@@ -155,10 +160,11 @@ std::string Broker::Wiring::open_storage() {
   if (!problem) return {};  // asked to stop
   facts.cluster_id = parts->metadata.state().cluster_id();
   if (problem->empty() && !settings.cluster_id.empty() && settings.cluster_id != facts.cluster_id)
-    return "cluster.id=" + excerpt(settings.cluster_id) + ", but the data directory is of the cluster " +
+    return "cluster.id=" + excerpt(settings.cluster_id) + ", but the data directory belongs to cluster " +
            excerpt(facts.cluster_id);
   if (!problem->empty()) return *problem;
   take_altered(*parts->metadata.image()->broker);
+  while (limits_applied < limits_requested && !stopping) loops.front()->context().run_one();
   parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
   parts->groups.start();
   parts->renew_in_each_file();
@@ -168,8 +174,14 @@ std::string Broker::Wiring::open_storage() {
 /// What of the broker's own can be altered while it runs. On the first loop, which is the lane's and accepts.
 void Broker::Wiring::take_altered(const Config& altered) {
   ConfigProblems none;  // it was checked when it was altered
-  admission.set_limits(connection_limits(altered, none));
-  for (const auto& listener : listeners) listener->resume();
+  asio::co_spawn(
+      loops.front()->context(), resolve_overrides(connection_limits(altered, none)),
+      [this, update = ++limits_requested](const std::exception_ptr& /*none is thrown*/, ConnectionLimits limits) {
+        if (update < limits_applied) return;
+        limits_applied = update;
+        admission.set_limits(std::move(limits));
+        for (const auto& listener : listeners) listener->resume();
+      });
   parts->shard.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
 }
 
@@ -196,8 +208,8 @@ std::string Broker::Wiring::open_listeners() {
   for (const ListenerSettings& listener : settings.listeners) {
     auto bound = listen(loops.front()->context(), listener, settings.listen_backlog);
     if (auto* problem = std::get_if<std::string>(&bound)) return std::move(*problem);
-    listeners.push_back(std::make_unique<Listener>(listener.name, std::get<asio::ip::tcp::acceptor>(std::move(bound)),
-                                                   admission, clock, target));
+    for (auto& acceptor : std::get<Acceptors>(bound))
+      listeners.push_back(std::make_unique<Listener>(listener.name, std::move(acceptor), admission, clock, target));
     const std::uint16_t port =
         listener.advertised_port != 0 ? listener.advertised_port : listeners.back()->bound_port();
     facts.addresses.push_back({listener.name, listener.advertised_host, port});
@@ -215,8 +227,9 @@ std::string Broker::Wiring::open_http() {
     return {};
   }
   pages = std::make_unique<StatusPages>(*this, loops.front()->context(), parts->workers);
-  http = std::make_unique<HttpServer>(std::get<asio::ip::tcp::acceptor>(std::move(bound)),
-                                      [this](const std::string& target) { return pages->answer(target); });
+  for (auto& acceptor : std::get<Acceptors>(bound))
+    http.emplace_back() = std::make_unique<HttpServer>(
+        std::move(acceptor), [this](const std::string& target) { return pages->answer(target); });
   return {};
 }
 
@@ -266,21 +279,23 @@ void Broker::Wiring::log_banner() const {
        {"cluster.id", facts.cluster_id},
        {"storage.layout", settings.storage_layout},
        {"flush.mode", std::string(parts->metadata.image()->broker->text("flush.mode"))},
-       {"loops", std::to_string(loops.size())}});
-  for (std::size_t i = 0; i < listeners.size(); ++i) {
-    const AdvertisedAddress& address = facts.addresses[i];
+       {"loops", std::to_string(loops.size())},
+       {"topics", std::to_string(parts->metadata.image()->by_name.size())},
+       {"partitions", std::to_string(parts->metadata.image()->partition_count)}});
+  for (const auto& listener : listeners) {
+    const AdvertisedAddress& address = facts.address_for(listener->name());
     log(LogLevel::kInfo, "broker", "clients connect to " + host_and_port(address.host, address.port),
-        {{"listener", address.listener}, {"bound", listeners[i]->bound_address()}});
+        {{"listener", address.listener}, {"bound", listener->bound_address()}});
   }
-  if (http != nullptr)
-    log(LogLevel::kInfo, "http", "monitoring at http://" + http->bound_address(),
+  for (const auto& server : http)
+    log(LogLevel::kInfo, "http", "monitoring at http://" + server->bound_address(),
         {{"paths", "/healthz /readyz /metrics /public_metrics"}});
 }
 
 int Broker::Wiring::run() {
   log_banner();
   for (const auto& listener : listeners) listener->start();
-  if (http != nullptr) http->start();
+  for (const auto& server : http) server->start();
   std::vector<std::jthread> threads;
   for (std::size_t i = 1; i < loops.size(); ++i) threads.emplace_back([&loop = *loops[i]] { loop.run(); });
   // Tools that start a broker wait for these words of Kafka's.
@@ -305,7 +320,7 @@ void Broker::Wiring::asked_to_stop(int times) {
   if (times == 1) {
     drain();
   } else {
-    give_up("asked to stop again: gives up what is under way");
+    give_up("forced shutdown after a second signal; abandoning requests in flight");
   }
 }
 
@@ -339,7 +354,7 @@ void Broker::Wiring::give_up_what_is_left() {
 void Broker::Wiring::loop_answered() {
   --loops_to_answer;
   if (loops_to_answer == 0 && sets_to_drain > 0)
-    give_up("replies did not leave within stop.drain.max.ms: gives them up");
+    give_up("forced shutdown: responses were not sent within stop.drain.max.ms");
 }
 
 void Broker::Wiring::set_drained() {
@@ -394,7 +409,7 @@ std::string Broker::open() {
 
 int Broker::run() {
   if (!wiring_->stopping) return wiring_->run();
-  log(LogLevel::kInfo, "broker", "stopped before it served");
+  log(LogLevel::kInfo, "broker", "stopped during startup");
   return 0;
 }
 

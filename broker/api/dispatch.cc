@@ -10,7 +10,9 @@ namespace braid::broker {
 namespace {
 
 Refusal refuse(std::string reason, std::int16_t key, std::int16_t version) {
-  return {std::move(reason) + " (key " + std::to_string(key) + ", version " + std::to_string(version) + ")"};
+  reason += " (key " + std::to_string(key) + ", version " + std::to_string(version) + ")";
+  if (const protocol::Api* const api = protocol::find_api(key)) reason += ": " + std::string(api->name);
+  return {std::move(reason)};
 }
 
 }  // namespace
@@ -46,9 +48,8 @@ Answer Dispatcher::dispatch(const Caller& caller, protocol::MutableBytes frame) 
   if (!start.ok()) return Refusal{"a frame of " + std::to_string(frame.size()) + " bytes has no request header"};
 
   const ServedApi* served = find_served(apis_, key);
-  if (served == nullptr) return refuse("a request that is not served", key, version);
-  if (!served->serves(version) && !served->answers_any_version)
-    return refuse("a version that is not served", key, version);
+  if (served == nullptr) return refuse("unsupported API", key, version);
+  if (!served->serves(version) && !served->answers_any_version) return refuse("unsupported API version", key, version);
   return answer(*served, caller, frame, version);
 }
 
@@ -79,6 +80,8 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
                          caller.slot};
   protocol::Result<Answer> answered = served.handler(context);
   arena_.reset();
+  if (answered.has_error() && answered.error() == make_error_code(protocol::Errc::too_large))
+    return refuse(std::string(kRequestTooLarge), key, version);
   if (answered.has_error()) return refuse("a malformed request: " + answered.error().message(), key, version);
   return *std::move(answered);
 }

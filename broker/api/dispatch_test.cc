@@ -28,9 +28,9 @@ TEST(Dispatch, RefusesWhatHasNoHeader) {
 }
 
 TEST(Dispatch, RefusesAKeyThatIsNotServedAndNamesIt) {
-  EXPECT_EQ(reason_for("003a 0000 00000001 ffff 00"), "a request that is not served (key 58, version 0)");
-  EXPECT_EQ(reason_for("0000 0002 00000001 ffff"), "a version that is not served (key 0, version 2)");
-  EXPECT_EQ(reason_for("ffff 0000 00000001 ffff"), "a request that is not served (key -1, version 0)");
+  EXPECT_EQ(reason_for("003a 0000 00000001 ffff 00"), "unsupported API (key 58, version 0)");
+  EXPECT_EQ(reason_for("0000 0002 00000001 ffff"), "unsupported API version (key 0, version 2)");
+  EXPECT_EQ(reason_for("ffff 0000 00000001 ffff"), "unsupported API (key -1, version 0)");
 }
 
 TEST(Dispatch, TakesNullAndEmptyClientIdsAndRefusesOtherLengths) {

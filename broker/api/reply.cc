@@ -23,7 +23,16 @@ std::size_t Reply::size_bytes() const {
   return bytes;
 }
 
-std::size_t pieces_of(const Reply& reply, std::size_t skip, std::span<ByteView> out) {
+void SentHoles::advance(const Reply& reply, std::size_t sent_bytes) {
+  for (; count < reply.holes.size(); ++count) {
+    const protocol::Hole& hole = reply.holes[count];
+    if (hole.at + bytes + hole.bytes.size() > sent_bytes) return;
+    bytes += hole.bytes.size();
+  }
+}
+
+std::size_t pieces_of(const Reply& reply, std::size_t skip, std::span<ByteView> out, SentHoles sent) {
+  skip -= sent.bytes;
   std::size_t count = 0;
   const auto show = [&](ByteView piece) {
     if (skip >= piece.size()) {
@@ -35,7 +44,7 @@ std::size_t pieces_of(const Reply& reply, std::size_t skip, std::span<ByteView> 
   };
   const ByteView own(reply.frame);
   std::size_t shown = 0;
-  for (const protocol::Hole& hole : reply.holes) {
+  for (const protocol::Hole& hole : std::span(reply.holes).subspan(sent.count)) {
     if (!show(own.subspan(shown, hole.at - shown)) || !show(hole.bytes)) return count;
     shown = hole.at;
   }

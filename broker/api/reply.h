@@ -36,8 +36,16 @@ Reply new_reply(std::size_t frame_bytes);
 /// It has been sent: its memory is for the next.
 void recycle(Reply&& reply);
 
+/// The holes at the start of a reply that are completely sent. It saves each write from walking over them again.
+struct SentHoles {
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+
+  void advance(const Reply& reply, std::size_t sent_bytes);
+};
+
 /// Shows the reply's bytes from `skip` on as at most `out.size()` pieces; how many were set.
-std::size_t pieces_of(const Reply& reply, std::size_t skip, std::span<protocol::ByteView> out);
+std::size_t pieces_of(const Reply& reply, std::size_t skip, std::span<protocol::ByteView> out, SentHoles sent = {});
 
 /// The request has no answer: a Produce with acks=0.
 struct NoReply {};

@@ -127,6 +127,10 @@ Message read_reply(const ReplyHead& head, const Reply& reply, protocol::Arena& a
   return message;
 }
 
+/// Why a connection is closed when a well-formed request exceeds a bound.
+inline constexpr std::string_view kRequestTooLarge =
+    "the request or its response exceeds the per-request limit; split it into smaller requests";
+
 /// A request that outlives its frame, for handlers that wait. Owned by whoever answers it.
 template <class Message>
 struct KeptRequest {
@@ -141,7 +145,12 @@ struct KeptRequest {
 
   template <class Response>
   void reply(const Response& response) {
+    if (arena.exhausted()) return refuse_as_too_large();  // parts of the response are missing
     promise.complete(make_reply(head, response));
+  }
+
+  void refuse_as_too_large() {
+    promise.complete(Refusal{std::string(kRequestTooLarge) + ": " + std::string(head.api->name)});
   }
 };
 

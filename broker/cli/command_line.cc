@@ -31,18 +31,17 @@ const std::vector<std::string> kLogLevels = {"debug", "info", "warning", "error"
 
 void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.set_version_flag("--version", version_text(), "print version and commit, and exit");
-  serve.add_option("CONFIG", texts.positional_config, "configuration: a properties file, such as Kafka's");
-  serve.add_option("-c,--config", texts.config, "the same file, as an option");
-  serve.add_option("--override", options.overrides, "set a key; may be repeated")
+  serve.add_option("CONFIG", texts.positional_config, "configuration file, such as Kafka's server.properties");
+  serve.add_option("-c,--config", texts.config, "configuration file (alternative to CONFIG)");
+  serve.add_option("--override", options.overrides, "set a configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->take_all()
       ->expected(1)
       ->allow_extra_args(false);
-  serve.add_flag("--dev", options.dev, "for development: forgets everything when it stops");
-  serve.add_flag("--check-config", options.check_config, "check the configuration, and exit with 0 or 2");
-  serve.add_flag("--print-config", options.print_config,
-                 "print each key with its value and where that comes from, and exit");
-  serve.add_option("-o,--format", texts.format, "of --print-config")
+  serve.add_flag("--dev", options.dev, "development mode: all data is deleted at shutdown");
+  serve.add_flag("--check-config", options.check_config, "validate the configuration and exit (0 if valid, 2 if not)");
+  serve.add_flag("--print-config", options.print_config, "print every key with its value and source, and exit");
+  serve.add_option("-o,--format", texts.format, "output format of --print-config")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
   serve.add_option("--log-format", texts.log_format, "default: $BRAID_LOG_FORMAT, or text")
@@ -52,10 +51,10 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
       ->check(CLI::IsMember(kLogLevels))
       ->capture_default_str();
   serve.footer(
-      "A key's value comes from --override, else the environment, else the file, else it is the\n"
-      "default. The variable KAFKA_KEY_NAME sets key.name ('.' is _, '_' is __, '-' is ___).\n"
+      "Precedence, highest first: --override, environment, configuration file, default.\n"
+      "KAFKA_KEY_NAME or KAFKA_CFG_KEY_NAME sets key.name ('.' is _, '_' is __, '-' is ___).\n"
       "All keys: --print-config, and docs/configuration.md.\n\n"
-      "Exit codes: 0 stopped as asked, 1 failed or stopped in haste, 2 bad usage or configuration.");
+      "Exit codes: 0 clean shutdown, 1 failure or forced shutdown, 2 invalid usage or configuration.");
 }
 
 /// The value of a variable stands in for an option that was not given. False when it is none of `allowed`.
@@ -86,7 +85,7 @@ bool take_texts(const CLI::App& serve, const Texts& texts, ServeOptions& options
     return false;
   }
   if (serve.count("--config") + serve.count("CONFIG") > 0 && texts.config.empty() && texts.positional_config.empty()) {
-    std::cerr << "braid serve: the name of the configuration file is empty; is a variable of the shell not set?\n";
+    std::cerr << "braid serve: the configuration file name is empty; is a shell variable unset?\n";
     return false;
   }
   options.config_path = texts.config.empty() ? texts.positional_config : texts.config;
@@ -120,7 +119,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
     return {.exit_code = print(text.str())};
   } catch (const CLI::ParseError& fault) {
     if (app.get_subcommands().empty() && !app.remaining().empty())
-      std::cerr << "braid: no subcommand is called " << protocol::printable(excerpt(app.remaining().front())) << "\n";
+      std::cerr << "braid: unknown subcommand " << protocol::printable(excerpt(app.remaining().front())) << "\n";
     app.exit(fault);
     return {.exit_code = kExitUsage};
   }

@@ -10,7 +10,7 @@ namespace braid::broker {
 
 int print(std::string_view text) {
   if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0) return kExitOk;
-  std::fprintf(stderr, "braid: can't write to standard output: %s\n", std::strerror(errno));
+  std::fprintf(stderr, "braid: cannot write to standard output: %s\n", std::strerror(errno));
   return kExitFailure;
 }
 

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <iterator>
+#include <new>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -47,7 +49,7 @@ std::vector<ConfigEntry> override_entries(const std::vector<std::string>& overri
     const std::size_t equals = text.find('=');
     if (equals == 0 || equals == std::string::npos) {
       // Not the text: a value that is meant to be secret may stand in it.
-      problems.add("the --override number " + std::to_string(i + 1) + " must be KEY=VALUE");
+      problems.add("--override number " + std::to_string(i + 1) + " must be KEY=VALUE");
       continue;
     }
     entries.push_back({text.substr(0, equals), text.substr(equals + 1), ConfigOrigin::kCommandLine, "--override"});
@@ -65,7 +67,7 @@ std::vector<ConfigEntry> dev_entries() {
 void take_dev_directory(const std::string& directory, ConfigLayers& layers, ConfigProblems& problems) {
   for (const ConfigEntry& entry : layers.command_line)
     if (entry.key == "log.dir" || entry.key == "log.dirs")
-      problems.add("--dev keeps records in a temporary directory of its own: leave out --override " + entry.key);
+      problems.add("--dev uses a temporary data directory; remove --override " + entry.key);
   layers.command_line.push_back({"log.dirs", directory, ConfigOrigin::kCommandLine, "--dev"});
 }
 
@@ -125,6 +127,15 @@ bool colours_wanted() {
   return unwanted == nullptr || *unwanted == '\0';
 }
 
+/// A failed allocation would leave shared state half updated. Exiting is safe, because the next start recovers from the
+/// log. The logger allocates, so the message goes straight to standard error.
+[[noreturn]] void exit_out_of_memory() {
+  std::fputs(
+      "braid: out of memory; exiting. Raise the memory limit, or lower max.broker.partitions and the buffer sizes.\n",
+      stderr);
+  std::_Exit(kExitFailure);
+}
+
 int run_broker(BrokerSettings settings, const Config& config) {
   const SystemClock clock;
   std::string problem;
@@ -135,7 +146,7 @@ int run_broker(BrokerSettings settings, const Config& config) {
   } catch (const std::exception& failure) {
     problem = failure.what();
   }
-  log(LogLevel::kError, "broker", "can't start: " + problem);
+  log(LogLevel::kError, "broker", "cannot start: " + problem);
   return kExitFailure;
 }
 
@@ -143,14 +154,14 @@ void warn_of_dev_mode(const BrokerSettings& settings) {
   log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): every record is lost when this broker stops",
       {{"log.dirs", settings.storage.log_dir}});
   if (settings.flush_mode == "async")
-    log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are on the disk");
+    log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are fsynced");
 }
 
 int prepare_and_act(const ServeOptions& options) {
   std::optional<EphemeralDirectory> dev_directory;
   if (options.dev) dev_directory.emplace();
   if (dev_directory && dev_directory->path().empty()) {
-    log(LogLevel::kError, "broker", "can't start: no temporary directory could be made");
+    log(LogLevel::kError, "broker", "cannot start: failed to create a temporary directory");
     return kExitFailure;
   }
   Prepared prepared = prepare(options, dev_directory ? dev_directory->path() : std::string{});
@@ -170,6 +181,7 @@ int prepare_and_act(const ServeOptions& options) {
 
 int serve(const ServeOptions& options) {
   ::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytesMin);  // where it can't be had, more memory is kept
+  std::set_new_handler(exit_out_of_memory);
   start_logging(options.log_format, options.log_level, colours_wanted());
   const int exit_code = prepare_and_act(options);
   finish_logging();

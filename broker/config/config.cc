@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
@@ -16,7 +17,8 @@ using protocol::check;
 void check_entry(const ConfigEntry& entry, LoadedConfig& loaded) {
   const KnownSetting setting = find_setting(entry.key);
   if (setting.key == nullptr) {
-    loaded.notices.add({true, excerpt(entry.key), "is no key that is known, and is ignored (" + entry.where + ")"});
+    loaded.notices.add(
+        {true, excerpt(entry.key), "is an unknown configuration key and is ignored (" + entry.where + ")"});
     return;
   }
   if (const auto why = objection(*setting.key, entry.value)) {
@@ -24,7 +26,7 @@ void check_entry(const ConfigEntry& entry, LoadedConfig& loaded) {
     return;
   }
   if (setting.key->effect == Effect::kNone || setting.for_one_listener)
-    loaded.notices.add({false, excerpt(entry.key), "is accepted and has no effect"});
+    loaded.notices.add({false, excerpt(entry.key), "is accepted but has no effect"});
 }
 
 /// One number under two names: whoever gives one of them gives the other, as Kafka has it.
@@ -38,6 +40,21 @@ void name_the_node_twice(Config& config) {
     same.key = other;
     return config.set(std::move(same));
   }
+}
+
+/// Kafka's container images listen on every advertised port, on all addresses, unless the listeners are set.
+void derive_container_listeners(Config& config) {
+  const ConfigEntry* const advertised = config.find("advertised.listeners");
+  if (advertised == nullptr || advertised->where != "KAFKA_ADVERTISED_LISTENERS" || config.given("listeners")) return;
+  std::string listeners;
+  for (const std::string_view item : split_list(advertised->value)) {
+    const std::optional<Endpoint> endpoint = parse_endpoint(item);
+    if (!endpoint) continue;  // reported with advertised.listeners
+    if (!listeners.empty()) listeners += ',';
+    listeners += endpoint->name + "://:" + std::to_string(endpoint->port);
+  }
+  if (!listeners.empty())
+    config.set({"listeners", listeners, ConfigOrigin::kEnvironment, "derived from KAFKA_ADVERTISED_LISTENERS"});
 }
 
 }  // namespace
@@ -63,6 +80,8 @@ std::optional<std::string_view> Config::value(std::string_view key) const {
 
 std::string_view Config::text(std::string_view key) const { return value(key).value_or(std::string_view{}); }
 
+bool Config::boolean(std::string_view key) const { return parse_boolean(text(key)).value_or(false); }
+
 std::int64_t Config::integer(std::string_view key) const {
   const std::optional<std::int64_t> number = parse_integer(text(key));
   check(number.has_value(), "the value was checked when it was loaded");
@@ -85,6 +104,7 @@ LoadedConfig load_config(ConfigLayers layers) {
   }
   for (const auto& [key, entry] : loaded.config.entries()) check_entry(entry, loaded);
   name_the_node_twice(loaded.config);
+  derive_container_listeners(loaded.config);
   return loaded;
 }
 
@@ -95,7 +115,6 @@ std::string problem_text(const ConfigEntry& entry, std::string_view why) {
   if (!entry.where.empty()) text += " (" + entry.where + ")";
   text += ": ";
   text += why;
-  if (key != nullptr) text += "; allowed: " + allowed_values(*key);
   return text;
 }
 

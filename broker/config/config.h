@@ -42,6 +42,7 @@ class Config {
   /// None: null.
   std::optional<std::string_view> value(std::string_view key) const;
   std::string_view text(std::string_view key) const;  // empty for null
+  bool boolean(std::string_view key) const;
   std::int64_t integer(std::string_view key) const;
   std::vector<std::string_view> list(std::string_view key) const;  // empty for null
 
@@ -64,14 +65,14 @@ struct ConfigLayers {
 
 struct LoadedConfig {
   Config config;
-  ConfigProblems problems;  // each with key, value, place and what is allowed
+  ConfigProblems problems;  // each with key, value, place and the rule that it breaks
   ConfigNotices notices;
 };
 
 /// Merges the layers and checks every value against its key.
 LoadedConfig load_config(ConfigLayers layers);
 
-/// "key=value (where): why; allowed: …", with the value hidden where it must be, and cut where it is long.
+/// "key=value (where): why", with the value hidden where it must be, and cut where it is long.
 std::string problem_text(const ConfigEntry& entry, std::string_view why);
 
 /// The same for the value in force, or for a `part` of it: one item of a list, say.

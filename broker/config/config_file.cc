@@ -51,16 +51,16 @@ std::string read_text(const std::string& path, std::string& problem) {
   const OpenFile file(path);
   struct stat facts{};
   if (file.descriptor() < 0 || ::fstat(file.descriptor(), &facts) != 0) {
-    problem = "can't open " + excerpt(path) + ": " + std::strerror(errno);
+    problem = "cannot open " + excerpt(path) + ": " + std::strerror(errno);
     return {};
   }
   if (!S_ISREG(facts.st_mode)) {
-    problem = path + (S_ISDIR(facts.st_mode) ? " is a folder, not a file" : " is a pipe or a device, not a file");
+    problem = path + (S_ISDIR(facts.st_mode) ? " is a directory, not a file" : " is a pipe or a device, not a file");
     return {};
   }
   std::string text;
   const int error = read_all(file.descriptor(), kConfigFileBytesMax + 1, text);
-  if (error != 0) problem = "can't read " + path + ": " + std::strerror(error);
+  if (error != 0) problem = "cannot read " + path + ": " + std::strerror(error);
   if (text.size() > kConfigFileBytesMax)
     problem = path + " is larger than " + std::to_string(kConfigFileBytesMax) + " bytes";
   return text;

@@ -61,8 +61,8 @@ TEST(Config, SaysOfAKnownKeyThatItHasNoEffect) {
 TEST(Config, NamesKeyValuePlaceAndRangeOfEveryBadValue) {
   const LoadedConfig loaded = load_config(only_file({in_file("num.partitions", "0"), in_file("flush.mode", "maybe")}));
   ASSERT_EQ(loaded.problems.size(), 2U);
-  EXPECT_EQ(loaded.problems[0], "flush.mode=maybe (f:1): not one of the known values; allowed: sync or async");
-  EXPECT_EQ(loaded.problems[1], "num.partitions=0 (f:1): too small; allowed: a whole number of 32 bits, at least 1");
+  EXPECT_EQ(loaded.problems[0], "flush.mode=maybe (f:1): must be sync or async");
+  EXPECT_EQ(loaded.problems[1], "num.partitions=0 (f:1): must be at least 1");
 }
 
 TEST(Config, SaysOfAValueWithoutAKeyThatItIsIgnored) {

@@ -12,6 +12,7 @@ namespace braid::broker {
 namespace {
 
 constexpr std::string_view kPrefix = "KAFKA_";
+constexpr std::string_view kBitnamiPrefix = "KAFKA_CFG_";
 
 // Read by Kafka's start scripts and images, not by its broker.
 constexpr std::array<std::string_view, 17> kForScripts = {"KAFKA_CFG_FILE",
@@ -45,7 +46,7 @@ std::optional<std::string> key_of_variable(std::string_view variable) {
   if (variable == "CLUSTER_ID") return "cluster.id";
   if (!variable.starts_with(kPrefix) || std::ranges::find(kForScripts, variable) != kForScripts.end())
     return std::nullopt;
-  variable.remove_prefix(kPrefix.size());
+  variable.remove_prefix(variable.starts_with(kBitnamiPrefix) ? kBitnamiPrefix.size() : kPrefix.size());
   if (variable.empty()) return std::nullopt;
 
   std::string key;
@@ -74,6 +75,9 @@ std::vector<ConfigEntry> environment_entries(std::span<const std::string_view> v
           {std::move(*key), std::string(variable.substr(equals + 1)), ConfigOrigin::kEnvironment, excerpt(name)});
     }
   }
+  // Later entries win, and the order of the environment must not decide between the two prefixes.
+  std::ranges::stable_partition(entries,
+                                [](const ConfigEntry& entry) { return !entry.where.starts_with(kBitnamiPrefix); });
   return entries;
 }
 

@@ -11,7 +11,7 @@
 namespace braid::broker {
 
 /// Kafka's container images give keys as variables: KAFKA_ and the key in upper case, with `.` as `_`, `_` as `__` and
-/// `-` as `___`.
+/// `-` as `___`. Bitnami's image uses the prefix KAFKA_CFG_, which wins if a key is set in both ways.
 
 /// The key that a variable of this name sets; none when it sets none, such as KAFKA_HEAP_OPTS, which is for the Java
 /// machine.

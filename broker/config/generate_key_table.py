@@ -112,17 +112,19 @@ RESOURCES = ("topic", "group", "client_metrics")
 OWN_TOPIC_KEYS = ("flush.mode", "index.enable", "tag.header")
 
 
-def resource_row(row):
+def resource_row(row, acting):
+    effect = "kActs" if row["key"] in acting else "kNone"
     synonyms = "" if row["server_synonyms"] == "-" else row["server_synonyms"]
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
     flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["key"] in OWN_TOPIC_KEYS))
     return (f"    {{{{{cpp_string(row['key'])}, ConfigType::{enumerator(row['type'])}, {cpp_default(row['default'])}, {cpp_string(rule)}, "
-            f"Importance::{enumerator(row['importance'])}, UpdateMode::kClusterWide, Effect::kNone, {flags},\n"
+            f"Importance::{enumerator(row['importance'])}, UpdateMode::kClusterWide, Effect::{effect}, {flags},\n"
             f"      {cpp_string(row['about'])}}},\n     {cpp_string(synonyms)}}},")
 
 
 def resource_table(name, rows):
-    lines = "\n".join(resource_row(row) for row in rows)
+    acting = acting_topic_keys(TOPIC_SETTINGS.read_text(encoding="utf-8")) if name == "topic" else set()
+    lines = "\n".join(resource_row(row, acting) for row in rows)
     return f"""std::span<const ResourceKey> {name}_keys() {{
   static constexpr std::array<ResourceKey, {len(rows)}> kRows = {{{{
 {lines}

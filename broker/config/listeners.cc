@@ -77,10 +77,11 @@ class Planner {
   void read_advertised(const std::vector<Endpoint>& bound) {
     constexpr std::string_view kKey = "advertised.listeners";
     for (Endpoint& endpoint : read_endpoints(kKey)) {
+      if (endpoint.host.empty()) endpoint.host = host_name_;
       if (std::ranges::find(bound, endpoint.name, &Endpoint::name) == bound.end()) {
         problem(kKey, "names " + excerpt(endpoint.name) + ", which is not among listeners");
       } else if (is_wildcard(endpoint.host)) {
-        problem(kKey, "no client can connect to the address of " + excerpt(endpoint.name));
+        problem(kKey, "no client can connect to the wildcard address of " + excerpt(endpoint.name));
       } else {
         std::string name = endpoint.name;
         advertised_.emplace(std::move(name), std::move(endpoint));
@@ -105,8 +106,8 @@ class Planner {
       return;
     }
     if (protocol->second != "PLAINTEXT") {
-      problem("listeners", "listener " + shown_name + " would have to be " + protocol->second +
-                               ", and only PLAINTEXT is served: it is not opened unprotected");
+      problem("listeners", "listener " + shown_name + " is configured for " + protocol->second +
+                               ", but only PLAINTEXT is supported; refusing to open it unprotected");
       return;
     }
     ListenerSettings listener{endpoint.name, endpoint.host, endpoint.port, endpoint.host, 0};
@@ -115,12 +116,12 @@ class Planner {
       listener.advertised_port = found->second.port;
       if (is_wildcard(endpoint.host) && is_loopback(found->second.host)) {
         notice(true, "advertised.listeners",
-               shown_name + " is bound to all addresses, but tells clients a loopback one");
+               shown_name + " is bound to all addresses but advertises a loopback address");
       }
     } else if (is_wildcard(endpoint.host)) {
       listener.advertised_host = host_name_;
       notice(true, "advertised.listeners",
-             "is not set for " + shown_name + ", which is bound to all addresses: clients are told this host's name, " +
+             "is not set for " + shown_name + ", which is bound to all addresses; advertising the host name " +
                  std::string(host_name_));
     }
     plan_.listeners.push_back(std::move(listener));

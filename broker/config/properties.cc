@@ -184,7 +184,7 @@ PropertiesText parse_properties(std::string_view text) {
 
   PropertiesText result;
   if (const auto line = line_with_nul(text)) {
-    result.fault = {*line, "a NUL byte: this is no text in UTF-8 or Latin-1; UTF-16 is not read"};
+    result.fault = {*line, "unexpected NUL byte: the file must be UTF-8 or Latin-1 text, not UTF-16"};
     return result;
   }
   LineCutter lines(text);
@@ -198,7 +198,7 @@ PropertiesText parse_properties(std::string_view text) {
     if (!key || !value) {
       result.fault = {
           line_number,
-          "a \\u escape needs four hexadecimal digits that are not all 0, and halves of a pair come together"};
+          "invalid \\u escape: it needs four hexadecimal digits other than 0000, and surrogates must be paired"};
       return result;
     }
     result.properties.push_back({std::move(*key), std::move(*value), line_number});

@@ -22,7 +22,7 @@ void refuse_what_is_missing(const Config& config, ConfigProblems& problems) {
     const ConfigKey* key = find_setting(name).key;
     if (key == nullptr || key->effect != Effect::kRefused) continue;
     if (entry.value.empty() || entry.value == key->default_value.value_or("")) continue;
-    problems.add(problem_text(entry, "is not available, and starting without it would be unsafe"));
+    problems.add(problem_text(entry, "is not supported, and ignoring it would be unsafe"));
   }
 }
 
@@ -53,7 +53,8 @@ ConnectionSettings connection_settings(const Config& config, ConfigProblems& pro
   connection.frame_bytes_max = static_cast<std::int32_t>(config.integer("socket.request.max.bytes"));
   const std::int64_t idle_ms = config.integer("connections.max.idle.ms");
   if (idle_ms >= 0) connection.idle_max = duration(idle_ms);
-  connection.first_request_max = duration(config.integer("connections.first.request.max.ms"));
+  const std::int64_t first_request_ms = config.integer("connections.first.request.max.ms");
+  if (first_request_ms >= 0) connection.first_request_max = duration(first_request_ms);
   connection.receive_buffer_bytes = buffer_bytes(config, "socket.receive.buffer.bytes", problems);
   connection.send_buffer_bytes = buffer_bytes(config, "socket.send.buffer.bytes", problems);
   return connection;
@@ -69,8 +70,8 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
     return std::nullopt;
   }
   if (!is_loopback(endpoint->host))
-    derived.notices.add(
-        {true, std::string(kKey), "is served to whoever reaches " + excerpt(address) + ": there is no login"});
+    derived.notices.add({true, std::string(kKey),
+                         "is open to anyone who can reach " + excerpt(address) + ": it has no authentication"});
   return HttpSettings{{"http", endpoint->host, endpoint->port, {}, 0}, config.given(kKey)};
 }
 
@@ -94,6 +95,21 @@ StorageSettings storage_settings(const Config& config, ConfigProblems& problems)
   if (config.text("storage.layout") != "commitlog")
     problems.add(problem_with(config, "storage.layout", "is not available yet: only commitlog is"));
   return storage;
+}
+
+/// Brokers that share the configuration of a Kafka cluster all start, but know nothing of each other.
+void warn_of_cluster_configuration(const Config& config, ConfigNotices& notices) {
+  const auto roles = config.list("process.roles");
+  const bool is_controller = std::ranges::find(roles, "controller") != roles.end();
+  for (const std::string_view key : {"controller.quorum.voters", "controller.quorum.bootstrap.servers"}) {
+    const auto nodes = config.list(key);
+    if (nodes.empty()) continue;
+    const auto voter_id = parse_integer(nodes.front().substr(0, nodes.front().find('@')));
+    if (nodes.size() == 1 && is_controller && (!voter_id || *voter_id == config.integer("node.id"))) continue;
+    notices.add({true, std::string(key),
+                 "names other nodes, but CLUSTERS ARE NOT SUPPORTED: this broker runs alone, shares no topics or "
+                 "groups with other brokers and replicates nothing"});
+  }
 }
 
 }  // namespace
@@ -134,6 +150,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   settings.listeners = std::move(plan.listeners);
   derived.problems.append(std::move(plan.problems));
   derived.notices = std::move(plan.notices);
+  warn_of_cluster_configuration(config, derived.notices);
   settings.http = http_settings(config, derived);
   const std::int64_t request_bytes = config.integer("queued.max.request.bytes");
   settings.request_bytes_max =

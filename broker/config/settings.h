@@ -19,15 +19,15 @@ struct ConnectionLimits {
   std::int64_t total_max = 0;
   std::int64_t per_address_max = 0;
   std::int64_t rate_max = std::numeric_limits<std::int32_t>::max();        // that are accepted in a second
-  std::map<std::string, std::int64_t, std::less<>> per_address_overrides;  // by address as text
+  std::map<std::string, std::int64_t, std::less<>> per_address_overrides;  // by address or host name
 };
 
 /// How a connection behaves. Immutable.
 struct ConnectionSettings {
   std::int32_t frame_bytes_max = 0;
-  std::optional<std::chrono::milliseconds> idle_max;  // none: for ever
-  std::chrono::milliseconds first_request_max{};
-  std::optional<int> receive_buffer_bytes;  // none: the kernel's choice
+  std::optional<std::chrono::milliseconds> idle_max;           // none: for ever
+  std::optional<std::chrono::milliseconds> first_request_max;  // none: only idle_max applies
+  std::optional<int> receive_buffer_bytes;                     // none: the kernel's choice
   std::optional<int> send_buffer_bytes;
 };
 

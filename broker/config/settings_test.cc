@@ -35,6 +35,7 @@ TEST(Settings, OfAnEmptyConfigurationServeOnKafkasPortByThisHostsName) {
   EXPECT_TRUE(derived.notices[0].warning) << "the host name may not be what clients can reach";
   EXPECT_EQ(derived.settings.node_id, 1);
   EXPECT_EQ(derived.settings.connection.idle_max, std::chrono::minutes(10));
+  EXPECT_FALSE(derived.settings.connection.first_request_max) << "clients open connections long before they use them";
   EXPECT_EQ(derived.settings.connection.frame_bytes_max, 104857600);
 }
 
@@ -98,7 +99,7 @@ TEST(Settings, HoldTheLongestDurationToWhatAClockCanAdd) {
                                       .settings;
   const protocol::Instant now = protocol::Instant{} + std::chrono::hours(24);
   EXPECT_GT(now + *settings.connection.idle_max, now);
-  EXPECT_GT(now + settings.connection.first_request_max, now);
+  EXPECT_GT(now + *settings.connection.first_request_max, now);
 }
 
 struct RefusedCase {
@@ -117,7 +118,7 @@ TEST_P(Refused, StopsTheStartAndSaysWhy) {
 INSTANTIATE_TEST_SUITE_P(
     Settings, Refused,
     testing::Values(
-        RefusedCase{"tls_listener", {{"listeners", "SSL://:9093"}}, "not opened unprotected"},
+        RefusedCase{"tls_listener", {{"listeners", "SSL://:9093"}}, "refusing to open it unprotected"},
         RefusedCase{
             "sasl_by_map", {{"listeners", "A://:9093"}, {"listener.security.protocol.map", "A:SASL_SSL"}}, "SASL_SSL"},
         RefusedCase{"authorizer",

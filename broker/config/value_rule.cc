@@ -81,19 +81,19 @@ std::string_view kind_of(ConfigType type) {
     case ConfigType::kBoolean:
       return "true or false";
     case ConfigType::kShort:
-      return "a whole number of 16 bits";
+      return "a 16-bit integer";
     case ConfigType::kInt:
-      return "a whole number of 32 bits";
+      return "a 32-bit integer";
     case ConfigType::kLong:
-      return "a whole number of 64 bits";
+      return "a 64-bit integer";
     case ConfigType::kDouble:
       return "a number";
     case ConfigType::kList:
-      return "items separated by commas";
+      return "a comma-separated list";
     case ConfigType::kString:
     case ConfigType::kClass:
     case ConfigType::kPassword:
-      return "a text";
+      return "a string";
   }
   return "";
 }
@@ -111,12 +111,30 @@ std::optional<double> number_of(ConfigType type, std::string_view value) {
   return static_cast<double>(*whole);  // bounds are small, so that rounding above 2^53 does not matter
 }
 
+/// "a, b or c"
+std::string joined(const std::vector<std::string_view>& words, std::string_view before_last) {
+  std::string text;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (i > 0) text += i + 1 == words.size() ? before_last : ", ";
+    text += words[i];
+  }
+  return text;
+}
+
+std::string in_digits(double number) {
+  constexpr std::size_t kDigitsMax = 350;  // of a double without exponent
+  std::array<char, kDigitsMax> digits{};
+  const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), number, std::chars_format::fixed);
+  return {digits.data(), written.ptr};
+}
+
 std::optional<std::string> number_objection(const ConfigKey& key, const ValueRule& rule, std::string_view value) {
   const std::optional<double> number = number_of(key.type, value);
-  if (!number) return "not " + std::string(kind_of(key.type));
+  if (!number) return "must be " + std::string(kind_of(key.type));
   if (rule.or_exactly && *number == *rule.or_exactly) return std::nullopt;
-  if (rule.least && *number < *rule.least) return "too small";
-  if (rule.greatest && *number > *rule.greatest) return "too large";
+  const std::string exception = rule.or_exactly ? ", or " + in_digits(*rule.or_exactly) : "";
+  if (rule.least && *number < *rule.least) return "must be at least " + in_digits(*rule.least) + exception;
+  if (rule.greatest && *number > *rule.greatest) return "must be at most " + in_digits(*rule.greatest);
   return std::nullopt;
 }
 
@@ -138,39 +156,23 @@ bool is_replica(std::string_view item) {
 
 std::optional<std::string> list_objection(const ValueRule& rule, std::string_view value) {
   const std::vector<std::string_view> items = split_list(value);
-  if (items.empty() && !rule.empty_allowed) return "empty";
+  if (items.empty() && !rule.empty_allowed) return "must not be empty";
   std::set<std::string_view> seen;
   for (const std::string_view item : items) {
     if (item.empty()) return "has an empty item";
     if (rule.replicas && !is_replica(item) && (item != "*" || items.size() > 1))
-      return "has " + excerpt(item) + ", which is no partition:broker";
-    if (!among(rule, item)) return "has the unknown item " + excerpt(item);
+      return "has " + excerpt(item) + ", which is not of the form partition:broker";
+    if (!among(rule, item))
+      return "has the unknown item " + excerpt(item) + "; items must be " + joined(rule.one_of, " or ");
     if (!seen.insert(item).second && rule.distinct) return "names " + excerpt(item) + " twice";
   }
   return std::nullopt;
 }
 
 std::optional<std::string> text_objection(const ValueRule& rule, std::string_view value) {
-  if (value.empty() && !rule.empty_allowed) return "empty";
-  if (!among(rule, value)) return "not one of the known values";
+  if (value.empty() && !rule.empty_allowed) return "must not be empty";
+  if (!among(rule, value)) return "must be " + joined(rule.one_of, " or ");
   return std::nullopt;
-}
-
-/// "a, b or c"
-std::string joined(const std::vector<std::string_view>& words, std::string_view before_last) {
-  std::string text;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (i > 0) text += i + 1 == words.size() ? before_last : ", ";
-    text += words[i];
-  }
-  return text;
-}
-
-std::string in_digits(double number) {
-  constexpr std::size_t kDigitsMax = 350;  // of a double without exponent
-  std::array<char, kDigitsMax> digits{};
-  const auto written = std::to_chars(digits.data(), digits.data() + digits.size(), number, std::chars_format::fixed);
-  return {digits.data(), written.ptr};
 }
 
 std::string range_words(const ValueRule& rule) {
@@ -183,9 +185,9 @@ std::string range_words(const ValueRule& rule) {
 
 std::string list_words(const ValueRule& rule) {
   std::string text;
-  if (!rule.one_of.empty()) text += ", of " + joined(rule.one_of, " and ");
-  if (!rule.empty_allowed) text += ", at least one";
-  if (rule.distinct) text += ", none twice";
+  if (!rule.one_of.empty()) text += " of " + joined(rule.one_of, " and ");
+  if (!rule.empty_allowed) text += ", not empty";
+  if (rule.distinct) text += ", without duplicates";
   if (rule.replicas) text += ", each partition:broker, or only *";
   return text;
 }
@@ -217,11 +219,17 @@ std::optional<ValueRule> parse_value_rule(std::string_view notation) {
   return rule;
 }
 
+bool has_type(ConfigType type, std::string_view value) {
+  ConfigKey unrestricted{};
+  unrestricted.type = type;
+  return !objection(unrestricted, value);
+}
+
 std::optional<std::string> objection(const ConfigKey& key, std::string_view value) {
   const std::optional<ValueRule> rule = parse_value_rule(key.rule);
   check(rule.has_value(), "every rule of the key table can be read");
   if (value.size() > protocol::kStringBytesMax && !key.sensitive)
-    return "longer than the " + std::to_string(protocol::kStringBytesMax) + " bytes that clients can be told";
+    return "must not be longer than " + std::to_string(protocol::kStringBytesMax) + " bytes";
   switch (key.type) {
     case ConfigType::kShort:
     case ConfigType::kInt:
@@ -229,7 +237,7 @@ std::optional<std::string> objection(const ConfigKey& key, std::string_view valu
     case ConfigType::kDouble:
       return number_objection(key, *rule, value);
     case ConfigType::kBoolean:
-      return parse_boolean(value) ? std::nullopt : std::optional<std::string>("not true or false");
+      return parse_boolean(value) ? std::nullopt : std::optional<std::string>("must be true or false");
     case ConfigType::kList:
       return list_objection(*rule, value);
     case ConfigType::kString:
@@ -265,7 +273,7 @@ std::string allowed_values(const ConfigKey& key) {
   check(rule.has_value(), "every rule of the key table can be read");
   const std::string kind(kind_of(key.type));
   if (key.type == ConfigType::kList) return kind + list_words(*rule);
-  if (!rule->one_of.empty()) return joined(rule->one_of, " or ") + (rule->any_case ? ", in any case" : "");
+  if (!rule->one_of.empty()) return joined(rule->one_of, " or ") + (rule->any_case ? " (case-insensitive)" : "");
   return kind + (rule->empty_allowed ? "" : " that is not empty") + range_words(*rule);
 }
 

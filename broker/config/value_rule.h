@@ -30,6 +30,9 @@ struct ValueRule {
 /// None when `notation` is not one of the forms above. Borrows from it.
 std::optional<ValueRule> parse_value_rule(std::string_view notation);
 
+/// Whether `value` (trimmed) can be parsed as `type`, whatever its range.
+bool has_type(ConfigType type, std::string_view value);
+
 /// Why `value` (trimmed) may not be given to `key`, for a person; none when it may.
 std::optional<std::string> objection(const ConfigKey& key, std::string_view value);
 

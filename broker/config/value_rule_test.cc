@@ -201,22 +201,22 @@ TEST_P(RuleWords, SayWhatIsAllowed) {
 INSTANTIATE_TEST_SUITE_P(
     Notations, RuleWords,
     testing::Values(
-        WordsCase{"any_text", ConfigType::kString, "", "a text"},
-        WordsCase{"text", ConfigType::kString, "non-empty string", "a text that is not empty"},
-        WordsCase{"open_range", ConfigType::kInt, "[1,...]", "a whole number of 32 bits, at least 1"},
+        WordsCase{"any_text", ConfigType::kString, "", "a string"},
+        WordsCase{"text", ConfigType::kString, "non-empty string", "a string that is not empty"},
+        WordsCase{"open_range", ConfigType::kInt, "[1,...]", "a 32-bit integer, at least 1"},
         WordsCase{"closed_range", ConfigType::kInt, "[-131072,...,1000000]",
-                  "a whole number of 32 bits from -131072 to 1000000"},
-        WordsCase{"or_one_more", ConfigType::kInt, "[1,...,9] or -1", "a whole number of 32 bits from 1 to 9, or -1"},
+                  "a 32-bit integer from -131072 to 1000000"},
+        WordsCase{"or_one_more", ConfigType::kInt, "[1,...,9] or -1", "a 32-bit integer from 1 to 9, or -1"},
         WordsCase{"fraction", ConfigType::kDouble, "[0,...,0.5]", "a number from 0 to 0.5"},
         WordsCase{"boolean", ConfigType::kBoolean, "", "true or false"},
         WordsCase{"one_of", ConfigType::kString, "[a, b, c]", "a, b or c"},
-        WordsCase{"one_of_any_case", ConfigType::kString, "(case insensitive) [a, b]", "a or b, in any case"},
+        WordsCase{"one_of_any_case", ConfigType::kString, "(case insensitive) [a, b]", "a or b (case-insensitive)"},
         WordsCase{"list", ConfigType::kList, "list of any; no duplicates; empty=n; null=y",
-                  "items separated by commas, at least one, none twice"},
+                  "a comma-separated list, not empty, without duplicates"},
         WordsCase{"list_of_named", ConfigType::kList, "list of [a, b]; no duplicates; empty=y; null=n",
-                  "items separated by commas, of a and b, none twice"},
+                  "a comma-separated list of a and b, without duplicates"},
         WordsCase{"replicas", ConfigType::kList, "[partitionId]:[brokerId],[partitionId]:[brokerId],...",
-                  "items separated by commas, each partition:broker, or only *"}),
+                  "a comma-separated list, each partition:broker, or only *"}),
     [](const auto& given) { return given.param.name; });
 
 TEST(KeyTable, SaysInWordsWhatEachKeyAllows) {

@@ -14,7 +14,7 @@ void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const auto labels = [&](const GroupTopicFigures& topic) {
     return MetricFamilies::Labels{{"consumergroup", snapshot.groups[topic.group].name}, {"topic", topic.topic}};
   };
-  page.gauge("kafka_consumergroup_lag_sum", "records of a topic that the group has not committed yet");
+  page.gauge("kafka_consumergroup_lag_sum", "consumer lag of the group, summed over the topic's partitions");
   for (const GroupTopicFigures& topic : snapshot.group_topics) page.add(topic.lag, labels(topic));
   if (snapshot.detail != MetricsDetail::kPartitions) return;
   const auto each = [&](const char* name, const char* help, std::int64_t GroupOffsetFigures::* member) {
@@ -26,7 +26,7 @@ void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     }
   };
   each("kafka_consumergroup_current_offset", "the offset that the group has committed", &GroupOffsetFigures::offset);
-  each("kafka_consumergroup_lag", "records from there to the high watermark", &GroupOffsetFigures::lag);
+  each("kafka_consumergroup_lag", "consumer lag: high watermark minus committed offset", &GroupOffsetFigures::lag);
 }
 
 }  // namespace braid::broker

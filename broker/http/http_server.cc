@@ -47,13 +47,13 @@ Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
 /// Why a request is not even looked at; none: it is.
 std::optional<HttpReply> refusal(const Parser& parser, const error_code& error) {
   if (error == http::error::header_limit || error == http::error::buffer_overflow)
-    return HttpReply{.status = 431, .body = "the request is larger than this server reads\n"};
-  if (error) return HttpReply{.status = 400, .body = "this is no HTTP request\n"};
+    return HttpReply{.status = 431, .body = "request headers too large\n"};
+  if (error) return HttpReply{.status = 400, .body = "malformed HTTP request\n"};
   const bool has_body = parser.chunked() || parser.content_length_remaining().value_or(0) > 0;
-  if (has_body) return HttpReply{.status = 413, .body = "no request here has a body\n"};
+  if (has_body) return HttpReply{.status = 413, .body = "request bodies are not supported\n"};
   const http::verb method = parser.get().method();
   if (method != http::verb::get && method != http::verb::head)
-    return HttpReply{.status = 405, .body = "only GET and HEAD are served\n"};
+    return HttpReply{.status = 405, .body = "only GET and HEAD are supported\n"};
   return std::nullopt;
 }
 

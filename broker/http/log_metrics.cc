@@ -8,15 +8,14 @@ namespace {
 
 void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels& layout, MetricFamilies& page) {
   const storage::LogFootprint& footprint = snapshot.footprint;
-  page.gauge("braid_commitlog_size_bytes", "of the log's files that are kept, up to its end")
-      .add(footprint.bytes, layout);
-  page.gauge("braid_commitlog_dead_bytes", "of them, what no partition has any more, and the log's own entries")
+  page.gauge("braid_commitlog_size_bytes", "bytes in the retained log files").add(footprint.bytes, layout);
+  page.gauge("braid_commitlog_dead_bytes", "log bytes that no partition references, including control entries")
       .add(std::max<std::int64_t>(0, footprint.bytes - snapshot.partition_bytes), layout);
-  page.gauge("braid_commitlog_checkpoint_behind_bytes", "appended since the checkpoint: after a kill a start reads it")
+  page.gauge("braid_commitlog_checkpoint_behind_bytes",
+             "bytes appended since the last checkpoint, which crash recovery would scan")
       .add(snapshot.log.appended.value - footprint.checkpoint.value, layout);
-  page.gauge("braid_consumequeue_units", "records that the queues of all partitions lead to")
-      .add(snapshot.queue_units, layout);
-  page.gauge("braid_storage_read_amplification", "bytes read from the log's files for each that was asked for")
+  page.gauge("braid_consumequeue_units", "ConsumeQueue entries of all partitions").add(snapshot.queue_units, layout);
+  page.gauge("braid_storage_read_amplification", "bytes read from log files per byte requested")
       .add(footprint.asked_bytes == 0
                ? 1
                : static_cast<double>(footprint.read_bytes) / static_cast<double>(footprint.asked_bytes),
@@ -30,40 +29,40 @@ void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const Shard::LogFigures& log = snapshot.log;
   const storage::Progress& progress = log.progress;
   const MetricFamilies::Labels layout = {{"layout", snapshot.layout}};
-  page.gauge("kafka_log_logmanager_offlinelogdirectorycount", "1: the disk has failed, and the process is ending")
+  page.gauge("kafka_log_logmanager_offlinelogdirectorycount", "1 if the disk has failed and the broker is exiting")
       .add(progress.failed ? 1 : 0);
-  page.counter("braid_commitlog_appended_position", "where the log ends, in bytes since its begin")
-      .add(log.appended.value, layout);
-  page.counter("braid_commitlog_written_position", "up to where it is written: safe from a crash of the process")
+  page.counter("braid_commitlog_appended_position", "end position of the log in bytes").add(log.appended.value, layout);
+  page.counter("braid_commitlog_written_position",
+               "position up to which the log is written and survives a process crash")
       .add(progress.written.value, layout);
-  page.counter("braid_commitlog_synced_position", "up to where it is on the disk: safe from a loss of power")
+  page.counter("braid_commitlog_synced_position", "position up to which the log is fsynced and survives a power loss")
       .add(progress.synced.value, layout);
-  page.gauge("braid_commitlog_flush_behind_bytes", "appended and not on the disk yet")
+  page.gauge("braid_commitlog_flush_behind_bytes", "bytes appended but not yet fsynced")
       .add(log.appended.value - progress.synced.value, layout);
-  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_append_seconds", "one batch into the log's tail")
+  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_append_seconds",
+             "time to append one batch to the in-memory tail")
       .histogram(log.appends_us, kMicrosecond, layout);
-  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_write_seconds", "groups that were written, not synced")
+  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_write_seconds", "duration of log writes without fsync")
       .histogram(log.groups.written_us, kMicrosecond, layout);
-  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_flush_seconds", "groups that were written and synced")
+  page.begin(prometheus::MetricType::Histogram, "braid_commitlog_flush_seconds", "duration of log writes with fsync")
       .histogram(log.groups.synced_us, kMicrosecond, layout);
   page.begin(prometheus::MetricType::Histogram, "braid_commitlog_group_commit_batch",
-             "bytes of a group: what one write took to the disk")
+             "bytes per log write (group commit size)")
       .histogram(log.groups.bytes, 1, layout);
   add_footprint(snapshot, layout, page);
-  page.gauge("braid_memory_limit_bytes", "what a part of the memory may take at most")
+  page.gauge("braid_memory_limit_bytes", "limit of a memory pool")
       .add(snapshot.tail_bytes_max, {{"of", "commitlog_tail"}})
       .add(snapshot.request_memory.limit_bytes, {{"of", "requests"}})
       .add(snapshot.fetch_memory.limit_bytes, {{"of", "fetches"}});
-  page.gauge("braid_memory_used_bytes", "what it takes")
+  page.gauge("braid_memory_used_bytes", "bytes in use in a memory pool")
       .add(snapshot.request_memory.used_bytes, {{"of", "requests"}})
       .add(snapshot.fetch_memory.used_bytes, {{"of", "fetches"}});
-  page.gauge("braid_memory_waiting", "connections, or fetches, that wait for it")
+  page.gauge("braid_memory_waiting", "connections or fetches waiting for a memory pool")
       .add(snapshot.request_memory.waiting, {{"of", "requests"}})
       .add(snapshot.fetch_memory.waiting, {{"of", "fetches"}});
-  page.gauge("braid_fetch_sessions", "fetch sessions that consumers have").add(snapshot.fetch_sessions);
-  page.gauge("braid_produce_waiting_for_room", "Produce requests that wait until the log has room")
-      .add(snapshot.waiting_for_room);
-  page.gauge("kafka_network_requestchannel_requestqueuesize", "requests that wait for memory, or for room in the log")
+  page.gauge("braid_fetch_sessions", "open fetch sessions").add(snapshot.fetch_sessions);
+  page.gauge("braid_produce_waiting_for_room", "Produce requests waiting for log space").add(snapshot.waiting_for_room);
+  page.gauge("kafka_network_requestchannel_requestqueuesize", "requests waiting for memory or log space")
       .add(snapshot.request_memory.waiting + snapshot.waiting_for_room);
 }
 

@@ -13,10 +13,11 @@ void add_process(const MetricsSnapshot& snapshot, const ProcessFigures& process,
       .add(process.disk_read_bytes);
   page.counter("kafka_server_kafkaserver_linux_disk_write_bytes", "bytes that the process wrote to disks")
       .add(process.disk_written_bytes);
-  page.counter("process_cpu_seconds_total", "processor time of the process").add(process.cpu_seconds);
-  page.gauge("process_resident_memory_bytes", "memory of the process").add(process.resident_bytes);
-  page.gauge("process_open_fds", "open descriptors of the process").add(process.open_descriptors);
-  page.gauge("process_start_time_seconds", "when the process started, since 1970").add(process.start_time_seconds);
+  page.counter("process_cpu_seconds_total", "CPU time of the process").add(process.cpu_seconds);
+  page.gauge("process_resident_memory_bytes", "resident memory of the process").add(process.resident_bytes);
+  page.gauge("process_open_fds", "open file descriptors").add(process.open_descriptors);
+  page.gauge("process_start_time_seconds", "process start time in seconds since the Unix epoch")
+      .add(process.start_time_seconds);
 }
 
 std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& before, const ProcessFigures& process) {

@@ -43,10 +43,10 @@ double quantile_ms(const storage::DurationHistogram::Counts& now, const storage:
 void add_idle_shares(const MetricsSnapshot& snapshot, const GrowingFigures& before, MetricFamilies& page) {
   const double share = idle_share(snapshot, before);
   page.gauge("kafka_network_socketserver_networkprocessoravgidle_percent",
-             "0 to 1: the share of their time in which the loops had nothing to do")
+             "fraction of time that the event loops were idle, from 0 to 1")
       .add(share);
   page.gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-             "the same: requests are handled by the loops that read them")
+             "fraction of time that the event loops, which also handle requests, were idle")
       .add(share);
 }
 
@@ -54,10 +54,10 @@ void add_sync_times(const MetricsSnapshot& snapshot, const GrowingFigures& befor
   constexpr std::array kQuantiles = {std::pair("0.50", 0.50), std::pair("0.75", 0.75), std::pair("0.95", 0.95),
                                      std::pair("0.98", 0.98), std::pair("0.99", 0.99), std::pair("0.999", 0.999)};
   page.gauge("kafka_log_logflushstats_logflushrateandtimems",
-             "milliseconds that syncs of the log took, at most twice too large");
+             "fsync duration in milliseconds, overestimated by at most a factor of 2");
   for (const auto& [label, quantile] : kQuantiles)
     page.add(quantile_ms(snapshot.growing.syncs_us, before.syncs_us, quantile), {{"quantile", label}});
-  page.counter("kafka_log_logflushstats_logflushrateandtimems_count", "syncs of the log")
+  page.counter("kafka_log_logflushstats_logflushrateandtimems_count", "fsyncs of the log")
       .add(count_of(snapshot.growing.syncs_us));
 }
 
@@ -67,20 +67,20 @@ void add_quorum(const MetricsSnapshot& snapshot, const GrowingFigures& before, M
   const double seconds = Seconds(now.at - before.at).count();
   const double syncs = static_cast<double>(count_of(now.syncs_us) - count_of(before.syncs_us));
   page.begin(prometheus::MetricType::Untyped, "kafka_server_raftmetrics_current_state",
-             "1: this node leads the log of the metadata")
+             "1 if this node leads the metadata log")
       .add(1, {{"current_state", "leader"}});
-  gauge("kafka_server_raftmetrics_current_leader", "the node that leads it", snapshot.node_id);
-  gauge("kafka_server_raftmetrics_current_vote", "the node that it has voted for: itself", snapshot.node_id);
-  gauge("kafka_server_raftmetrics_current_epoch", "rises when a start had to cut the log", snapshot.quorum.epoch);
-  gauge("kafka_server_raftmetrics_high_watermark", "up to where its records are durable",
+  gauge("kafka_server_raftmetrics_current_leader", "node id of the leader", snapshot.node_id);
+  gauge("kafka_server_raftmetrics_current_vote", "node id that this node voted for (always its own)", snapshot.node_id);
+  gauge("kafka_server_raftmetrics_current_epoch",
+        "epoch of the metadata log; increases when recovery truncates the log", snapshot.quorum.epoch);
+  gauge("kafka_server_raftmetrics_high_watermark", "high watermark of the metadata log",
         static_cast<double>(snapshot.quorum.high_watermark));
-  gauge("kafka_server_raftmetrics_log_end_offset", "the offset that its next record gets",
-        static_cast<double>(snapshot.quorum.end));
-  gauge("kafka_server_raftmetrics_append_records_rate", "its records a second",
+  gauge("kafka_server_raftmetrics_log_end_offset", "log end offset", static_cast<double>(snapshot.quorum.end));
+  gauge("kafka_server_raftmetrics_append_records_rate", "metadata records appended per second",
         seconds > 0 ? static_cast<double>(now.metadata_end - before.metadata_end) / seconds : 0);
   gauge("kafka_server_raftmetrics_fetch_records_rate", "always 0: there are no other replicas", 0);
   gauge(
-      "kafka_server_raftmetrics_commit_latency_avg", "milliseconds of a sync of the log: one makes its records durable",
+      "kafka_server_raftmetrics_commit_latency_avg", "average metadata commit latency (one fsync) in milliseconds",
       syncs > 0 ? Milliseconds(std::chrono::microseconds(now.syncs_us.sum - before.syncs_us.sum)).count() / syncs : 0);
 }
 

@@ -25,12 +25,12 @@ struct Phase {
   const char* help;
 };
 constexpr std::array kPhases = {
-    Phase{RequestPhase::kTotal, "totaltimems", "from a request that is whole to the last byte of its reply"},
-    Phase{RequestPhase::kRequestQueue, "requestqueuetimems", "held back behind others of its connection"},
-    Phase{RequestPhase::kLocal, "localtimems", "in its handler"},
-    Phase{RequestPhase::kRemote, "remotetimems", "waiting for the disk, for records, or for another loop"},
-    Phase{RequestPhase::kResponseQueue, "responsequeuetimems", "answered, behind others of its connection"},
-    Phase{RequestPhase::kResponseSend, "responsesendtimems", "first in line until the kernel has its reply"}};
+    Phase{RequestPhase::kTotal, "totaltimems", "from receiving the request to sending the last response byte"},
+    Phase{RequestPhase::kRequestQueue, "requestqueuetimems", "waiting behind earlier requests of the connection"},
+    Phase{RequestPhase::kLocal, "localtimems", "in the request handler"},
+    Phase{RequestPhase::kRemote, "remotetimems", "waiting for the disk, for records or for another event loop"},
+    Phase{RequestPhase::kResponseQueue, "responsequeuetimems", "waiting behind earlier responses of the connection"},
+    Phase{RequestPhase::kResponseSend, "responsesendtimems", "sending the response"}};
 
 /// What the rules say of one API: Kafka shows fetches by who asks as well, and all of ours are consumers'.
 template <class Add>
@@ -48,12 +48,12 @@ void add_times(const MetricsSnapshot& snapshot, const Phase& phase, MetricFamili
   const auto& sum_of = [&](const RequestSum& sum) -> const LatencySum& {
     return sum.times[static_cast<std::size_t>(phase.phase)];
   };
-  page.gauge(name, std::string("milliseconds, of the last one to two minutes: ") + phase.help);
+  page.gauge(name, std::string("milliseconds over the last one to two minutes: ") + phase.help);
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     for (const Quantile& quantile : kQuantiles)
       page.add(sum_of(sum).quantile_ms(quantile.share), {{"request", request}, {"quantile", quantile.label}});
   });
-  page.counter(name + "_count", "requests that are over");
+  page.counter(name + "_count", "completed requests");
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     page.add(sum_of(sum).count, {{"request", request}});
   });
@@ -62,21 +62,21 @@ void add_times(const MetricsSnapshot& snapshot, const Phase& phase, MetricFamili
 }  // namespace
 
 void add_requests(const MetricsSnapshot& snapshot, MetricFamilies& page) {
-  page.counter("kafka_network_requestmetrics_requests_total", "requests that are over, by API and version");
+  page.counter("kafka_network_requestmetrics_requests_total", "completed requests by API and version");
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     for (const auto& [version, count] : sum.requests)
       page.add(count, {{"request", request}, {"version", std::to_string(version)}});
   });
-  page.counter("kafka_network_requestmetrics_errors_total", "error codes in replies, but for NONE");
+  page.counter("kafka_network_requestmetrics_errors_total", "error codes in responses, excluding NONE");
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     for (const auto& [code, count] : sum.errors)
       page.add(count, {{"request", request}, {"error", std::string(name(protocol::ErrorCode(code)))}});
   });
-  page.counter("braid_request_bytes_total", "bytes of requests that are over");
+  page.counter("braid_request_bytes_total", "bytes of completed requests");
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     page.add(sum.request_bytes, {{"request", request}});
   });
-  page.counter("braid_response_bytes_total", "bytes of replies");
+  page.counter("braid_response_bytes_total", "bytes of responses");
   for_each_request(snapshot, [&](const std::string& request, const RequestSum& sum) {
     page.add(sum.response_bytes, {{"request", request}});
   });
@@ -84,13 +84,13 @@ void add_requests(const MetricsSnapshot& snapshot, MetricFamilies& page) {
 }
 
 void add_connections(const MetricsSnapshot& snapshot, MetricFamilies& page) {
-  page.gauge("kafka_server_socket_server_metrics_connection_count", "open connections, by listener and loop");
+  page.gauge("kafka_server_socket_server_metrics_connection_count", "open connections by listener and event loop");
   for (std::size_t loop = 0; loop < snapshot.loops.size(); ++loop) {
     for (const auto& [listener, count] : snapshot.loops[loop].by_listener)
       page.add(count, {{"listener", listener}, {"networkProcessor", std::to_string(loop)}});
   }
   page.gauge("kafka_server_socket_server_metrics_connections_software",
-             "open connections by what their clients say they are; unknown: nothing; others: too many to list");
+             "open connections by client software (unknown: not reported; others: above the label limit)");
   std::size_t listed = 0;
   for (std::size_t loop = 0; loop < snapshot.loops.size(); ++loop) {
     std::map<std::string, std::uint64_t> others;  // by listener
@@ -115,13 +115,12 @@ void add_connections(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     for (const ConnectionFigures& loop : snapshot.loops) all += loop.*member;
     return all;
   };
-  page.counter("braid_connections_accepted_total", "connections since the start")
-      .add(sum(&ConnectionFigures::accepted));
-  page.counter("braid_connections_misbehaved_total", "of them, closed because what they sent can't be answered")
+  page.counter("braid_connections_accepted_total", "accepted connections").add(sum(&ConnectionFigures::accepted));
+  page.counter("braid_connections_misbehaved_total", "connections closed after a protocol error")
       .add(sum(&ConnectionFigures::misbehaved));
-  page.gauge("braid_receive_buffer_bytes", "memory of requests that have come in part, or are held back")
+  page.gauge("braid_receive_buffer_bytes", "memory held by incomplete or queued requests")
       .add(sum(&ConnectionFigures::receive_buffer_bytes));
-  page.gauge("braid_reply_bytes_queued", "replies that their clients have not taken yet")
+  page.gauge("braid_reply_bytes_queued", "response bytes waiting to be sent")
       .add(sum(&ConnectionFigures::reply_bytes_queued));
 }
 

@@ -70,7 +70,7 @@ HttpReply StatusPages::readiness() const {
 
 asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail) {
   if (*pages_ >= kMetricsPagesMax)
-    co_return HttpReply{.status = kUnavailable, .body = "as many pages as may be are on their way; come back\n"};
+    co_return HttpReply{.status = kUnavailable, .body = "too many concurrent metrics requests; retry later\n"};
   ++*pages_;
   std::shared_ptr<const void> ticket(this, [pages = pages_](const void*) { --*pages; });
   const auto page = std::make_shared<Page>(loop_);

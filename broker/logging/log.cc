@@ -91,7 +91,7 @@ struct Output {
 std::string gap_line(LogFormat format, std::int64_t lines) {
   const std::array<LogField, 1> fields = {{{"lines_left_out", std::to_string(lines)}}};
   const std::string text =
-      render_fields(format, "log", "standard error took no more for a while: lines are missing here", fields);
+      render_fields(format, "log", "log lines were dropped because standard error was blocked", fields);
   spdlog::memory_buf_t formatted;
   spdlog::pattern_formatter(pattern_of(format), spdlog::pattern_time_type::utc)
       .format({spdlog::source_loc(), "braid", spdlog::level::warn, spdlog::string_view_t(text.data(), text.size())},

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/metadata/config_rules.h"
 
@@ -12,7 +13,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-std::string quoted(std::string_view key) { return "'" + std::string(key) + "'"; }
+std::string quoted(std::string_view key) { return "'" + excerpt(key) + "'"; }
 
 std::optional<ConfigObjection> form_objection(const std::vector<ConfigChange>& changes) {
   std::set<std::string_view> seen;
@@ -49,7 +50,7 @@ std::optional<ConfigObjection> change_list(ConfigResource type, const ConfigChan
   const bool has_lists = type != ConfigResource::kClientMetrics && type != ConfigResource::kGroup;
   if (known == nullptr || known->key.type != ConfigType::kList || !has_lists)
     return ConfigObjection{ErrorCode::kInvalidConfig,
-                           "Can't append to or subtract from " + quoted(change.key) + ": it is no list."};
+                           "Cannot append to or subtract from " + quoted(change.key) + ": it is not a list."};
   const std::string before = value_in_force(*known, configs, broker).value_or("");
   if (auto after = changed_list(before, change)) configs.insert_or_assign(std::string(change.key), *std::move(after));
   return std::nullopt;

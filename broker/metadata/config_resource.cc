@@ -12,7 +12,7 @@ std::optional<ConfigObjection> topic_name_objection(std::string_view name) {
   if (!is_topic_name(name))
     return ConfigObjection{
         ErrorCode::kInvalidTopicException,
-        "A topic's name has 1 to 249 letters, digits, '.', '_' and '-', and is neither '.' nor '..'"};
+        "A topic name must consist of 1 to 249 ASCII letters, digits, '.', '_' or '-', and must not be '.' or '..'."};
   return std::nullopt;
 }
 

@@ -5,9 +5,11 @@
 #include <regex>
 #include <string>
 
+#include "broker/config/excerpt.h"
 #include "broker/config/settings.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
+#include "broker/logging/warn_once.h"
 
 namespace braid::broker {
 namespace {
@@ -41,7 +43,7 @@ std::int64_t number_in_force(ConfigResource type, std::string_view key, const Ow
 Reason topic_reason(const OwnConfigs& own, const Config& broker) {
   if (const auto remote = own.find("remote.storage.enable");
       remote != own.end() && parse_boolean(remote->second) == true)
-    return "remote.storage.enable=true is not available: there is no tiered storage";
+    return "remote.storage.enable must be false: tiered storage is not supported";
   constexpr std::string_view kLeast = "min.compaction.lag.ms";
   constexpr std::string_view kMost = "max.compaction.lag.ms";
   if (!own.contains(kLeast) && !own.contains(kMost)) return std::nullopt;
@@ -58,8 +60,8 @@ Reason broker_reason(const OwnConfigs& own) {
   if (!problems.empty()) return problems.front();
   const bool shuts_out = limits.total_max < 1 || (limits.per_address_max < 1 && limits.per_address_overrides.empty());
   if (shuts_out)
-    return "max.connections and max.connections.per.ip must be 1 or more: nobody could connect any more, not even to "
-           "alter them back";
+    return "max.connections and max.connections.per.ip must be at least 1, or no client could connect to change them "
+           "back";
   return std::nullopt;
 }
 
@@ -100,13 +102,13 @@ bool is_offset_reset(std::string_view value) {
 
 Reason one_group_reason(std::string_view key, const std::string& value, const Config& broker) {
   if (key == "share.auto.offset.reset" && !is_offset_reset(value))
-    return "Invalid value " + value + " for configuration " + std::string(key) +
+    return "Invalid value " + excerpt(value) + " for configuration " + std::string(key) +
            ": it must be latest, earliest or by_duration:PnDTnHnMn.nS";
   if (key == "errors.deadletterqueue.topic.name" && value.starts_with("__"))
     return std::string(key) + " must not start with '__'";
   if (key == "streams.assignor.name" &&
       std::ranges::count(broker.list("group.streams.assignors"), std::string_view(value)) == 0)
-    return std::string(key) + " '" + value + "' is not one of group.streams.assignors";
+    return std::string(key) + " '" + excerpt(value) + "' is not one of group.streams.assignors";
   return bounds_reason(key, value, broker);
 }
 
@@ -140,7 +142,7 @@ Reason client_metrics_reason(const OwnConfigs& own) {
   for (const std::string_view item : split_list(match->second)) {
     const std::size_t equals = item.find('=');
     if (equals == std::string_view::npos || std::ranges::count(kFacts, trimmed(item.substr(0, equals))) == 0)
-      return "Illegal client matching pattern: " + std::string(item);
+      return "Illegal client matching pattern: " + excerpt(item);
   }
   return std::nullopt;
 }
@@ -162,8 +164,7 @@ Reason reason(ConfigResource type, const OwnConfigs& own, const Config& broker) 
 }
 
 std::string invalid_value(const ConfigKey& key, const std::string& value, const std::string& why) {
-  return "Invalid value " + value + " for configuration " + std::string(key.name) + ": " + why +
-         "; allowed: " + allowed_values(key);
+  return "Invalid value " + excerpt(value) + " for configuration " + std::string(key.name) + ": " + why;
 }
 
 }  // namespace
@@ -178,15 +179,28 @@ std::optional<ConfigObjection> configs_objection(ConfigResource type, std::strin
     const ResourceKey* const known = find_resource_key(type, key);
     if (known == nullptr)
       return ConfigObjection{of_broker ? ErrorCode::kInvalidConfig : bad_value,
-                             "Unknown " + std::string(words_for(type)) + " config name: " + key};
+                             "Unknown " + std::string(words_for(type)) + " config name: " + excerpt(key)};
     if (of_broker && !can_be_altered(known->key, whom))
       return ConfigObjection{bad_value, "Cannot update these configs dynamically: [" + key + "]"};
-    if (const auto why = objection(known->key, value))
-      return ConfigObjection{bad_value, invalid_value(known->key, value, *why)};
+    if (const auto why = objection(known->key, value)) {
+      // For client metrics, Kafka reports a value of the wrong type and a value out of range differently.
+      const bool wrong_type = !of_broker && !has_type(known->key.type, value);
+      return ConfigObjection{wrong_type ? ErrorCode::kInvalidConfig : bad_value,
+                             invalid_value(known->key, value, *why)};
+    }
   }
   if (auto why = reason(type, own, broker))
     return ConfigObjection{of_broker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig, *std::move(why)};
   return std::nullopt;
+}
+
+void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key) {
+  const ResourceKey* const known = find_resource_key(type, key);
+  if (known == nullptr || known->key.effect != Effect::kNone) return;
+  warn_once("config",
+            "a client set the " + std::string(words_for(type)) + " key " + std::string(key) +
+                ", which is accepted but has no effect",
+            {{"resource", excerpt(name)}});
 }
 
 }  // namespace braid::broker

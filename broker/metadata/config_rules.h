@@ -14,4 +14,7 @@ namespace braid::broker {
 std::optional<ConfigObjection> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
                                                  const Config& broker);
 
+/// Logs a warning, once per key, if a client has set a key that this broker stores but does not act on.
+void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key);
+
 }  // namespace braid::broker

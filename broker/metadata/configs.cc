@@ -2,6 +2,11 @@
 
 #include <memory>
 
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/config_rules.h"
+
 namespace braid::broker {
 namespace {
 
@@ -19,6 +24,17 @@ MetadataDecision records_of_difference(const ConfigWish& wish, const OwnConfigs&
       records.push_back(record_of_config(wish.type, wish.name, key, value));
   }
   return records;
+}
+
+/// Logs the keys only, because values may be secret.
+void log_config_change(const ConfigWish& wish) {
+  std::vector<std::string_view> keys;
+  for (const ConfigChange& change : wish.changes) {
+    keys.push_back(change.key);
+    if (change.operation != ConfigOperation::kDelete) warn_if_ineffective(wish.type, wish.name, change.key);
+  }
+  log(LogLevel::kInfo, "metadata", "altered configuration",
+      {{"resource", excerpt(wish.name)}, {"keys", excerpt(join_list(keys))}});
 }
 
 }  // namespace
@@ -46,9 +62,10 @@ asio::awaitable<ConfigObjection> Configs::alter(ConfigWish wish) {
   bool durable = committed.has_value();
   if (durable && committed->value > 0) {  // else nothing was to be changed
     act(wish);
+    log_config_change(wish);
     durable = co_await shard_.reached(storage::Durability::kSynced, *committed);
   }
-  if (!durable) objection = {ErrorCode::kKafkaStorageError, "The disk is full, or failed."};
+  if (!durable) objection = {ErrorCode::kKafkaStorageError, "The disk is full or has failed."};
   co_return objection;
 }
 

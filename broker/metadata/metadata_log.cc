@@ -40,13 +40,13 @@ MetadataLog::MetadataLog(Shard& shard, const Config& broker) : shard_(shard), st
 
 asio::awaitable<std::string> MetadataLog::start(std::string_view cluster_id_if_new) {
   const auto opened = co_await open_log(cluster_id_if_new);
-  if (opened.has_error()) co_return "the metadata log can't be read or made: " + opened.error().message();
+  if (opened.has_error()) co_return "cannot read or create the metadata log: " + opened.error().message();
   publish();
   const auto agreed = co_await make_agree();
   if (agreed.has_error())
-    co_return "the partitions of the metadata log's topics can't be made: " + agreed.error().message();
+    co_return "cannot create the partitions listed in the metadata log: " + agreed.error().message();
   co_await shard_.restore_producers();
-  if (shard_.failed()) co_return "the storage failed while the broker started";
+  if (shard_.failed()) co_return "the storage failed during startup";
   co_return std::string{};
 }
 

@@ -5,9 +5,13 @@
 #include <utility>
 
 #include "broker/limits.h"
+#include "broker/logging/log.h"
+#include "broker/logging/warn_once.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/resource_limits.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -18,20 +22,44 @@ using protocol::ErrorCode;
 
 TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
 
-TopicOutcome no_room() { return refused(ErrorCode::kKafkaStorageError, "The disk is full, or failed."); }
+TopicOutcome no_room() { return refused(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
 
 TopicOutcome unknown_topic() {
   return refused(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
 }
 
+std::int64_t broker_partitions_max(const Config& broker) {
+  if (const std::int64_t configured = broker.integer("max.broker.partitions"); configured > 0) return configured;
+  static const std::int64_t kByMemory = read_resource_limits().memory_bytes / kMemoryBytesPerPartition;
+  return kByMemory;
+}
+
+void log_topic(std::string_view message, const TopicImage& topic) {
+  log(LogLevel::kInfo, "metadata", message,
+      {{"topic", topic.name},
+       {"id", protocol::to_text(topic.id)},
+       {"partitions", std::to_string(topic.partition_count)}});
+}
+
 }  // namespace
+
+std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added) const {
+  const auto image = metadata_.state().image();
+  const std::int64_t limit = broker_partitions_max(*image->broker);
+  if (static_cast<std::int64_t>(image->partition_count) + added <= limit) return std::nullopt;
+  warn_once("metadata", "refused to create partitions above max.broker.partitions", {{"limit", std::to_string(limit)}});
+  return refused(ErrorCode::kPolicyViolation, "The broker would exceed its limit of " + std::to_string(limit) +
+                                                  " partitions (max.broker.partitions).");
+}
 
 std::optional<TopicOutcome> Topics::name_objection(const std::string& name) const {
   if (!is_topic_name(name))
-    return refused(ErrorCode::kInvalidTopicException,
-                   "A topic's name has 1 to 249 letters, digits, '.', '_' and '-', and is neither '.' nor '..'");
+    return refused(
+        ErrorCode::kInvalidTopicException,
+        "A topic name must consist of 1 to 249 ASCII letters, digits, '.', '_' or '-', and must not be '.' or '..'.");
   if (name == kMetadataTopic)
-    return refused(ErrorCode::kInvalidRequest, "Topic '" + name + "' is the broker's own: nobody can create it.");
+    return refused(ErrorCode::kInvalidRequest,
+                   "Topic '" + name + "' is reserved for the broker and cannot be created.");
   const auto image = metadata_.state().image();
   if (image->find(name) != nullptr)
     return refused(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
@@ -52,10 +80,12 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
       wanted.partition_count == -1 ? image->broker->integer("num.partitions") : wanted.partition_count;
   if (partitions > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
-                   "A topic has at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+                   "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
   if (wanted.replication_factor != -1 && wanted.replication_factor != 1)
-    return refused(ErrorCode::kInvalidReplicationFactor, "Replication factor must be 1, or -1: there is one broker.");
-  return std::nullopt;
+    return refused(ErrorCode::kInvalidReplicationFactor,
+                   "The replication factor must be 1 or -1, because the cluster has one broker.");
+  if (is_internal_topic(wanted.name)) return std::nullopt;  // consumer groups must work on a full broker too
+  return capacity_objection(partitions);
 }
 
 TopicImage Topics::planned(const NewTopic& wanted) const {
@@ -95,6 +125,10 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
   if (committed.has_error()) co_return co_await settled(committed, nullptr);
   const auto image = metadata_.state().image();
   const MetadataImage::TopicPointer topic = image->by_id.find(id);
+  log_topic("created topic", *topic);
+  if (!is_internal_topic(topic->name)) {
+    for (const auto& config : topic->configs) warn_if_ineffective(ConfigResource::kTopic, topic->name, config.first);
+  }
   const auto created = co_await metadata_.create_partitions(topic, 0, topic->partition_count);
   co_return co_await settled(created, topic);
 }
@@ -109,6 +143,7 @@ asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
   const auto committed = co_await metadata_.commit(remove_it);
   if (topic == nullptr) co_return refused(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
   if (committed.has_error()) co_return co_await settled(committed, nullptr);
+  log_topic("deleted topic", *topic);
   if (follower_ != nullptr) follower_->removed(*topic);
   const auto removed = co_await metadata_.remove_partitions(topic);
   if (removed.has_error()) co_return co_await settled(removed, nullptr);
@@ -121,7 +156,7 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   const TopicImage* const topic = image->find(name);
   if (topic == nullptr) return unknown_topic();
   if (is_internal_topic(name))  // what is in a partition follows from how many there are
-    return refused(ErrorCode::kInvalidPartitions, "The partitions of an internal topic can't be increased.");
+    return refused(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
   if (partition_count == topic->partition_count)
     return refused(ErrorCode::kInvalidPartitions,
                    "Topic already has " + std::to_string(partition_count) + " partition(s).");
@@ -131,8 +166,8 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
                                                       std::to_string(partition_count) + " would not be an increase.");
   if (partition_count > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
-                   "A topic has at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  return std::nullopt;
+                   "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+  return capacity_objection(partition_count - topic->partition_count);
 }
 
 asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count) {
@@ -151,6 +186,7 @@ asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partit
   if (committed.has_error()) co_return co_await settled(committed, nullptr);
   const auto image = metadata_.state().image();
   const MetadataImage::TopicPointer topic = image->by_name.find(name);
+  log_topic("added partitions to topic", *topic);
   const auto created = co_await metadata_.create_partitions(topic, before, partition_count);
   co_return co_await settled(created, topic);
 }

@@ -65,6 +65,8 @@ class Topics {
   boost::asio::awaitable<TopicOutcome> grow(std::string name, std::int32_t partition_count);
 
  private:
+  /// POLICY_VIOLATION if `added` more partitions would exceed max.broker.partitions.
+  std::optional<TopicOutcome> capacity_objection(std::int64_t added) const;
   TopicImage planned(const NewTopic& wanted) const;
   /// The outcome once the log is synced up to `position`; a full or failed disk if that has an error.
   boost::asio::awaitable<TopicOutcome> settled(const protocol::Result<storage::LogPosition>& position,

@@ -1,6 +1,7 @@
 #include "broker/net/connection.h"
 
 #include <linux/sockios.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 
 #include <algorithm>
@@ -31,6 +32,12 @@ bool would_block(const error_code& error) {
 int unconfirmed_bytes(asio::ip::tcp::socket& socket) {
   int bytes = 0;
   return ::ioctl(socket.native_handle(), SIOCOUTQ, &bytes) == 0 ? bytes : 0;
+}
+
+/// Whether the client has closed its side, even if unread bytes come first.
+bool has_hung_up(asio::ip::tcp::socket& socket) {
+  pollfd watched{.fd = socket.native_handle(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&watched, 1, 0) > 0;
 }
 
 }  // namespace
@@ -208,12 +215,13 @@ std::optional<std::size_t> Connection::discard_input() {
 
 void Connection::check_deadline(protocol::Instant now) {
   if (request_bytes_.is_short() && session_.wastes_memory(now))
-    return give_up("its request comes too slowly while memory is short");
+    return give_up("the client sends its request too slowly while request memory is exhausted");
   if (fetch_bytes_.is_short() && session_.takes_too_slowly(now))
-    return give_up("it takes its answers too slowly while memory is short");
+    return give_up("the client reads responses too slowly while fetch memory is exhausted");
+  if (session_.is_blocked_by_parked_request(now) && has_hung_up(socket_)) return give_up("the client closed it");
   const auto deadline = session_.deadline();
   if (!deadline || now < *deadline) return;
-  give_up("nothing whole came or went before its deadline");
+  give_up("idle timeout");
 }
 
 void Connection::drain() {
@@ -222,7 +230,7 @@ void Connection::drain() {
 }
 
 void Connection::abort() {
-  session_.end({false, "the broker stops"});
+  session_.end({false, "the broker is shutting down"});
   close();
 }
 

@@ -17,8 +17,8 @@ using boost::system::error_code;
 
 /// Often enough that no connection outlives its deadline by much more than a quarter of it.
 std::chrono::milliseconds sweep_period(const ConnectionSettings& settings) {
-  const std::chrono::milliseconds shortest =
-      std::min(settings.first_request_max, settings.idle_max.value_or(settings.first_request_max));
+  constexpr auto kNever = std::chrono::milliseconds::max();
+  const auto shortest = std::min(settings.first_request_max.value_or(kNever), settings.idle_max.value_or(kNever));
   return std::clamp(shortest / 4, std::chrono::milliseconds(kSweepPeriodMsMin),
                     std::chrono::milliseconds(kSweepPeriodMsMax));
 }
@@ -79,7 +79,7 @@ void ConnectionSet::finished(const std::shared_ptr<Connection>& connection) {
 void ConnectionSet::log_ending(const Connection& connection) {
   const Peer& peer = connection.peer();
   const auto& ending = connection.session().ending();
-  const std::string reason = ending ? ending->reason : "the broker stops";
+  const std::string reason = ending ? ending->reason : "the broker is shutting down";
   if (!ending || !ending->misbehaved) {
     if (!log_is_on(LogLevel::kDebug)) return;
     log(LogLevel::kDebug, "net", "closed a connection",
@@ -98,7 +98,7 @@ void ConnectionSet::log_ending(const Connection& connection) {
 
 void ConnectionSet::tell_left_out(std::int64_t lines) {
   if (lines > 0)
-    log(LogLevel::kWarning, "net", "closed more connections of clients that misbehaved",
+    log(LogLevel::kWarning, "net", "closed more connections after protocol errors",
         {{"lines_left_out", std::to_string(lines)}});
 }
 

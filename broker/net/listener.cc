@@ -13,6 +13,8 @@
 #include "broker/config/excerpt.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/net/addresses.h"
+#include "broker/net/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -22,13 +24,6 @@ using boost::system::error_code;
 using tcp = asio::ip::tcp;
 
 constexpr auto kAcceptToken = asio::as_tuple(asio::use_awaitable);
-
-/// An IPv4 client of a socket for both families is counted and shown by its IPv4 address.
-std::string address_text(const asio::ip::address& address) {
-  if (address.is_v6() && address.to_v6().is_v4_mapped())
-    return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string();
-  return address.to_string();
-}
 
 /// Tries one address; the error of what failed.
 error_code open(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, int backlog) {
@@ -46,14 +41,21 @@ error_code open(tcp::acceptor& acceptor, const tcp::endpoint& endpoint, int back
   return error;
 }
 
-/// All families for an empty host, if the machine has IPv6; otherwise what the name stands for.
-std::vector<tcp::endpoint> candidates(asio::io_context& loop, const ListenerSettings& settings, error_code& error) {
-  if (settings.host.empty()) return {{tcp::v6(), settings.port}, {tcp::v4(), settings.port}};
+protocol::Result<Acceptors> listen_on_host(asio::io_context& loop, const ListenerSettings& settings, int backlog) {
+  if (settings.host.empty()) {  // one socket for both families, if the machine has IPv6
+    auto both = listen_on(loop, {asio::ip::address(asio::ip::address_v6::any())}, settings.port, backlog);
+    if (both.has_value() || both.error() == asio::error::address_in_use) return both;
+    return listen_on(loop, {asio::ip::address(asio::ip::address_v4::any())}, settings.port, backlog);
+  }
+  error_code error;
   tcp::resolver resolver(loop);
-  std::vector<tcp::endpoint> found;
-  for (const auto& entry : resolver.resolve(settings.host, std::to_string(settings.port), error))
-    found.push_back(entry.endpoint());
-  return found;
+  std::set<asio::ip::address> addresses;
+  for (const auto& entry : resolver.resolve(settings.host, "", error)) addresses.insert(entry.endpoint().address());
+  if (error) return error;
+  auto bound = listen_on(loop, addresses, settings.port, backlog);
+  for (int attempt = 1; bound.has_error() && settings.port == 0 && attempt < kFreePortAttemptsMax; ++attempt)
+    bound = listen_on(loop, addresses, 0, backlog);
+  return bound;
 }
 
 /// Descriptors or memory ran out; trying again at once would fail again.
@@ -64,16 +66,27 @@ bool is_exhaustion(const error_code& error) {
 
 }  // namespace
 
-std::variant<tcp::acceptor, std::string> listen(asio::io_context& loop, const ListenerSettings& settings, int backlog) {
-  tcp::acceptor acceptor(loop);
-  error_code error;
-  for (const tcp::endpoint& endpoint : candidates(loop, settings, error)) {
-    error = open(acceptor, endpoint, backlog);
-    if (!error) return acceptor;
-    if (error == asio::error::address_in_use) break;
+protocol::Result<Acceptors> listen_on(asio::io_context& loop, const std::set<asio::ip::address>& addresses,
+                                      std::uint16_t port, int backlog) {
+  Acceptors acceptors;
+  error_code error = asio::error::host_not_found;
+  for (const asio::ip::address& address : addresses) {
+    tcp::acceptor acceptor(loop);
+    error = open(acceptor, {address, port}, backlog);
+    if (error == asio::error::address_in_use) return error;
+    if (error) continue;  // for example ::1 on a machine without IPv6
+    port = acceptor.local_endpoint().port();
+    acceptors.push_back(std::move(acceptor));
   }
-  return "listener " + excerpt(settings.name) + " can't listen on " +
-         host_and_port(excerpt(settings.host), settings.port) + ": " + error.message();
+  if (acceptors.empty()) return error;
+  return acceptors;
+}
+
+std::variant<Acceptors, std::string> listen(asio::io_context& loop, const ListenerSettings& settings, int backlog) {
+  auto bound = listen_on_host(loop, settings, backlog);
+  if (bound.has_value()) return *std::move(bound);
+  return "listener " + excerpt(settings.name) + " cannot listen on " +
+         host_and_port(excerpt(settings.host), settings.port) + ": " + bound.error().message();
 }
 
 Listener::Listener(std::string name, tcp::acceptor acceptor, Admission& admission, const protocol::Clock& clock,
@@ -115,7 +128,7 @@ void Listener::report_full() {
   if (!left_out) return;
   const char* const limit =
       admission_.descriptors_ran_out() ? "open files of the process (ulimit -n)" : "max.connections";
-  log(LogLevel::kWarning, "net", "accepts no more connections until one closes",
+  log(LogLevel::kWarning, "net", "connection limit reached; not accepting connections until one closes",
       {{"listener", name_},
        {"connections", std::to_string(admission_.total())},
        {"limit", limit},
@@ -128,7 +141,7 @@ asio::awaitable<void> Listener::wait_for_room() {
 
 asio::awaitable<void> Listener::pause(const error_code& error) {
   if (const auto left_out = error_rate_.admit(clock_.now())) {
-    log(LogLevel::kWarning, "net", "can't accept a connection",
+    log(LogLevel::kWarning, "net", "cannot accept a connection",
         {{"listener", name_}, {"error", error.message()}, {"lines_left_out", std::to_string(*left_out)}});
   }
   if (!is_exhaustion(error)) co_return;  // the client gave up meanwhile
@@ -152,7 +165,7 @@ void Listener::take(asio::io_context& loop, tcp::socket socket) {
     return;
   }
   if (const auto left_out = refusal_rate_.admit(clock_.now())) {
-    log(LogLevel::kWarning, "net", "refused a connection: its address has max.connections.per.ip already",
+    log(LogLevel::kWarning, "net", "refused a connection: its address has reached max.connections.per.ip",
         {{"listener", name_}, {"address", peer.address}, {"lines_left_out", std::to_string(*left_out)}});
   }
 }
@@ -163,7 +176,7 @@ void Listener::close() {
   const std::int64_t left_out =
       full_rate_.take_left_out() + refusal_rate_.take_left_out() + error_rate_.take_left_out();
   if (left_out > 0)
-    log(LogLevel::kWarning, "net", "did not accept more connections",
+    log(LogLevel::kWarning, "net", "more connections were refused or delayed",
         {{"listener", name_}, {"lines_left_out", std::to_string(left_out)}});
   error_code ignored;  // it is over for us, whatever the kernel says
   acceptor_.close(ignored);

@@ -6,19 +6,31 @@
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "broker/config/listeners.h"
 #include "broker/logging/log_rate.h"
 #include "broker/net/admission.h"
 #include "broker/net/connection.h"
+#include "protocol/base/result.h"
 
 namespace braid::broker {
 
-/// A socket that is bound and listens, or why that is impossible, for the operator. At start-up: it may look up a name.
-std::variant<boost::asio::ip::tcp::acceptor, std::string> listen(boost::asio::io_context& loop,
-                                                                 const ListenerSettings& settings, int backlog);
+/// Listening sockets that share one port; at least one.
+using Acceptors = std::vector<boost::asio::ip::tcp::acceptor>;
+
+/// Listens on each of `addresses` that this machine has. Fails if it has none, or if the port is taken on any of them.
+protocol::Result<Acceptors> listen_on(boost::asio::io_context& loop,
+                                      const std::set<boost::asio::ip::address>& addresses, std::uint16_t port,
+                                      int backlog);
+
+/// Listens on every address of the listener's host, or returns an error message. For start-up only: it may block on
+/// DNS.
+std::variant<Acceptors, std::string> listen(boost::asio::io_context& loop, const ListenerSettings& settings,
+                                            int backlog);
 
 /// Accepts the connections of one address and hands them out. On the loop that accepts. `admission` and `clock` outlive
 /// it.

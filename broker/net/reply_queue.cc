@@ -42,9 +42,10 @@ void ReplyQueue::skip(ReplySlot slot, Instant now) { fulfil(slot, Reply{}, now);
 std::size_t ReplyQueue::gather(std::span<protocol::ByteView> out) const {
   std::size_t count = 0;
   std::size_t already_sent = sent_of_first_;
+  SentHoles sent_holes = sent_holes_of_first_;
   for (const Slot& slot : slots_) {
     if (!slot.ready || count == out.size()) break;
-    count += pieces_of(slot.reply, std::exchange(already_sent, 0), out.subspan(count));
+    count += pieces_of(slot.reply, std::exchange(already_sent, 0), out.subspan(count), std::exchange(sent_holes, {}));
   }
   return count;
 }
@@ -57,7 +58,11 @@ std::size_t ReplyQueue::sent(std::size_t bytes, Instant now) {
     const std::size_t taken = std::min(left, bytes);
     bytes -= taken;
     sent_of_first_ += taken;
-    if (taken < left) break;
+    if (taken < left) {
+      sent_holes_of_first_.advance(slots_.front().reply, sent_of_first_);
+      break;
+    }
+    sent_holes_of_first_ = {};
     queued_bytes_ -= sent_of_first_;
     sent_of_first_ = 0;
     pop(now);

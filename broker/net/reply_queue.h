@@ -57,6 +57,7 @@ class ReplyQueue {
   boost::circular_buffer<Slot> slots_;
   std::uint64_t first_slot_ = 0;   // number of slots_.front()
   std::size_t sent_of_first_ = 0;  // bytes
+  SentHoles sent_holes_of_first_;
   std::size_t unfulfilled_count_ = 0;
   std::size_t queued_bytes_ = 0;
 };

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "broker/limits.h"
+#include "broker/net/limits.h"
 #include "protocol/wire/frame.h"
 
 namespace braid::broker {
@@ -152,10 +153,16 @@ void Session::break_off(std::string reason) {
 }
 
 std::optional<Instant> Session::deadline() const {
-  if (replies_.unfulfilled() > 0) return std::nullopt;  // a handler is at work, and has a bound of its own
-  if (!had_request_) return opened_at_ + settings_.first_request_max;
-  if (!settings_.idle_max) return std::nullopt;
-  return last_whole_at_ + *settings_.idle_max;
+  auto limit = settings_.idle_max;
+  if (!had_request_ && settings_.first_request_max && (!limit || *settings_.first_request_max < *limit))
+    limit = settings_.first_request_max;
+  if (!limit) return std::nullopt;
+  return last_whole_at_ + *limit;
+}
+
+bool Session::is_blocked_by_parked_request(Instant now) const {
+  return frame_waits_ && replies_.unfulfilled() > 0 && !last_overlaps_ &&
+         now - last_whole_at_ >= kParkedHangupCheckAfter;
 }
 
 void Session::handle_received(Instant now) {
@@ -212,7 +219,7 @@ void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
 }
 
 void Session::end_at_bad_length(std::int32_t claimed_bytes) {
-  std::string reason = "a frame claims " + std::to_string(claimed_bytes) + " bytes";
+  std::string reason = "invalid request size of " + std::to_string(claimed_bytes) + " bytes";
   switch (protocol::guess_foreign_protocol(claimed_bytes)) {
     case protocol::ForeignProtocol::kHttp:
       reason += ", which looks like HTTP";

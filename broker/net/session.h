@@ -35,7 +35,7 @@ class Session {
   Session(const ConnectionSettings& settings, Dispatcher& dispatcher, protocol::Instant now)
       : settings_(settings),
         dispatcher_(dispatcher),
-        opened_at_(now),
+
         last_whole_at_(now),
         replies_(dispatcher.counters()),
         held_(dispatcher.request_bytes(), 0) {}
@@ -85,6 +85,8 @@ class Session {
 
   /// When it should be ended as idle if nothing happens before; none: never.
   std::optional<protocol::Instant> deadline() const;
+  /// Whether reading has stopped behind a long Fetch or JoinGroup, so that no read will notice that the client left.
+  bool is_blocked_by_parked_request(protocol::Instant now) const;
 
   const ClientFacts& client() const { return client_; }
   std::size_t buffered_bytes() const { return received_.capacity_bytes(); }
@@ -102,7 +104,6 @@ class Session {
 
   const ConnectionSettings& settings_;
   Dispatcher& dispatcher_;
-  const protocol::Instant opened_at_;
   protocol::Instant last_whole_at_;  // a request was whole, or a reply had left whole
   bool had_request_ = false;
   bool draining_ = false;

@@ -153,7 +153,7 @@ TEST_F(SessionTest, AnswersWhatCameBeforeABadFrameAndNothingBehindIt) {
 
 TEST_F(SessionTest, EndsAtARequestThatIsNotServed) {
   receive(*protocol::from_hex("0000000a 003a 0000 00000000 ffff"));
-  expect_ending("not served (key 58, version 0)");
+  expect_ending("unsupported API (key 58, version 0)");
 }
 
 TEST_F(SessionTest, MustSendAWholeRequestByItsFirstDeadline) {

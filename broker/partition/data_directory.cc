@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/logging/log.h"
 #include "broker/runtime/random_uuid.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/posix_file_system.h"
@@ -91,6 +92,11 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   if (files.has_error()) return explanation(files.error(), shard);
   auto store = CommitLogStore::open(**files, options_from(settings), clock.wall_now());
   if (store.has_error()) return explanation(store.error(), shard);
+  if (const storage::RecoveryReport& report = (*store)->report(); report.end > report.scanned_from) {
+    log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",
+        {{"from_position", std::to_string(report.scanned_from.value)},
+         {"end_position", std::to_string(report.end.value)}});
+  }
   return std::make_unique<ShardDirectory>(*std::move(files), *std::move(store));
 }
 

@@ -22,10 +22,10 @@ void StopSignals::wait() {
 
 void StopSignals::handle(int signal) {
   if (signal == SIGHUP) {
-    log(LogLevel::kInfo, "broker", "SIGHUP changes nothing: there is nothing that could be loaded again");
+    log(LogLevel::kInfo, "broker", "SIGHUP ignored: there is nothing to reload");
     return;
   }
-  log(LogLevel::kInfo, "broker", "asked to stop", {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
+  log(LogLevel::kInfo, "broker", "shutdown requested", {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});
   asked_(++asked_count_);
 }
 

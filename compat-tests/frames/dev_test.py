@@ -32,7 +32,7 @@ class Development(unittest.TestCase):
             self.assertEqual(broker.log().count("DEVELOPMENT MODE"), 1)
         refused = run("serve", "--dev", "--check-config", "--override", "log.dirs=elsewhere")
         self.assertEqual(refused.returncode, 2)
-        self.assertIn("leave out --override log.dirs", refused.stderr)
+        self.assertIn("remove --override log.dirs", refused.stderr)
 
     def test_only_this_machine_is_served_where_nothing_else_is_said(self):
         printed = run("serve", "--dev", "--print-config").stdout

@@ -333,7 +333,7 @@ class Listening(unittest.TestCase):
 
     def test_all_addresses_are_warned_of(self):
         with Broker({"http.listener": "0.0.0.0:0"}) as broker:
-            broker.logged("there is no login")
+            broker.logged("it has no authentication")
 
 
 if __name__ == "__main__":

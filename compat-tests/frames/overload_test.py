@@ -115,7 +115,7 @@ class Requests(unittest.TestCase):
                 half.send(request[:len(request) // 2])
             with Client(broker.port) as client:
                 self.assertEqual(produce(client, "t", 0, batch=LARGE).error, 0, "they hold the memory for no longer than 10 s")
-            broker.logged("too slowly while memory is short")
+            broker.logged("too slowly while request memory is exhausted")
             for half in halves:
                 half.close()
 
@@ -217,7 +217,7 @@ class SlowReaders(unittest.TestCase):
             print(f"\n{count} readers that do not read: {grown / MIB:.0f} MiB", flush=True)
             if not SANITIZED:
                 self.assertLess(grown, 64 * MIB)
-            broker.logged("too slowly while memory is short")
+            broker.logged("too slowly while fetch memory is exhausted")
             for reader in readers:
                 reader.close()
 

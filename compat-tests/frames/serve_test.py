@@ -64,7 +64,7 @@ class Stopping(unittest.TestCase):
             faults.end("syncs-wait")
             told = starting.communicate(timeout=PATIENCE_SECONDS)[1]
             self.assertEqual(starting.returncode, 0, told)
-            self.assertIn("stopped before it served", told)
+            self.assertIn("stopped during startup", told)
 
     def test_a_hangup_changes_nothing(self):
         with Broker() as broker, Client(broker.port) as client:
@@ -97,7 +97,7 @@ class Stopping(unittest.TestCase):
         with Broker({"stop.drain.max.ms": "600000", "socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
             fill_until_held_back(client)
             broker.signal()
-            broker.logged("asked to stop")
+            broker.logged("shutdown requested")
             broker.signal()
             self.assertEqual(broker.wait(), 1, broker.log())
 
@@ -105,7 +105,7 @@ class Stopping(unittest.TestCase):
         with Broker({"socket.send.buffer.bytes": "4096"}) as broker, Client(broker.port) as client:
             fill_until_held_back(client)
             broker.signal()
-            broker.logged("asked to stop")
+            broker.logged("shutdown requested")
             taken = client.until_ended()
             self.assertGreater(len(taken), 0)
             (length,) = struct.unpack(">i", taken[:4])
@@ -203,7 +203,7 @@ class Limits(unittest.TestCase):
             create_topic(broker.port, "t", 1)
             flood = [Client(broker.port) for _ in range(60)]  # 40 are served, the others wait in the kernel's queue
             self.addCleanup(lambda: [client.close() for client in flood])
-            broker.logged("accepts no more connections")
+            broker.logged("connection limit reached")
             batch = record_batch(value=bytes(64 * 1024))
             for _ in range(100):
                 self.assertEqual(produce(old, "t", 0, batch=batch).error, 0)
@@ -221,7 +221,7 @@ class Limits(unittest.TestCase):
             resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, (used, limits[1]))
             waiting = [Client(broker.port) for _ in range(20)]
             self.addCleanup(lambda: [client.close() for client in waiting])
-            broker.logged("can't accept a connection")
+            broker.logged("cannot accept a connection")
 
             def processor_seconds():
                 return sum(map(int, (process / "stat").read_text().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
@@ -350,18 +350,18 @@ class Configuration(unittest.TestCase):
         broken = config_file("a=\\u12\n")
         self.addCleanup(broken.close)
         for arguments, says in (
-                (("serve", "--check-config", "--override", "num.partitions=0"), "num.partitions=0 (--override): too small; allowed:"),
-                (("serve", "--override", "listeners=SSL://:9093"), "not opened unprotected"),
+                (("serve", "--check-config", "--override", "num.partitions=0"), "num.partitions=0 (--override): must be at least 1"),
+                (("serve", "--override", "listeners=SSL://:9093"), "refusing to open it unprotected"),
                 (("serve", "--override", "authorizer.class.name=x"), "unsafe"),
                 (("serve", "--override", "num.partitions"), "KEY=VALUE"),
-                (("serve", "/no/such/file"), "can't open"),
+                (("serve", "/no/such/file"), "cannot open"),
                 (("serve", broken.name), ":1: "),
                 (("serve", broken.name, "--config", broken.name), "named twice"),
                 (("serve", "--config", ""), "empty"),
                 (("serve", ""), "empty"),
                 (("serve", "--format", "xml"), "xml"),
                 (("serve", "--no-such-option"), "no-such-option"),
-                (("no-such-command",), "no subcommand is called no-such-command"),
+                (("no-such-command",), "unknown subcommand no-such-command"),
                 ((), "subcommand")):
             with self.subTest(arguments=arguments):
                 done = run(*arguments)
@@ -373,7 +373,7 @@ class Configuration(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             pipe = os.path.join(folder, "pipe")
             os.mkfifo(pipe)
-            for path, says in ((pipe, "is a pipe or a device"), ("/dev/zero", "is a pipe or a device"), (folder, "is a folder")):
+            for path, says in ((pipe, "is a pipe or a device"), ("/dev/zero", "is a pipe or a device"), (folder, "is a directory")):
                 with self.subTest(path=path):
                     done = run("serve", path)
                     self.assertEqual(done.returncode, 2)
@@ -386,7 +386,7 @@ class Configuration(unittest.TestCase):
                 file.flush()
                 done = run("serve", file.name, "--check-config")
                 self.assertEqual(done.returncode, 2)
-                self.assertIn(f"{file.name}:1: a NUL byte", done.stderr)
+                self.assertIn(f"{file.name}:1: unexpected NUL byte", done.stderr)
 
     def test_however_much_is_wrong_little_is_said(self):
         same_name = ",".join(f"A://:{number}" for number in range(2000))
@@ -432,7 +432,7 @@ class Configuration(unittest.TestCase):
         done = run("serve", "--check-config", "--override", "listeners=PLAINTEXT://:1")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("warning", done.stderr)
-        self.assertIn(f"clients are told this host's name, {socket.gethostname()}", done.stderr)
+        self.assertIn(f"advertising the host name {socket.gethostname()}", done.stderr)
 
     def test_what_is_printed_can_be_read_by_programs_and_terminals(self):
         shown = self.print_config("--override", b"broker.rack=a\xff\x1b[31m")
@@ -456,7 +456,7 @@ class Configuration(unittest.TestCase):
         with socket.create_server(("127.0.0.1", 0)) as taken:
             done = start_in_vain("--override", f"listeners=PLAINTEXT://127.0.0.1:{taken.getsockname()[1]}")
             self.assertEqual(done.returncode, 1)
-            self.assertIn("can't listen on 127.0.0.1", done.stderr)
+            self.assertIn("cannot listen on 127.0.0.1", done.stderr)
 
     def test_help_and_version_go_to_standard_output(self):
         for arguments, says in ((("--help",), "serve"), (("serve", "--help"), "--override"), (("--version",), "commit"), (("version",), "commit"),

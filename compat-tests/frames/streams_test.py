@@ -142,7 +142,7 @@ class ClosedStreams(unittest.TestCase):
                 with self.subTest(arguments=arguments, stdout=stdout):
                     done = command(*arguments, stdout=stdout)
                     self.assertEqual(done.returncode, 1, done.stderr)
-                    self.assertIn("can't write to standard output: ", done.stderr)
+                    self.assertIn("cannot write to standard output: ", done.stderr)
 
 
 if __name__ == "__main__":

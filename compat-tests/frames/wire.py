@@ -58,6 +58,11 @@ class Client:
         correlation_id, error = struct.unpack(">ih", data[:6])
         return correlation_id, error, data[6:]
 
+    def round_trip(self, data):
+        """The response to one request, from its correlation id on."""
+        self.send(data)
+        return self.receive_frame()
+
     def exchange(self, data):
         self.send(data)
         return self.answer()

@@ -229,7 +229,7 @@ class Streams(Directory):
                 done = subprocess.run([PROGRAM, "inspect", *map(str, command)], stdout=full, stderr=subprocess.PIPE,
                                       timeout=PATIENCE_SECONDS, check=False)
                 self.assertEqual(done.returncode, 1)
-                self.assertIn(b"can't write", done.stderr)
+                self.assertIn(b"cannot write", done.stderr)
 
     def test_a_reader_that_has_gone_ends_it(self):
         reader, writer = os.pipe()

@@ -80,6 +80,7 @@ PARTS = {
     "kills of three loops": lambda: script("the same with three loops", "history/history_test.py", loops="3"),
     "kills of Apache Kafka": lambda: script("the same rules with Apache Kafka", "history/kafka_test.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
+    "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
     "kills of a store": lambda: script("kill -9 of a store", "crashes/kill_test.py"),
     "cuts of ext4": lambda: script("power cuts of ext4", "crashes/cut_test.py"),
     "side by side": side_by_side,

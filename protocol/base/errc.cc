@@ -12,15 +12,15 @@ class ErrcCategory final : public boost::system::error_category {
   std::string message(int value) const override {
     switch (static_cast<Errc>(value)) {
       case Errc::truncated:
-        return "the bytes end before the structure does";
+        return "unexpected end of data";
       case Errc::malformed:
-        return "a length, count, tag or null that the structure does not allow";
+        return "invalid length, count, tag or null value";
       case Errc::too_large:
-        return "larger than the limit allows";
+        return "size limit exceeded";
       case Errc::not_hex:
         return "not pairs of hexadecimal digits";
       case Errc::unsupported_version:
-        return "a message version that has no encoding here";
+        return "unsupported message version";
     }
     return "unknown error " + std::to_string(value);
   }

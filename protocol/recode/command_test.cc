@@ -68,8 +68,7 @@ INSTANTIATE_TEST_SUITE_P(
         LineCase{"unknown_name", "data nothing 0 00", "error no structure has that name, see --list"},
         LineCase{"wrong_kind", "data request_header 1 00", "error that name is of another kind, see --list"},
         LineCase{"not_hex", "18 3 request 0x", "error not pairs of hexadecimal digits"},
-        LineCase{"truncated", "18 3 request 0263",
-                 "error a length, count, tag or null that the structure does not allow"},
+        LineCase{"truncated", "18 3 request 0263", "error invalid length, count, tag or null value"},
         LineCase{"bad_codec", "build-records brotli 1 1", "error the codec is none, gzip, snappy, lz4 or zstd"},
         LineCase{"bad_count", "build-records none 1 -1", "error the count is not a number up to 10000"}),
     [](const auto& param) { return std::string(param.param.name); });

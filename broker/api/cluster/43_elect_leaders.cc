@@ -32,7 +32,7 @@ ToldPartition elect(const TopicImage* topic, std::int32_t index, bool known_type
   told.partition_id = index;
   if (!known_type) {
     told.error_code = ErrorCode::kInvalidRequest;
-    told.error_message = "There is no such type of election.";
+    told.error_message = "Unknown election type.";
   } else if (topic == nullptr || index < 0 || index >= topic->partition_count) {
     told.error_code = ErrorCode::kUnknownTopicOrPartition;
     told.error_message = "This server does not host this topic-partition.";

@@ -39,8 +39,7 @@ ToldPartition reassign(const TopicImage* topic, const AskedPartition& asked, std
     return refuse(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
   if (!asked.replicas) return refuse(ErrorCode::kNoReassignmentInProgress, "No partition reassignment is in progress.");
   if (asked.replicas->size() != 1 || asked.replicas->front().value != node_id)
-    return refuse(ErrorCode::kInvalidReplicaAssignment,
-                  "The only broker of this cluster is the only one that a partition can be on.");
+    return refuse(ErrorCode::kInvalidReplicaAssignment, "A partition must be assigned to the cluster's only broker.");
   return told;
 }
 

@@ -38,7 +38,7 @@ class Quorum {
     told.partition_index = index;
     if (topic != kMetadataTopic || index != 0) {
       told.error_code = ErrorCode::kUnknownTopicOrPartition;
-      told.error_message = "There is no quorum of this partition: ask about partition 0 of __cluster_metadata.";
+      told.error_message = "Only partition 0 of __cluster_metadata has a quorum.";
       return told;
     }
     told.leader_id = leader_.replica_id;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/api/request.h"
+#include "broker/config/excerpt.h"
 #include "protocol/messages/57_update_features.h"
 
 namespace braid::broker {
@@ -48,7 +49,7 @@ protocol::Result<Answer> answer_update_features(RequestContext& context) {
       response.error_code = protocol::ErrorCode::kInvalidUpdateVersion;
       response.error_message = context.arena.copy(
           "The update failed for all features since the following feature had an error: Invalid update version " +
-          std::to_string(update.max_version_level) + " for feature " + std::string(update.feature) + ". " + *why);
+          std::to_string(update.max_version_level) + " for feature " + excerpt(update.feature) + ". " + *why);
       return Answer(make_reply(context.head, response));
     }
     results.push_back({update.feature, protocol::ErrorCode::kNone, "NONE"});  // as Kafka has it

@@ -31,7 +31,7 @@ protocol::Result<Answer> answer_describe_cluster(RequestContext& context) {
   if (request.endpoint_type != kBrokers) {
     response.error_code = request.endpoint_type == kControllers ? ErrorCode::kMismatchedEndpointType
                                                                 : ErrorCode::kUnsupportedEndpointType;
-    response.error_message = "This listener is one for clients: it describes brokers.";
+    response.error_message = "This is a broker endpoint; it cannot describe controllers.";
     return Answer(make_reply(context.head, response));
   }
   const AdvertisedAddress& address = facts.address_for(context.client.listener);

@@ -14,14 +14,18 @@
 #include "broker/api/handlers.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/api/configs/config_lines.h"
+#include "broker/api/configs/describe_configs_encoder.h"
 #include "broker/api/configs/logger_configs.h"
+#include "broker/api/limits.h"
 #include "broker/api/node.h"
 #include "protocol/messages/32_describe_configs.h"
 
@@ -29,80 +33,69 @@ namespace braid::broker {
 namespace {
 
 using protocol::DescribeConfigsRequest;
-using protocol::DescribeConfigsResponse;
 using protocol::ErrorCode;
 
 namespace describe_configs_api {
 
 using Asked = DescribeConfigsRequest::DescribeConfigsResource;
-using Told = DescribeConfigsResponse::DescribeConfigsResult;
-using Entry = DescribeConfigsResponse::DescribeConfigsResourceResult;
-using Synonym = DescribeConfigsResponse::DescribeConfigsSynonym;
+using Entry = DescribeConfigsEncoder::Entry;
 
-std::optional<std::string_view> copied(const std::optional<std::string>& text, protocol::Arena& arena) {
-  if (!text) return std::nullopt;
-  return arena.copy(*text);
-}
+/// Chooses the entries of each resource. The encoder must outlive this object.
+class Describer {
+ public:
+  Describer(const Node& node, DescribeConfigsEncoder& encoder)
+      : node_id_(node.facts.node_id), image_(node.metadata.image()), encoder_(encoder) {}
 
-Entry entry_of(const ConfigLine& line, const DescribeConfigsRequest& request, protocol::Arena& arena) {
-  Entry entry;
-  entry.name = arena.copy(line.name);
-  entry.value = copied(line.value, arena);
-  entry.read_only = line.read_only;
-  entry.config_source = static_cast<std::int8_t>(line.source);
-  entry.is_sensitive = line.key->sensitive;
-  entry.config_type = type_number(line.key->type);
-  entry.documentation = std::nullopt;
-  if (request.include_documentation) entry.documentation = arena.copy(documentation_of(*line.key));
-  if (request.include_synonyms) {
-    const auto synonyms = arena.array<Synonym>(line.synonyms.size());
-    for (std::size_t i = 0; i < synonyms.size(); ++i) {
-      const ConfigSynonym& each = line.synonyms[i];
-      synonyms[i] = {arena.copy(each.name), copied(each.value, arena), static_cast<std::int8_t>(each.source)};
+  void describe(const Asked& resource) {
+    DescribeConfigsEncoder::ResourceResult result;
+    result.resource_type = resource.resource_type;
+    result.resource_name = resource.resource_name;
+    const auto type = static_cast<ConfigResource>(resource.resource_type);
+    auto error = resource_objection(type, resource.resource_name, node_id_);
+    if (!error && image_->own_configs(type, resource.resource_name) == nullptr)
+      error = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
+    if (error) {
+      result.error_code = error->error;
+      result.error_message = error->message;
+      return encoder_.add(result, {});
     }
-    entry.synonyms = synonyms;
+    const std::vector<Entry> overrides = encoder_.encode_entries(override_lines(type, resource.resource_name, *image_));
+    std::vector<const Entry*> entries = merge(shared_entries(type, resource.resource_name), overrides);
+    if (resource.configuration_keys && !resource.configuration_keys->empty()) {
+      const std::set<std::string_view> keys(resource.configuration_keys->begin(), resource.configuration_keys->end());
+      std::erase_if(entries, [&](const Entry* entry) { return !keys.contains(entry->name); });
+    }
+    encoder_.add(result, entries);
   }
-  return entry;
-}
 
-bool is_asked(const Asked& asked, std::string_view key) {
-  return !asked.configuration_keys || asked.configuration_keys->empty() ||
-         std::ranges::find(*asked.configuration_keys, key) != asked.configuration_keys->end();
-}
+ private:
+  const std::vector<Entry>& shared_entries(ConfigResource type, std::string_view name) {
+    const auto [place, is_new] = shared_.try_emplace({type, type == ConfigResource::kBroker ? name : ""});
+    if (is_new)
+      place->second = encoder_.encode_entries(type == ConfigResource::kBrokerLogger ? lines_of_loggers()
+                                                                                    : base_lines(type, name, *image_));
+    return place->second;
+  }
 
-void tell(const std::vector<ConfigLine>& lines, const Asked& asked, const DescribeConfigsRequest& request,
-          protocol::Arena& arena, Told& told) {
-  const auto entries = arena.array<Entry>(lines.size());
-  std::size_t count = 0;
-  for (const ConfigLine& line : lines) {
-    if (!entries.empty() && is_asked(asked, line.name)) entries[count++] = entry_of(line, request, arena);
+  /// Both lists are sorted by name. An override replaces the entry with its name.
+  static std::vector<const Entry*> merge(const std::vector<Entry>& base, const std::vector<Entry>& overrides) {
+    std::vector<const Entry*> merged;
+    merged.reserve(base.size() + overrides.size());
+    auto next = base.begin();
+    for (const Entry& entry : overrides) {
+      for (; next != base.end() && next->name <= entry.name; ++next)
+        if (next->name != entry.name) merged.push_back(&*next);
+      merged.push_back(&entry);
+    }
+    for (; next != base.end(); ++next) merged.push_back(&*next);
+    return merged;
   }
-  told.configs = entries.first(count);
-}
 
-Told told_of(const Asked& asked, const DescribeConfigsRequest& request, const Node& node, protocol::Arena& arena) {
-  Told told;
-  told.resource_type = asked.resource_type;
-  told.resource_name = asked.resource_name;
-  const auto type = static_cast<ConfigResource>(asked.resource_type);
-  if (const auto no = resource_objection(type, asked.resource_name, node.facts.node_id)) {
-    told.error_code = no->error;
-    told.error_message = arena.copy(no->message);
-    return told;
-  }
-  if (type == ConfigResource::kBrokerLogger) {
-    tell(lines_of_loggers(), asked, request, arena, told);
-    return told;
-  }
-  const auto image = node.metadata.image();
-  if (image->own_configs(type, asked.resource_name) == nullptr) {
-    told.error_code = ErrorCode::kUnknownTopicOrPartition;
-    told.error_message = "This server does not host this topic.";
-    return told;
-  }
-  tell(config_lines(type, asked.resource_name, *image), asked, request, arena, told);
-  return told;
-}
+  const std::int32_t node_id_;
+  const std::shared_ptr<const MetadataImage> image_;
+  DescribeConfigsEncoder& encoder_;
+  std::map<std::pair<ConfigResource, std::string_view>, std::vector<Entry>> shared_;
+};
 
 }  // namespace describe_configs_api
 }  // namespace
@@ -111,14 +104,14 @@ protocol::Result<Answer> answer_describe_configs(RequestContext& context) {
   DescribeConfigsRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  std::vector<describe_configs_api::Told> all;
-  for (const describe_configs_api::Asked& asked : request.resources)
-    all.push_back(describe_configs_api::told_of(asked, request, context.node, context.arena));
-  // A request may name so many resources that their answer has no room: better none than half of one.
-  if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-  DescribeConfigsResponse response;
-  response.results = all;
-  return Answer(make_reply(context.head, response));
+  if (request.resources.size() > kDescribedResourcesMax) return make_error_code(protocol::Errc::too_large);
+  DescribeConfigsEncoder encoder(context.head, request);
+  describe_configs_api::Describer describer(context.node, encoder);
+  for (const auto& resource : request.resources) {
+    describer.describe(resource);
+    if (encoder.too_large()) return make_error_code(protocol::Errc::too_large);
+  }
+  return Answer(std::move(encoder).finish());
 }
 
 }  // namespace braid::broker

@@ -48,7 +48,7 @@ boost::asio::awaitable<void> alter_configs_run(Node& node, std::unique_ptr<KeptR
     told.resource_name = wishes[i].name;
     told.error_code = outcome.error;
     told.error_message = std::nullopt;
-    if (!outcome.none()) told.error_message = request->arena.copy(outcome.message);
+    if (!outcome.none()) told.error_message = outcome.message;
   }
   Response response;
   response.responses = all;

@@ -266,6 +266,7 @@ const ValueCase kValues[] = {
     {"no_subscription", ConfigResource::kClientMetrics, "", "interval.ms", "1000", kBadRequest},
     {"no_key_of_metrics", ConfigResource::kClientMetrics, "m", "retention.ms", "1000", kBadRequest},
     {"often", ConfigResource::kClientMetrics, "m", "interval.ms", "100", kGood},
+    {"interval_is_no_number", ConfigResource::kClientMetrics, "m", "interval.ms", "bbb", kBadConfig},
     {"too_often", ConfigResource::kClientMetrics, "m", "interval.ms", "99", kBadRequest},
     {"no_fact_of_clients", ConfigResource::kClientMetrics, "m", "match", "colour=red", kBadConfig},
     {"no_pattern", ConfigResource::kClientMetrics, "m", "match", "client_id", kBadConfig},

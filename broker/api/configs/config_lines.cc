@@ -114,11 +114,11 @@ ConfigLine line_of(ConfigResource type, const ResourceKey& key, const OwnConfigs
   return line;
 }
 
-std::vector<ConfigLine> lines_of(ConfigResource type, const OwnConfigs& own, const Config& broker) {
+std::vector<ConfigLine> lines_of(ConfigResource type, const Config& broker) {
   std::vector<ConfigLine> lines;
   for (const ResourceKey& key : resource_keys(type)) {
-    const bool is_set = own.contains(key.key.name) || (type == ConfigResource::kBroker && broker.given(key.key.name));
-    if (!key.key.internal || is_set) lines.push_back(line_of(type, key, own, broker));
+    const bool is_set = type == ConfigResource::kBroker && broker.given(key.key.name);
+    if (!key.key.internal || is_set) lines.push_back(line_of(type, key, {}, broker));
   }
   return lines;
 }
@@ -135,7 +135,7 @@ ConfigLine single_line(std::string_view name, const ConfigKey& key, std::string_
 }
 
 std::vector<ConfigLine> lines_of_broker(const Config& broker) {
-  std::vector<ConfigLine> lines = lines_of(ConfigResource::kBroker, {}, broker);
+  std::vector<ConfigLine> lines = lines_of(ConfigResource::kBroker, broker);
   for (const Config* layer = &broker; layer != nullptr; layer = layer->beneath()) {
     for (const auto& [name, entry] : layer->entries()) {
       const KnownSetting setting = find_setting(name);
@@ -159,10 +159,20 @@ std::vector<ConfigLine> lines_of_all_brokers(const OwnConfigs& own) {
 
 }  // namespace
 
-std::vector<ConfigLine> config_lines(ConfigResource type, std::string_view name, const MetadataImage& image) {
+std::vector<ConfigLine> base_lines(ConfigResource type, std::string_view name, const MetadataImage& image) {
   const OwnConfigs& own = *image.own_configs(type, name);
-  if (type != ConfigResource::kBroker) return lines_of(type, own, *image.broker);
+  if (type != ConfigResource::kBroker) return lines_of(type, *image.broker);
   return name.empty() ? lines_of_all_brokers(own) : lines_of_broker(*image.broker);
+}
+
+std::vector<ConfigLine> override_lines(ConfigResource type, std::string_view name, const MetadataImage& image) {
+  std::vector<ConfigLine> lines;
+  if (type == ConfigResource::kBroker) return lines;
+  const OwnConfigs& own = *image.own_configs(type, name);
+  for (const auto& [key, value] : own)
+    if (const ResourceKey* const known = find_resource_key(type, key))
+      lines.push_back(line_of(type, *known, own, *image.broker));
+  return lines;
 }
 
 std::vector<ConfigLine> lines_of_new_topic(const OwnConfigs& own, const Config& broker) {

@@ -40,9 +40,12 @@ struct ConfigLine {
   std::vector<ConfigSynonym> synonyms;  // strongest first
 };
 
-/// Every key that is shown of a resource that is there, by name; of all brokers together, what was altered for them.
-std::vector<ConfigLine> config_lines(ConfigResource type, std::string_view name, const MetadataImage& image);
-/// The same of a topic with these values of its own, as CreateTopics tells it: values as they were typed, the source of
+/// The keys of a resource without its overrides, sorted by name. They depend on `name` only for brokers: every key for
+/// this broker's id, and the cluster-wide dynamic defaults for an empty name.
+std::vector<ConfigLine> base_lines(ConfigResource type, std::string_view name, const MetadataImage& image);
+/// The keys that an existing resource overrides, sorted by name. Empty for brokers, whose base lines are complete.
+std::vector<ConfigLine> override_lines(ConfigResource type, std::string_view name, const MetadataImage& image);
+/// All keys of a topic with these values of its own, as CreateTopics tells it: values as they were typed, the source of
 /// whichever key gave them, and no synonyms (Kafka's KafkaConfigSchema.resolveEffectiveTopicConfigs).
 std::vector<ConfigLine> lines_of_new_topic(const OwnConfigs& own, const Config& broker);
 

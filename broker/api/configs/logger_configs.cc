@@ -4,6 +4,7 @@
 #include <array>
 #include <string_view>
 
+#include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
 
 namespace braid::broker {
@@ -22,7 +23,7 @@ constexpr ConfigKey kKey = {.name = kRoot,
                             .sensitive = false,
                             .internal = false,
                             .own = false,
-                            .about = "the level from which on lines are logged"};
+                            .about = "The lowest level that is logged"};
 
 struct LevelName {
   std::string_view name;
@@ -38,13 +39,13 @@ constexpr std::array<LevelName, 6> kLevels = {{{"DEBUG", LogLevel::kDebug},
 
 ConfigObjection objection_to(const ConfigChange& change) {
   if (change.operation == ConfigOperation::kAppend || change.operation == ConfigOperation::kSubtract)
-    return {ErrorCode::kInvalidRequest, "A logger's level can only be set."};
+    return {ErrorCode::kInvalidRequest, "A log level cannot be appended to or subtracted from."};
   if (change.key != kRoot)
-    return {ErrorCode::kInvalidConfig, "Logger " + std::string(change.key) + " does not exist: there is only root."};
+    return {ErrorCode::kInvalidConfig, "Logger " + excerpt(change.key) + " does not exist; the only logger is root."};
   if (change.operation != ConfigOperation::kSet)
     return {ErrorCode::kInvalidRequest, "Removing the log level of the root logger is not allowed."};
   if (std::ranges::find(kLevels, change.value.value_or(""), &LevelName::name) == kLevels.end())
-    return {ErrorCode::kInvalidConfig, "A log level is TRACE, DEBUG, INFO, WARN, ERROR or FATAL."};
+    return {ErrorCode::kInvalidConfig, "The log level must be TRACE, DEBUG, INFO, WARN, ERROR or FATAL."};
   return {};
 }
 
@@ -60,7 +61,7 @@ std::vector<ConfigLine> lines_of_loggers() {
 }
 
 ConfigObjection alter_loggers(const ConfigWish& wish, bool validate_only) {
-  if (wish.replaces) return {ErrorCode::kInvalidRequest, "Loggers are altered one by one, by IncrementalAlterConfigs."};
+  if (wish.replaces) return {ErrorCode::kInvalidRequest, "Use IncrementalAlterConfigs to change a log level."};
   for (const ConfigChange& change : wish.changes)
     if (ConfigObjection no = objection_to(change); !no.none()) return no;
   if (validate_only) return {};

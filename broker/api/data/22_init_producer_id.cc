@@ -11,6 +11,7 @@
 
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/api/unsupported.h"
 #include "protocol/messages/22_init_producer_id.h"
 
 namespace braid::broker {
@@ -33,6 +34,7 @@ ErrorCode objection_to(const InitProducerIdRequest& request) {
 boost::asio::awaitable<void> give_id(Node& node, std::unique_ptr<KeptRequest<InitProducerIdRequest>> request) {
   InitProducerIdResponse response;
   response.error_code = objection_to(request->message);
+  if (response.error_code == ErrorCode::kTransactionalIdAuthorizationFailed) warn_unsupported("transactions", *request);
   if (response.error_code != ErrorCode::kNone) {
     response.producer_epoch = -1;
     co_return request->reply(response);

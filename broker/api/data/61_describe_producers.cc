@@ -31,6 +31,7 @@ Told describe(Node& node, const TopicImage* topic, std::int32_t index, protocol:
     told.error_message = "This server does not host this topic-partition.";
     return told;
   }
+  if (arena.exhausted()) return told;  // the request will be refused
   const auto listed = node.shard.producers(*partition).list();
   const auto states = arena.array<State>(listed.size());
   for (std::size_t i = 0; i < states.size(); ++i) {

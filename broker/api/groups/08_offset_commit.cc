@@ -99,6 +99,7 @@ void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead&
   const auto image = node.metadata.image();
   const auto topics = arena.array<ToldTopic>(asked.topics.size());
   Sorted sorted = sort(asked, head.version, *image, arena, topics);
+  if (arena.exhausted()) return promise.complete(Refusal{std::string(kRequestTooLarge)});
   OffsetCommitResponse response;
   const auto reply = [&] {
     response.topics = with_partitions(sorted.refused ? each_once(topics, arena) : topics);

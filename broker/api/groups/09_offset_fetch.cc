@@ -176,6 +176,7 @@ boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<Offse
   std::vector<ToldGroup> told(asked.size());
   const protocol::Instant deadline = node.groups.deadline();
   for (std::size_t i = 0; i < asked.size(); ++i) {
+    if (request->arena.exhausted()) co_return request->refuse_as_too_large();
     told[i].group_id = asked[i].id;
     const GroupCoordinator::Access access = co_await node.groups.access(asked[i].id, deadline);
     const auto image = node.metadata.image();

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/api/later.h"
+#include "broker/api/unsupported.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "protocol/messages/10_find_coordinator.h"
 
@@ -57,9 +58,10 @@ boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCo
     told =
         error == ErrorCode::kNone ? here(node, request->client) : refused(error, "The coordinator is not available.");
   } else if (asked.key_type == kTransactionKey) {
-    told = refused(ErrorCode::kTransactionalIdAuthorizationFailed, "There are no transactions here.");
+    warn_unsupported("transactions", *request);
+    told = refused(ErrorCode::kTransactionalIdAuthorizationFailed, "This broker does not support transactions.");
   } else {
-    told = refused(ErrorCode::kInvalidRequest, "There is no such type of coordinator.");
+    told = refused(ErrorCode::kInvalidRequest, "Unknown coordinator type.");
   }
   FindCoordinatorResponse response;
   std::vector<Told> all;

@@ -15,6 +15,8 @@
 #include "broker/api/authorized_operations.h"
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/api/limits.h"
+#include "broker/config/excerpt.h"
 #include "protocol/messages/15_describe_groups.h"
 
 namespace braid::broker {
@@ -48,12 +50,24 @@ void tell(const DescribedGroup& group, std::vector<ToldMember>& members, Told& t
   told.members = members;
 }
 
+/// The memory that describing `group` takes: its copy, and the same bytes again in the encoded response.
+std::size_t memory_bytes_of(const DescribedGroup& group) {
+  std::size_t bytes = sizeof group + group.protocol_type.size() + group.protocol_name.size();
+  for (const DescribedMember& member : group.members) {
+    bytes += sizeof member + member.member_id.size() + member.client_id.size() + member.metadata.size() +
+             member.assignment.size();
+    if (member.instance_id) bytes += member.instance_id->size();
+  }
+  return 2 * bytes;
+}
+
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeGroupsRequest>> request) {
   const DescribeGroupsRequest& asked = request->message;
   std::vector<Told> all;
   std::deque<DescribedGroup> groups;
   std::deque<std::vector<ToldMember>> members;
   const protocol::Instant deadline = node.groups.deadline();
+  std::size_t memory_bytes = 0;
   for (const std::string_view id : asked.groups) {
     Told& told = all.emplace_back();
     told.group_id = id;
@@ -61,12 +75,14 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     told.error_code = access.error;
     if (access.log == nullptr) continue;
     const DescribedGroup& group = groups.emplace_back(access.log->machine().describe(id));
+    memory_bytes += memory_bytes_of(group);
+    if (memory_bytes > kAdminResponseMemoryBytesMax) co_return request->refuse_as_too_large();
     told.error_code = co_await access.log->durable_by(deadline);
     if (told.error_code != ErrorCode::kNone) continue;
     tell(group, members.emplace_back(), told);
     if (group.state == GroupState::kDead && request->head.version >= kNotFoundFrom) {
       told.error_code = ErrorCode::kGroupIdNotFound;
-      told.error_message = request->arena.copy("Group " + std::string(id) + " not found.");
+      told.error_message = request->arena.copy("Group " + excerpt(id) + " not found.");
     }
     if (asked.include_authorized_operations && told.error_code == ErrorCode::kNone)
       told.authorized_operations = kGroupOperations;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cctype>
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 #include <utility>
@@ -59,8 +60,12 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGr
     listed.insert(listed.end(), std::make_move_iterator(some.begin()), std::make_move_iterator(some.end()));
   }
   std::vector<ListGroupsResponse::ListedGroup> told;
+  std::map<GroupState, bool> wanted;  // the filters may be long, so they are read once per state
   for (const ListedGroup& group : listed) {
-    if (!takes(asked.states_filter, name_of(group.state), trimmed) || !takes(asked.types_filter, kType)) continue;
+    if (!wanted.contains(group.state))
+      wanted[group.state] =
+          takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, kType);
+    if (!wanted[group.state]) continue;
     told.push_back({group.group_id, group.protocol_type, name_of(group.state), kType});
   }
   response.groups = told;

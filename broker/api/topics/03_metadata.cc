@@ -22,6 +22,7 @@
 
 #include "broker/api/authorized_operations.h"
 #include "broker/api/later.h"
+#include "broker/api/limits.h"
 #include "broker/api/node.h"
 #include "broker/metadata/topics.h"
 #include "broker/runtime/together.h"
@@ -161,11 +162,14 @@ class MetadataAnswer {
 /// Names that are missing and may be made.
 std::vector<std::string> names_to_make(const Node& node, const MetadataRequest& request, std::int16_t version) {
   std::vector<std::string> names;
-  if (!request.allow_auto_topic_creation || node.config.text("auto.create.topics.enable") != "true" ||
+  if (!request.allow_auto_topic_creation || !node.config.boolean("auto.create.topics.enable") ||
       asks_for_all(request, version) || names_by_id_too_early(request, version))
     return names;
   const auto image = node.metadata.image();
+  // Topics above the limit stay unknown until the client asks again.
+  const std::int64_t names_max = kNewPartitionsPerRequestMax / image->broker->integer("num.partitions");
   for (const auto& asked : *request.topics) {
+    if (std::ssize(names) == names_max) break;
     if (asked.name && asked.topic_id.unset() && is_topic_name(*asked.name) && !is_internal_topic(*asked.name) &&
         image->find(*asked.name) == nullptr)
       names.emplace_back(*asked.name);

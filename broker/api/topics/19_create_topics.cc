@@ -5,6 +5,7 @@
 //   send it). An assignment in place of both must give each partition, from 0 on, to this broker.
 // - Answered when all of it is durable; the topic is in the next Metadata answer. validate_only checks everything and
 //   makes nothing.
+// - POLICY_VIOLATION above kNewPartitionsPerRequestMax (for every topic) or max.broker.partitions.
 // - 5 echoes partitions, replicas and every configuration value in force; 7 the new topic's id.
 #include "broker/api/handlers.h"
 
@@ -12,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +21,8 @@
 #include "broker/api/configs/config_lines.h"
 #include "broker/api/later.h"
 #include "broker/api/topics/named_topics.h"
+#include "broker/api/unsupported.h"
+#include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/19_create_topics.h"
@@ -59,7 +63,7 @@ std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_
     seen[static_cast<std::size_t>(each.partition_index)] = true;
     if (each.broker_ids.size() != 1 || each.broker_ids[0].value != node_id)
       return refused(ErrorCode::kInvalidReplicaAssignment,
-                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only one.");
+                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only broker.");
   }
   return std::nullopt;
 }
@@ -77,32 +81,59 @@ Wish wish_of(const Asked& asked, std::int32_t node_id) {
   for (const auto& config : asked.configs) {
     if (!config.value && !wish.objection)
       wish.objection =
-          refused(ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + std::string(config.name));
+          refused(ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + excerpt(config.name));
     wish.topic.configs.insert_or_assign(std::string(config.name), std::string(trimmed(config.value.value_or(""))));
   }
   return wish;
 }
 
-Told told_of(const TopicOutcome& outcome, std::string_view name, const Node& node, protocol::Arena& arena) {
+/// The configurations that a response echoes. Topics with the same overrides share one list.
+class EchoedConfigs {
+ public:
+  explicit EchoedConfigs(std::shared_ptr<const Config> broker) : broker_(std::move(broker)) {}
+
+  /// When the lists exceed their arena, the topic is reported as created but without its configuration.
+  void fill(const OwnConfigs& overrides, Told& result) {
+    if (!lists_.contains(overrides) && !arena_.exhausted()) add(overrides);
+    if (const auto found = lists_.find(overrides); found != lists_.end()) {
+      result.configs = found->second;
+    } else {
+      result.topic_config_error_code = ErrorCode::kPolicyViolation;
+    }
+  }
+
+ private:
+  using Entry = CreateTopicsResponse::CreatableTopicConfigs;
+
+  void add(const OwnConfigs& overrides) {
+    const std::vector<ConfigLine> lines = lines_of_new_topic(overrides, *broker_);
+    const auto entries = arena_.array<Entry>(lines.size());
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      entries[i].name = lines[i].key->name;
+      if (lines[i].value) entries[i].value = arena_.copy(*lines[i].value);
+      entries[i].config_source = static_cast<std::int8_t>(lines[i].source);
+    }
+    if (!arena_.exhausted()) lists_.emplace(overrides, entries);
+  }
+
+  const std::shared_ptr<const Config> broker_;
+  protocol::Arena arena_;
+  std::map<OwnConfigs, std::span<const Entry>> lists_;
+};
+
+/// The result points into `outcome`.
+Told told_of(const TopicOutcome& outcome, std::string_view name) {
   Told told;
   told.name = name;
   told.error_code = outcome.error;
   if (!outcome.good()) {
-    told.error_message = arena.copy(outcome.message);
+    told.error_message = outcome.message;
     return told;
   }
   told.error_message = std::nullopt;
   told.topic_id = outcome.topic->id;
   told.num_partitions = outcome.topic->partition_count;
   told.replication_factor = 1;
-  const std::vector<ConfigLine> lines = lines_of_new_topic(outcome.topic->configs, *node.metadata.image()->broker);
-  const auto configs = arena.array<CreateTopicsResponse::CreatableTopicConfigs>(lines.size());
-  for (std::size_t i = 0; i < configs.size(); ++i) {
-    configs[i].name = lines[i].key->name;
-    if (lines[i].value) configs[i].value = arena.copy(*lines[i].value);
-    configs[i].config_source = static_cast<std::int8_t>(lines[i].source);
-  }
-  told.configs = configs;
   return told;
 }
 
@@ -127,10 +158,24 @@ boost::asio::awaitable<void> create_one(Node& node, Creation& creation, bool val
 boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptRequest<CreateTopicsRequest>> request) {
   std::vector<Creation> all = named_topics<Asked>(request->message.topics);
   const auto create_it = [&](std::size_t i) { return create_one(node, all[i], request->message.validate_only); };
-  co_await together(node.shard.lane().loop(), all.size(), create_it);
+  const std::int64_t default_count = node.metadata.image()->broker->integer("num.partitions");
+  const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
+    if (!asked.assignments.empty()) return std::ssize(asked.assignments);
+    return asked.num_partitions == -1 ? default_count : asked.num_partitions;
+  };
+  if (!refuse_excess_partitions(all, added_partitions))
+    co_await together(node.shard.lane().loop(), all.size(), create_it);
   std::vector<Told> told;
   told.reserve(all.size());
-  for (const Creation& each : all) told.push_back(told_of(each.outcome, each.asked->name, node, request->arena));
+  constexpr std::int16_t kEchoesConfigsFrom = 5;
+  EchoedConfigs configs(node.metadata.image()->broker);
+  for (const Creation& each : all) {
+    told.push_back(told_of(each.outcome, each.asked->name));
+    if (each.outcome.good() && request->head.version >= kEchoesConfigsFrom)
+      configs.fill(each.outcome.topic->configs, told.back());
+    if (each.outcome.error == ErrorCode::kInvalidReplicationFactor && each.asked->replication_factor > 1)
+      warn_unsupported("replication", *request);
+  }
   CreateTopicsResponse response;
   response.topics = told;
   request->reply(response);

@@ -47,7 +47,7 @@ class Wishes {
 
   void add(std::optional<std::string_view> name, protocol::Uuid id) {
     if (name.has_value() != id.unset()) {
-      all_.push_back({name, id, "A topic is named by its name or by its id."});
+      all_.push_back({name, id, "Specify either the topic name or the topic ID."});
       return;
     }
     const TopicImage* const topic = name ? image_.find(*name) : image_.find(id);
@@ -60,7 +60,7 @@ class Wishes {
     Wish& first = all_[place->second];
     if (!first.name) first.name = name;
     if (first.id.unset()) first.id = id;
-    first.objection = "The topic is named twice.";
+    first.objection = "The request lists this topic more than once.";
   }
 
   const std::vector<Wish>& all() const { return all_; }
@@ -94,7 +94,7 @@ boost::asio::awaitable<void> remove(Node& node, const Wish& wish, protocol::Aren
   outcome.name = arena.copy(topic->name);
   outcome.topic_id = topic->id;
   if (is_internal_topic(topic->name)) {
-    refuse(outcome, ErrorCode::kInvalidTopicException, "An internal topic can't be deleted.");
+    refuse(outcome, ErrorCode::kInvalidTopicException, "An internal topic cannot be deleted.");
     co_return;
   }
   const TopicOutcome removed = co_await node.topics.remove(topic->id);
@@ -103,7 +103,7 @@ boost::asio::awaitable<void> remove(Node& node, const Wish& wish, protocol::Aren
 
 boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptRequest<DeleteTopicsRequest>> request) {
   const std::int16_t version = request->head.version;
-  const bool enabled = node.config.text("delete.topic.enable") == "true";
+  const bool enabled = node.config.boolean("delete.topic.enable");
   const auto image = node.metadata.image();
   Wishes named(*image);
   for (const auto& topic : request->message.topics) named.add(topic.name, topic.topic_id);

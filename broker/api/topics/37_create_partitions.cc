@@ -45,7 +45,7 @@ std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_
   for (const auto& each : *asked.assignments) {
     if (each.broker_ids.size() != 1 || each.broker_ids[0].value != node_id)
       return refused(ErrorCode::kInvalidReplicaAssignment,
-                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only one.");
+                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only broker.");
   }
   return std::nullopt;
 }
@@ -74,13 +74,19 @@ boost::asio::awaitable<void> create_partitions(Node& node,
                                                std::unique_ptr<KeptRequest<CreatePartitionsRequest>> request) {
   std::vector<Growth> all = named_topics<Asked>(request->message.topics);
   const auto grow_it = [&](std::size_t i) { return grow_one(node, all[i], request->message.validate_only); };
-  co_await together(node.shard.lane().loop(), all.size(), grow_it);
+  const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
+    const auto image = node.metadata.image();
+    const TopicImage* const topic = image->find(asked.name);
+    return topic == nullptr ? 0 : std::int64_t{asked.count} - topic->partition_count;
+  };
+  if (!refuse_excess_partitions(all, added_partitions))
+    co_await together(node.shard.lane().loop(), all.size(), grow_it);
   std::vector<Told> results;
   for (const Growth& each : all) {
     Told& told = results.emplace_back();
     told.name = each.asked->name;
     told.error_code = each.outcome.error;
-    if (!each.outcome.good()) told.error_message = request->arena.copy(each.outcome.message);
+    if (!each.outcome.good()) told.error_message = each.outcome.message;
   }
   CreatePartitionsResponse response;
   response.results = results;

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "broker/api/authorized_operations.h"
@@ -60,7 +61,10 @@ class Page {
     for (const auto& asked : request_.topics)
       if (asked.name >= from) names.insert(asked.name);
     if (request_.topics.empty()) {
-      for (auto at = image_->by_name.from(from); at != image_->by_name.end(); ++at) names.insert((*at)->name);
+      // One page, the cursor's topic (which may have no partitions left) and the topic of the next cursor.
+      const std::size_t names_max = static_cast<std::size_t>(room_) + 2;
+      for (auto at = image_->by_name.from(from); at != image_->by_name.end() && names.size() < names_max; ++at)
+        names.insert((*at)->name);
     }
     return names;
   }
@@ -154,7 +158,9 @@ protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& contex
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const ReplyHead head = context.head;
-  return Answer(Page(context.node, request, context.arena).build(head));
+  Reply reply = Page(context.node, request, context.arena).build(head);
+  if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
+  return Answer(std::move(reply));
 }
 
 }  // namespace braid::broker

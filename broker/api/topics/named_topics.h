@@ -1,10 +1,14 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/api/limits.h"
+#include "broker/limits.h"
 #include "broker/metadata/topics.h"
 
 namespace braid::broker {
@@ -31,6 +35,22 @@ std::vector<NamedTopic<Asked>> named_topics(std::span<const Asked> topics) {
     }
   }
   return named;
+}
+
+/// Fails every topic with POLICY_VIOLATION, as Kafka does, if together they add too many partitions. Returns whether it
+/// did. A count above the limit for one topic is left to that topic's own error.
+template <class Asked, class AddedPartitions>
+bool refuse_excess_partitions(std::vector<NamedTopic<Asked>>& topics, const AddedPartitions& added_partitions) {
+  std::int64_t total = 0;
+  for (const NamedTopic<Asked>& topic : topics) {
+    const std::int64_t added = added_partitions(*topic.asked);
+    if (added > 0 && added <= kPartitionsPerTopicMax) total += added;
+  }
+  if (total <= kNewPartitionsPerRequestMax) return false;
+  const std::string message =
+      "One request can create at most " + std::to_string(kNewPartitionsPerRequestMax) + " partitions.";
+  for (NamedTopic<Asked>& topic : topics) topic.outcome = {protocol::ErrorCode::kPolicyViolation, message, nullptr};
+  return true;
 }
 
 }  // namespace braid::broker

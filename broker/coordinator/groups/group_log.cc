@@ -7,6 +7,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/config/excerpt.h"
 #include "broker/coordinator/groups/limits.h"
 #include "broker/logging/log.h"
 #include "protocol/base/check.h"
@@ -77,6 +78,12 @@ GroupLog::GroupLog(Shard& shard, Partition& partition, const GroupLogSettings& s
 
 void GroupLog::write(GroupOutcome outcome) {
   protocol::check(!decision_waits(), "one decision of a log waits at a time");
+  for (const GroupEvent& event : outcome.events) {
+    log(LogLevel::kInfo, "groups", event.message,
+        {{"group", excerpt(event.group_id)},
+         {"generation", std::to_string(event.generation)},
+         {"members", std::to_string(event.member_count)}});
+  }
   if (finish(outcome)) return;
   waiting_ = std::move(outcome);
   asio::co_spawn(shard_.lane().loop(), finish_waiting(), asio::detached);

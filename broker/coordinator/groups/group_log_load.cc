@@ -31,7 +31,7 @@ asio::awaitable<void> GroupLog::load(Workers& workers, std::function<bool(std::s
       continue;
     }
     if (plan.has_error()) {
-      report("can't be read at offset " + std::to_string(next.value) + ": " + plan.error().message());
+      report("cannot be read at offset " + std::to_string(next.value) + ": " + plan.error().message());
       break;
     }
     Result<storage::ReadBatches> read = storage::ReadBatches{};
@@ -42,14 +42,14 @@ asio::awaitable<void> GroupLog::load(Workers& workers, std::function<bool(std::s
       continue;
     }
     if (read.has_error() || read->batches.empty()) {
-      report("is damaged at offset " + std::to_string(next.value) + ", which is passed over");
+      report("is corrupt at offset " + std::to_string(next.value) + ", which is skipped");
       next = Offset{next.value + 1};
       continue;
     }
     for (const protocol::ByteView bytes : read->batches) {
       const protocol::RecordBatch batch(bytes);
       if (const auto replayed = replay_batch(batch); replayed.has_error())
-        report("has a batch that is none of groups at offset " + std::to_string(batch.base_offset()) + ": " +
+        report("has an invalid group record at offset " + std::to_string(batch.base_offset()) + ": " +
                replayed.error().message());
       next = Offset{batch.next_offset()};
     }

@@ -1,6 +1,7 @@
 // Committed offsets: who may commit, what is deleted by whom, and when they expire (KIP-211).
 #include <algorithm>
 #include <limits>
+#include <set>
 
 #include "broker/coordinator/groups/group_machine.h"
 #include "broker/coordinator/groups/limits.h"
@@ -44,6 +45,7 @@ std::vector<ErrorCode> GroupMachine::commit(const CommitQuestion& question, Grou
     if (question.retention_ms) committed.expire_timestamp = later(time.wall, *question.retention_ms);
     out.records.push_back(record_of_offset({question.group_id, each.topic, each.partition}, committed));
     bytes += out.records.back().size_bytes();
+    if (bytes > settings_.decision_bytes_max) break;  // every record repeats the group id, which may be 32 KiB
     errors.push_back(ErrorCode::kNone);
   }
   if (bytes <= settings_.decision_bytes_max) return errors;
@@ -77,10 +79,12 @@ GroupMachine::DeletedOffsets GroupMachine::delete_offsets(std::string_view group
   if (group != nullptr && group->state() != GroupState::kEmpty && !group->uses_consumer_protocol())
     return {ErrorCode::kNonEmptyGroup, {}};
   DeletedOffsets deleted;
+  std::set<const CommittedOffset*> seen;  // one tombstone, however often a partition is listed
   for (const PartitionOfTopic& each : partitions) {
     const bool in_use = group != nullptr && group->is_subscribed(each.topic);
     deleted.errors.push_back(in_use ? ErrorCode::kGroupSubscribedToTopic : ErrorCode::kNone);
-    if (!in_use && durable_.find_offset(group_id, each.topic, each.partition) != nullptr)
+    const CommittedOffset* const committed = durable_.find_offset(group_id, each.topic, each.partition);
+    if (!in_use && committed != nullptr && seen.insert(committed).second)
       out.records.push_back(record_of_no_offset({group_id, each.topic, each.partition}));
   }
   return deleted;

@@ -29,6 +29,7 @@ void GroupMachine::start_rebalance(Group& group, GroupTime time, GroupOutcome& o
   const bool first = group.state() == GroupState::kEmpty;
   group.enter(GroupState::kPreparingRebalance, time.wall);
   group.rebalance_started = time.now;
+  out.events.push_back({"rebalance started", group.id(), group.generation(), group.size()});
   if (!first) return complete_join_if_ready(group, time, out);
   // A group that starts gets some time for more members, so that it does not begin with a row of rebalances (KIP-134).
   group.member_added_meanwhile = false;
@@ -65,6 +66,7 @@ void GroupMachine::complete_join(Group& group, GroupTime time, GroupOutcome& out
     return;
   }
   group.start_generation(time.wall);
+  out.events.push_back({"rebalance completed", group.id(), group.generation(), group.size()});
   if (group.state() == GroupState::kEmpty) {
     out.records.push_back(group.record());
     return;

@@ -131,12 +131,21 @@ struct ListedGroup {
   GroupState state = GroupState::kEmpty;
 };
 
+/// A change of a group's membership that belongs in the broker's log.
+struct GroupEvent {
+  std::string_view message;  // a constant
+  std::string group_id;
+  std::int32_t generation = 0;
+  std::size_t member_count = 0;
+};
+
 /// What a question or a timer leads to: records that make it durable, and answers that were waited for. The answers may
 /// leave when the records are durable.
 struct GroupOutcome {
   std::vector<GroupRecord> records;
   std::vector<std::pair<Ticket, JoinAnswer>> joins;
   std::vector<std::pair<Ticket, SyncAnswer>> syncs;
+  std::vector<GroupEvent> events;
 };
 
 }  // namespace braid::broker

@@ -1,0 +1,93 @@
+"""Configurations that work with Kafka and its container images either work here or fail loudly."""
+
+import json
+import socket
+import unittest
+
+from admin_calls import BROKER, array, request, set_config, string
+from braid_process import Broker, eventually, run
+from records_on_the_wire import delete_topic
+from wire import Client, api_versions
+
+
+def value_of(key, **environment):
+    done = run("serve", "--print-config", "--format", "json", environment=environment)
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout)[key]["value"]
+
+
+def check(*overrides, **environment):
+    return run("serve", "--check-config", *(f"--override={each}" for each in overrides), environment=environment)
+
+
+def is_refused(broker):
+    with Client(broker.port) as client:
+        client.send(api_versions())
+        try:
+            return client.socket.recv(1) == b""
+        except ConnectionResetError:
+            return True
+
+
+class ContainerVariables(unittest.TestCase):
+    def test_listeners_follow_the_advertised_ones_unless_they_are_set(self):
+        compose = {"KAFKA_ADVERTISED_LISTENERS": "IN://kafka:29092,OUT://localhost:9092", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:PLAINTEXT,OUT:PLAINTEXT"}
+        self.assertEqual(value_of("listeners", **compose), "IN://:29092,OUT://:9092")
+        self.assertEqual(value_of("listeners", **compose, KAFKA_LISTENERS="IN://:1,OUT://:2"), "IN://:1,OUT://:2")
+
+    def test_bitnami_variables_win_in_either_order(self):
+        self.assertEqual(value_of("num.partitions", KAFKA_CFG_NUM_PARTITIONS="3", KAFKA_NUM_PARTITIONS="2"), "3")
+        self.assertEqual(value_of("num.partitions", KAFKA_NUM_PARTITIONS="2", KAFKA_CFG_NUM_PARTITIONS="3"), "3")
+
+    def test_a_secured_setup_does_not_become_plaintext(self):
+        for variable in ("KAFKA_CFG_LISTENERS", "KAFKA_ADVERTISED_LISTENERS"):
+            done = check(**{variable: "SASL_SSL://localhost:9092"})
+            self.assertEqual(done.returncode, 2, variable)
+            self.assertIn("only PLAINTEXT is supported", done.stderr)
+
+
+class Addresses(unittest.TestCase):
+    def test_an_empty_advertised_host_is_the_host_name(self):
+        with Broker({"advertised.listeners": "PLAINTEXT://:30092"}) as broker:
+            self.assertIn(f"clients connect to {socket.gethostname()}:30092", broker.log())
+
+    def test_a_localhost_listener_accepts_ipv4(self):
+        with Broker({"listeners": "PLAINTEXT://localhost:0"}) as broker:
+            self.assertFalse(is_refused(broker))
+
+    def test_connection_overrides_match_names_and_other_spellings(self):
+        for overrides, refused in (("localhost:0", True), ("[::ffff:127.0.0.1]:0", True), ("localhost:0,127.0.0.1:5", False)):
+            with self.subTest(overrides), Broker({"max.connections.per.ip.overrides": overrides}) as broker:
+                self.assertEqual(is_refused(broker), refused)
+
+    def test_a_name_in_a_dynamic_override_is_resolved(self):
+        with Broker() as broker, Client(broker.port) as admin:
+            admin.round_trip(set_config(BROKER, "max.connections.per.ip.overrides", {"1": "localhost:1"}))
+            self.assertTrue(eventually(lambda: is_refused(broker), "the limit to apply"))
+
+
+class Settings(unittest.TestCase):
+    def test_a_cluster_configuration_causes_a_warning(self):
+        warning = r"warning .*CLUSTERS ARE NOT SUPPORTED"
+        voters = "1@localhost:1,2@localhost:2,3@localhost:3"
+        for setting in (f"voters={voters}", "voters=2@localhost:2", "bootstrap.servers=localhost:1,localhost:2"):
+            done = check("controller.quorum." + setting)
+            self.assertEqual(done.returncode, 0)
+            self.assertRegex(done.stderr, warning)
+        self.assertNotRegex(check("controller.quorum.voters=1@localhost:1").stderr, warning)
+        with Broker({"controller.quorum.voters": voters}) as broker:
+            self.assertRegex(broker.log(), warning)
+
+    def test_an_error_states_only_the_broken_rule(self):
+        for setting, rule in (("log.dirs=a,b", "must name one directory"), ("commitlog.file.bytes=1048577", "must be a multiple of 4096"),
+                              ("loop.threads=999", "must be at most 256"), ("loop.threads=x", "must be a 32-bit integer")):
+            self.assertIn(f"{setting} (--override): {rule}\n", check(setting).stderr)
+
+    def test_booleans_are_case_insensitive(self):
+        with Broker({"auto.create.topics.enable": "TRUE", "delete.topic.enable": "True"}) as broker, Client(broker.port) as client:
+            self.assertIn(b"\0\0" + string("t"), client.round_trip(request(3, 1, array([string("t")]))))
+            delete_topic(client, "t")
+
+
+if __name__ == "__main__":
+    unittest.main()
