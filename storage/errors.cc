@@ -35,6 +35,9 @@ class StorageCategory final : public boost::system::error_category {
         return "the directory is in use";
       case StorageErrc::no_identity:
         return "the identity file is lost or damaged";
+      case StorageErrc::no_log:
+        return "commitlog/ is missing or empty although this directory has held data; restore or mount it, or delete "
+               "the whole data directory to start empty";
     }
     return "unknown error " + std::to_string(value);
   }

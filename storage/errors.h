@@ -18,6 +18,7 @@ enum class StorageErrc {
   foreign,                  // a file of another store, or of a format that we don't know
   in_use,                   // another process, or another open store, holds the directory
   no_identity,              // the identity file is lost or damaged in both slots while there is data
+  no_log,                   // the directory has been used, but its log files are gone
 };
 
 const boost::system::error_category& storage_category();

@@ -137,6 +137,20 @@ inline constexpr std::size_t kQueueMemoryBytes = 4096;
 /// broker's memory.
 inline constexpr std::size_t kQueueRoundBytes = std::size_t{8} << 20;
 
+/// The same two thresholds in bytes of queue files. A batch takes 40 bytes in memory but 20 bytes per record on disk,
+/// so batches of many small records reach these first. One write-out is at most kQueueRoundFileBytes, which bounds how
+/// long it delays other tasks and a shutdown.
+inline constexpr std::int64_t kQueueFileBacklogBytes = std::int64_t{64} << 10;
+inline constexpr std::int64_t kQueueRoundFileBytes = std::int64_t{32} << 20;
+
+/// Memory that queues may gain while a write-out is stuck, about three million batches. Beyond it producers wait.
+inline constexpr std::size_t kQueueBacklogBytesMax = std::size_t{128} << 20;
+
+/// Size of the reserve file. The maximum holds the deletions and the snapshot of tens of thousands of partitions; a log
+/// that would get less than the minimum has no reserve file.
+inline constexpr std::int64_t kSpaceReserveBytesMin = std::int64_t{1} << 20;
+inline constexpr std::int64_t kSpaceReserveBytesMax = std::int64_t{16} << 20;
+
 /// Queues in one write-out, removed queues in one go, so that the chores behind them are not held up for long.
 inline constexpr std::size_t kQueuesWrittenAtOnceMax = 1024;
 inline constexpr std::size_t kQueuesRemovedAtOnceMax = 100;

@@ -75,7 +75,8 @@ struct Created {
 struct Progress {
   LogPosition written;
   LogPosition synced;
-  bool failed = false;  // a write or sync failed: neither number moves again, and the process should end
+  bool failed = false;           // a write or sync failed: neither number moves again, and the process should end
+  bool waits_for_space = false;  // appended entries cannot be written until the disk has space again
 };
 
 enum class Purpose : std::uint8_t {
@@ -119,6 +120,8 @@ class Chore {
   /// Maintenance thread; may wait for the disk.
   virtual void run() = 0;
 };
+
+class ConcurrentWork;
 
 /// One shard's log and its partitions.
 ///
@@ -195,6 +198,8 @@ class LogStore {
   virtual std::unique_ptr<Chore> next_chore(protocol::Instant now) = 0;
   /// An error is fatal like a failed write; a full disk is not an error here.
   virtual Result<void> finish(std::unique_ptr<Chore> chore) = 0;
+  /// Work that should run beside the writer and maintenance, or null if the store has none.
+  virtual ConcurrentWork* concurrent_work() { return nullptr; }
 };
 
 }  // namespace braid::storage

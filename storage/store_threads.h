@@ -11,6 +11,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/result.h"
+#include "storage/concurrent_work.h"
 #include "storage/counted_histogram.h"
 #include "storage/doorbell.h"
 #include "storage/log_store.h"
@@ -30,6 +31,8 @@ namespace braid::storage {
 /// While a group is on its way the next gathers: nobody waits on purpose, no timer is on the way to an acknowledgement,
 /// and a wake-up is paid for only by who finds the other asleep (docs/decisions/storage.md).
 ///
+/// A store that has ConcurrentWork gets two more threads, for block allocation and for background fsyncs.
+///
 /// Made, used and stopped on the lane.
 class StoreThreads {
  public:
@@ -48,7 +51,7 @@ class StoreThreads {
   /// An error is the store's end, said again by each turn: nothing more will be acknowledged, the process should end.
   Result<void> turn();
 
-  /// Ends both threads when the chore that is out is finished and all that was appended is written (not synced: that is
+  /// Ends all threads when the chore that is out is finished and all that was appended is written (not synced: that is
   /// the store's close()). After it no other thread is in the store, and turn() does nothing. An error as of turn().
   Result<void> stop();
 
@@ -66,29 +69,42 @@ class StoreThreads {
     DurationHistogram::Counts written_us;  // groups without a sync
     DurationHistogram::Counts synced_us;   // groups, or nothing, and a sync
   };
-  GroupCounts group_counts() const { return {group_bytes_.counts(), written_us_.counts(), synced_us_.counts()}; }
+  GroupCounts group_counts() const;
 
  private:
   enum class Hand : std::uint8_t { kEmpty, kGiven, kDone };
 
+  /// A thread that runs one task at a time. `task` belongs to it while `hand` is kGiven, and otherwise to the lane.
+  struct Runner {
+    Doorbell bell;
+    std::unique_ptr<Chore> task;
+    std::atomic<Hand> hand{Hand::kEmpty};
+    std::thread thread;
+  };
+
   void write();
   void maintain();
+  void allocate();
+  void sync();
+  void give(Runner& runner, std::unique_ptr<Chore> task);
+  bool run_given(Runner& runner);
   Result<Step> write_and_count();
   void tell_lane();
-  void take_back();
+  void take_back(Runner& runner);
   Result<void> outcome() const;
 
   LogStore& store_;
+  ConcurrentWork* const concurrent_;
   const protocol::Clock& clock_;
   const std::function<void()> tell_lane_;
 
   Doorbell writer_bell_;
-  Doorbell maintenance_bell_;
+  Doorbell sync_bell_;
   std::atomic<bool> lane_told_{false};
   std::atomic<bool> stopping_{false};
-  // The lane's while the hand is not kGiven, maintenance's while it is.
-  std::unique_ptr<Chore> chore_;
-  std::atomic<Hand> hand_{Hand::kEmpty};
+  // The sync thread's until sync_failed_.
+  boost::system::error_code sync_error_;
+  std::atomic<bool> sync_failed_{false};
   // The writer's until writer_failed_.
   boost::system::error_code writer_error_;
   std::atomic<bool> writer_failed_{false};
@@ -96,6 +112,7 @@ class StoreThreads {
   SizeHistogram group_bytes_{kSizeFirstEndBytes};
   DurationHistogram written_us_{kDurationFirstEndUs};
   DurationHistogram synced_us_{kDurationFirstEndUs};
+  DurationHistogram background_synced_us_{kDurationFirstEndUs};
   std::atomic<std::uint64_t> groups_{0};
   std::atomic<std::uint64_t> writer_wakeups_{0};
   std::atomic<std::uint64_t> lane_notices_{0};
@@ -104,7 +121,9 @@ class StoreThreads {
   std::optional<boost::system::error_code> chore_error_;
 
   std::thread writer_;
-  std::thread maintenance_;
+  std::thread syncer_;
+  Runner maintenance_;
+  Runner allocator_;
 };
 
 }  // namespace braid::storage

@@ -102,6 +102,7 @@ ErrorCode of_storage(StorageErrc error) {
     case StorageErrc::foreign:
     case StorageErrc::in_use:
     case StorageErrc::no_identity:
+    case StorageErrc::no_log:
       return ErrorCode::kKafkaStorageError;
   }
   return ErrorCode::kUnknownServerError;

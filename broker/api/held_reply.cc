@@ -13,8 +13,12 @@ void HeldReply::acknowledged(bool reached) {
   promise_.complete(all_reached_ ? std::move(reply_) : instead_.when_lost(head_, reply_));
 }
 
+void HeldReply::disk_is_full() {
+  if (!std::exchange(answered_, true)) promise_.complete(instead_.when_lost(head_, reply_));
+}
+
 void HeldReply::passed() {
-  answered_ = true;
+  if (std::exchange(answered_, true)) return;
   promise_.complete(instead_.when_late(head_, reply_));
 }
 

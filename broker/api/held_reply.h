@@ -15,7 +15,7 @@ class HeldReply final : public AckWaiter, public Deadline {
  public:
   /// What is told instead.
   struct Instead {
-    Completion (*when_lost)(const ReplyHead& head, const Reply& reply);  // the store has failed
+    Completion (*when_lost)(const ReplyHead& head, const Reply& reply);  // the store has failed or the disk is full
     Reply (*when_late)(const ReplyHead& head, const Reply& reply);       // its deadline has passed; what it tells may
                                                                          // become durable all the same
   };
@@ -32,6 +32,7 @@ class HeldReply final : public AckWaiter, public Deadline {
 
   void acknowledged(bool reached) override;
   void passed() override;
+  void disk_is_full() override;
 
  private:
   HeldReply(ReplyPromise promise, const ReplyHead& head, Reply reply, const Instead& instead, int waits)

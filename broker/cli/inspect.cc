@@ -13,6 +13,7 @@
 #include "broker/cli/output.h"
 #include "broker/runtime/system_clock.h"
 #include "protocol/base/printable.h"
+#include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/inspect/inspect_checkpoint.h"
 #include "storage/inspect/inspect_commit_log.h"
@@ -110,6 +111,10 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
                                  .rows_max = static_cast<std::uint64_t>(options.limit)},
                                 sink);
     case Subject::kConsumeQueue:
+      if (!options.topic.empty())
+        return inspect_partition_queue(files, path, options.topic, storage::QueueId{options.partition},
+                                       {.format = format, .first_index = options.from, .rows_max = options.limit},
+                                       sink);
       return inspect_consume_queue(files, path,
                                    {.format = format, .first_index = options.from, .rows_max = options.limit}, sink);
     case Subject::kCheckpoint:
@@ -141,6 +146,12 @@ storage::InspectSummary rebuild(storage::FileSystem& files, const Reach& reach, 
     out.finding({.what = shard.error().message(), .path = place->shard});
     return out.summary();
   }
+  const auto switched = storage::act_as_owner_of((reach.root / place->shard / "identity").string());
+  if (switched.has_error() && !storage::is_missing(switched.error())) {
+    out.finding(
+        {.what = "cannot switch to the owner of the directory: " + switched.error().message(), .path = place->shard});
+    return out.summary();
+  }
   return rebuild_shard(**shard, {}, format, SystemClock().wall_now(), sink);
 }
 
@@ -149,6 +160,8 @@ int run(const InspectOptions& options) {
   const fs::path path = fs::canonical(options.path, missing);
   if (missing) {
     complain(protocol::printable(options.path) + ": " + missing.message());
+    if (options.subject == Subject::kConsumeQueue && options.topic.empty())
+      complain("a short queue has no files yet; use `braid inspect consumequeue DIR TOPIC PARTITION`");
     return kExitFailure;
   }
   const Reach reach = reach_of(path);

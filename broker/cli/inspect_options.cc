@@ -48,9 +48,13 @@ void add_commit_log(CLI::App& inspect, InspectOptions& options) {
 }
 
 void add_consume_queue(CLI::App& inspect, InspectOptions& options) {
-  CLI::App* const command = add_subject(inspect, options, Subject::kConsumeQueue, "consumequeue",
-                                        "list the units of a consume queue, Braid's or RocketMQ's", "PATH",
-                                        "the directory of one queue, such as consumequeue/orders/0, or one file of it");
+  CLI::App* const command =
+      add_subject(inspect, options, Subject::kConsumeQueue, "consumequeue",
+                  "list the units of a consume queue, Braid's or RocketMQ's", "PATH",
+                  "a data directory (with TOPIC and PARTITION), or one queue's directory or file");
+  CLI::Option* const topic = command->add_option("TOPIC", options.topic, "the topic's name");
+  topic->needs(
+      command->add_option("PARTITION", options.partition, "the partition's number")->check(CLI::NonNegativeNumber));
   command->add_option("--from", options.from, "first unit")
       ->type_name("INDEX")
       ->check(CLI::NonNegativeNumber)
@@ -59,9 +63,9 @@ void add_consume_queue(CLI::App& inspect, InspectOptions& options) {
   command->footer(
       "Unit i says where the entry lies that holds the record with offset i. A file may\n"
       "hold units beyond the queue's end, left from before a cut, and lacks those that\n"
-      "are still in memory or in the checkpoint.\n"
+      "are still in memory or in the checkpoint; TOPIC PARTITION lists the whole queue.\n"
       "\nExamples:\n"
-      "  braid inspect consumequeue /var/lib/braid/shard-0/consumequeue/orders/0\n"
+      "  braid inspect consumequeue /var/lib/braid orders 0\n"
       "  braid inspect consumequeue ~/store/consumequeue/TopicTest/0/00000000000000000000 --format json\n\n" +
       std::string(kExitCodes));
 }

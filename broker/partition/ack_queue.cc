@@ -15,6 +15,12 @@ bool AckQueue::pop(storage::LogPosition reached, Entry& out) {
   return !entries_.empty() && entries_.front().position <= reached && pop_any(out);
 }
 
+void AckQueue::report_full_disk() {
+  // By index, because a waiter may push further entries.
+  for (std::size_t i = 0; i < entries_.size(); ++i)
+    if (entries_[i].waiter != nullptr) entries_[i].waiter->disk_is_full();
+}
+
 bool AckQueue::pop_any(Entry& out) {
   if (entries_.empty()) return false;
   out = entries_.front();

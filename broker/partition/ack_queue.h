@@ -14,6 +14,8 @@ class AckWaiter {
  public:
   virtual ~AckWaiter() = default;
   virtual void acknowledged(bool reached) = 0;
+  /// The wait will last until the disk has space again. May be called repeatedly; acknowledged() still follows.
+  virtual void disk_is_full() {}
 };
 
 /// What waits for a position of the log, in the log's order: partitions whose high watermark rises there, and waiters.
@@ -35,6 +37,8 @@ class AckQueue {
   /// The first entry at or below `reached`, taken out; handling it may push others.
   bool pop(storage::LogPosition reached, Entry& out);
   bool pop_any(Entry& out);
+  /// Calls disk_is_full() on every waiter.
+  void report_full_disk();
   /// The position of the first entry; only when not empty.
   storage::LogPosition front_position() const { return entries_.front().position; }
   /// The position of the last entry; the log's begin when empty.

@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "broker/logging/log.h"
+#include "broker/partition/disk_errors.h"
 #include "broker/runtime/random_uuid.h"
 #include "storage/commitlog/commit_log_store.h"
+#include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
 #include "storage/memory_store.h"
@@ -88,8 +90,10 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   std::error_code made;
   std::filesystem::create_directories(shard, made);
   if (made) return "the data directory " + shard + " can't be made: " + made.message();
+  if (std::string problem = storage::find_inaccessible_path(shard); !problem.empty()) return problem;
   auto files = storage::open_posix_file_system(shard);
   if (files.has_error()) return explanation(files.error(), shard);
+  *files = log_disk_errors(std::move(*files), shard, clock);
   auto store = CommitLogStore::open(**files, options_from(settings), clock.wall_now());
   if (store.has_error()) return explanation(store.error(), shard);
   if (const storage::RecoveryReport& report = (*store)->report(); report.end > report.scanned_from) {

@@ -313,6 +313,10 @@ void Shard::turn() {
   const storage::Progress progress = store_.progress();
   advance(written_queue_, progress.written);
   advance(synced_queue_, progress.synced);
+  if (progress.waits_for_space) {
+    written_queue_.report_full_disk();
+    synced_queue_.report_full_disk();
+  }
   retry_room_waiters();
   wake_moved();
   bury();

@@ -143,6 +143,8 @@ class BrokenDisk(unittest.TestCase):
                 idle.until_closed()
                 self.assertEqual(broker.wait(), 1)
                 broker.logged("nothing more is acknowledged")
+                cause = broker.logged("errno=5" if fault == "syncs-fail" else "errno=30")[0]
+                self.assertIn(self.directory.name + "/shard-0/", cause)
             self.faults.end(fault)
             with self.broker(faulty=False) as broker, Client(broker.port) as client:
                 watermark, _ = fetch(client, "t", 0)

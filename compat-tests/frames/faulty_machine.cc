@@ -41,12 +41,19 @@ extern "C" int fdatasync(int descriptor) {
   static const auto real = next<int (*)(int)>("fdatasync");
   constexpr int kLookAgainMs = 1;
   while (has("syncs-wait")) poll(nullptr, 0, kLookAgainMs);
+  if (has("syncs-skipped")) return 0;
   return has("syncs-fail") ? fail(EIO) : real(descriptor);
 }
 
 extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t at) {
   static const auto real = next<ssize_t (*)(int, const iovec*, int, off_t)>("pwritev");
+  if (has("over-quota")) return fail(EDQUOT);
   return has("read-only") ? fail(EROFS) : real(descriptor, pieces, count, at);
+}
+
+extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {
+  static const auto real = next<int (*)(int, int, off_t, off_t)>("fallocate");
+  return has("over-quota") ? fail(EDQUOT) : real(descriptor, mode, at, bytes);
 }
 
 extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {

@@ -23,21 +23,51 @@ Result<void> make_directories(FileSystem& files) {
   return protocol::ok();
 }
 
+/// The entries of a directory that may be missing or a mount point.
+Result<std::size_t> count_entries(FileSystem& files, const char* directory) {
+  auto entries = files.list(directory);
+  if (entries.has_error() && is_missing(entries.error())) return std::size_t{0};
+  if (entries.has_error()) return entries.error();
+  std::erase_if(*entries, [](const DirectoryEntry& entry) { return entry.name == "lost+found"; });
+  return entries->size();
+}
+
+/// Fails if the log is gone although other files prove that there was one. Starting empty would hide the loss.
+Result<void> check_log_exists(FileSystem& files) {
+  const auto log = files.list("commitlog");
+  if (log.has_error() && !is_missing(log.error())) return log.error();
+  const auto is_log_file = [](const DirectoryEntry& entry) {
+    return entry.kind == FileKind::kFile && log_file_position(entry.name);
+  };
+  if (log.has_value() && std::ranges::any_of(*log, is_log_file)) return protocol::ok();
+  TRY(const std::size_t checkpoints, count_entries(files, "checkpoint"));
+  TRY(const std::size_t topics, count_entries(files, "consumequeue"));
+  const auto proves_log = [](const std::optional<StoredIdentity>& slot) {
+    return slot && (slot->identity.has_log || slot->identity.version == 1);  // version 1 has no such flag
+  };
+  const auto slots = read_identity(files);  // settle_identity() reports its errors
+  const bool had_log = checkpoints + topics > 0 || (slots.has_value() && std::ranges::any_of(*slots, proves_log));
+  return had_log ? make_error_code(StorageErrc::no_log) : protocol::ok();
+}
+
 std::int64_t unsynced_bound(const CommitLogOptions& options) {
   return options.tail_bytes + options.bounds.bytes +
          std::min(kReservedBytesMax, std::max(options.new_store.file_bytes, options.tail_bytes));
 }
 
 /// The store's identity: as it is there, or a new one where nothing is; its bound covers what the options allow.
+/// The writer stores a changed version or bound before its first write.
 Result<Identity> settle_identity(FileSystem& files, const CommitLogOptions& options, RecoveryReport& report) {
   auto loaded = load_identity(files);
   const bool lost = loaded.has_error() && loaded.error() == make_error_code(StorageErrc::no_identity);
   if (loaded.has_error() && !lost) return loaded.error();
-  TRY(const std::vector<DirectoryEntry> log, files.list("commitlog"));
+  TRY(const std::size_t log_files, count_entries(files, "commitlog"));
   if (lost || !loaded->has_value()) {
     // While it was made for the first time nothing else existed yet.
-    if (!log.empty()) return make_error_code(StorageErrc::no_identity);
+    if (log_files > 0) return make_error_code(StorageErrc::no_identity);
     Identity made = options.new_store;
+    made.version = kFormatVersion;
+    made.has_log = false;
     made.unsynced_bytes_max = unsynced_bound(options);
     TRY_DO(store_identity(files, made, 1));
     return made;
@@ -47,10 +77,8 @@ Result<Identity> settle_identity(FileSystem& files, const CommitLogOptions& opti
   Identity identity = found.identity;
   CommitLogOptions as_is = options;
   as_is.new_store.file_bytes = identity.file_bytes;
-  if (unsynced_bound(as_is) > identity.unsynced_bytes_max) {
-    identity.unsynced_bytes_max = unsynced_bound(as_is);
-    TRY_DO(store_identity(files, identity, found.sequence + 1));
-  }
+  identity.unsynced_bytes_max = std::max(identity.unsynced_bytes_max, unsynced_bound(as_is));
+  identity.version = kFormatVersion;
   return identity;
 }
 
@@ -74,7 +102,17 @@ std::vector<PartitionId> damaged_queues(RecoveredShard& shard, ConsumeQueueFiles
 
 Result<std::unique_ptr<CommitLogStore>> CommitLogStore::open(FileSystem& files, CommitLogOptions options,
                                                              protocol::WallTime now) {
+  auto store = try_open(files, options, now);
+  if (store.has_value() || (!is_disk_full(store) && store.error() != make_error_code(StorageErrc::disk_full)))
+    return store;
+  TRY_DO(SpaceReserve(files).release());
+  return try_open(files, std::move(options), now);
+}
+
+Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& files, CommitLogOptions options,
+                                                                 protocol::WallTime now) {
   TRY(std::unique_ptr<FileLock> lock, lock_store(files));
+  TRY_DO(check_log_exists(files));
   TRY_DO(make_directories(files));
   RecoveryReport report;
   TRY(const Identity identity, settle_identity(files, options, report));
@@ -113,7 +151,16 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::make(FileSystem& files, 
 Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) {
   TRY_DO(tail_.start(report_.end, last_block));
   TRY_DO(blocks_.start());
-  TRY(writer_, LogWriter::create(files_, tail_, progress_, {geometry_, identity_.seed, options_.bounds}));
+  TRY(const std::optional<StoredIdentity> stored, load_identity(files_));
+  const bool is_current = stored && stored->identity == identity_;
+  const LogWriter::Options writing{
+      .geometry = geometry_,
+      .seed = identity_.seed,
+      .bounds = options_.bounds,
+      .before_first_write = [this,
+                             is_current] { return is_current ? protocol::ok() : update_identity(files_, identity_); },
+      .free_space = [this] { return space_reserve_.release(); }};
+  TRY(writer_, LogWriter::create(files_, tail_, progress_, writing));
   EntryHeader incarnation;
   incarnation.type = EntryType::kIncarnation;
   incarnation.epoch = LeaderEpoch{report_.was_cut ? 1 : 0};
@@ -125,11 +172,18 @@ Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) 
   const auto written = writer_->step(Instant{});
   if (written.has_error()) return written.error();
   marked_end_ = progress_.synced();
+  if (progress_.waits_for_space()) return protocol::ok();
+  if (!identity_.has_log) {
+    Identity used = identity_;
+    used.has_log = true;
+    if (const auto updated = update_identity(files_, used); !is_disk_full(updated)) TRY_DO(updated);
+  }
   return forget_unseen_cut(files_, report_.end);
 }
 
 Result<void> CommitLogStore::close() {
   const Instant now{};
+  queue_write_out_.close();
   // Upkeep may append: a few rounds, until a checkpoint names the end.
   for (int round = 0; round < 8 && (checkpointed_ != tail_.end() || kept_changed_); ++round) {
     checkpoint_wanted_ = true;
@@ -146,7 +200,8 @@ Result<void> CommitLogStore::close() {
     }
   }
   if (checkpointed_ != tail_.end()) return protocol::ok();  // no room for a checkpoint: the next open scans
-  return blocks_.give_back();
+  const Result<void> released = blocks_.give_back();
+  return is_disk_full(released) ? protocol::ok() : released;
 }
 
 }  // namespace braid::storage

@@ -10,16 +10,6 @@
 #include "storage/errors.h"
 
 namespace braid::storage {
-namespace {
-
-/// Asked for with every append: it allocates nothing.
-std::int64_t living_bytes(const ShardPartition& of) {
-  std::int64_t bytes = 0;
-  for (const Slice& slice : of.slices.living(of.start.decided())) bytes += slice.bytes;
-  return bytes;
-}
-
-}  // namespace
 
 using protocol::check;
 
@@ -43,7 +33,8 @@ CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, cons
       reader_(
           {geometry_, identity.seed, std::min(geometry_.entry_bytes_max(), identity.unsynced_bytes_max), recovered.end},
           tail_, log_files_, queues_),
-      blocks_(files, tail_, progress_, room_,
+      space_reserve_(files),
+      blocks_(files, tail_, progress_, room_, space_reserve_,
               {.geometry = geometry_,
                .store = identity.store,
                .seed = identity.seed,
@@ -111,7 +102,7 @@ std::vector<PartitionId> CommitLogStore::partitions() const {
 PartitionView CommitLogStore::view(PartitionId partition) const {
   const ShardPartition* const found = state_.partition(partition);
   check(found != nullptr, "the partition exists");
-  const std::int64_t size_bytes = living_bytes(*found);
+  const std::int64_t size_bytes = found->slices.bytes_from(found->start.decided());
   return {.topic = found->identity->topic,
           .name = found->identity->name,
           .queue = found->identity->queue,
@@ -136,6 +127,8 @@ LogFootprint CommitLogStore::footprint() const {
 }
 
 Result<Reservation> CommitLogStore::reserve(std::size_t bytes, Purpose purpose) {
+  if (purpose == Purpose::kProduce && space_reserve_.is_released() && !progress_.failed())
+    return make_error_code(StorageErrc::disk_full);
   return appender_.reserve(static_cast<std::int64_t>(bytes), purpose);
 }
 
@@ -159,7 +152,7 @@ Appended CommitLogStore::append(PartitionId partition, const Batch& batch, Reser
   state_.apply(header, {}, batch.tag_hashes, progress_.synced());
   blocks_.appended(header.size_bytes);
   if (geometry_.place_in_file(header.position) == kSuperblockBytes) dead_files_.look_again();
-  queue_write_out_.grown(partition, to->queue, waiting_before);
+  queue_write_out_.grown(partition, to->queue, waiting_before, header.count);
   return {header.base, to->queue.end(), header.position, header.end()};
 }
 

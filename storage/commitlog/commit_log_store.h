@@ -13,6 +13,7 @@
 #include "storage/commitlog/maintenance/dead_files.h"
 #include "storage/commitlog/maintenance/queue_repair.h"
 #include "storage/commitlog/maintenance/queue_write_out.h"
+#include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
@@ -23,6 +24,7 @@
 #include "storage/commitlog/write/log_room.h"
 #include "storage/commitlog/write/log_writer.h"
 #include "storage/commitlog/write/tail.h"
+#include "storage/concurrent_work.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
@@ -54,10 +56,11 @@ struct CommitLogOptions {
 };
 
 /// The shared log of a shard with its queues: docs/storage.md. Contract and threads: LogStore.
-class CommitLogStore final : public LogStore {
+class CommitLogStore final : public LogStore, private ConcurrentWork {
  public:
   /// Opens the store in the root of `files`, which outlives it; makes it when there is nothing. Recovers, takes a new
-  /// incarnation, and is ready to append. in_use, foreign, no_identity; disk_full when not even that fits.
+  /// incarnation, and is ready to append. in_use, foreign, no_identity, no_log. An existing store also opens on a full
+  /// disk.
   static Result<std::unique_ptr<CommitLogStore>> open(FileSystem& files, CommitLogOptions options,
                                                       protocol::WallTime now);
   /// What opening found, and the queues that were found to be damaged since. Lane.
@@ -91,6 +94,7 @@ class CommitLogStore final : public LogStore {
   bool wants_write_out() const override { return progress_.wants_write_out(); }
   std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
   Result<void> finish(std::unique_ptr<Chore> chore) override;
+  ConcurrentWork* concurrent_work() override { return this; }
 
   /// Live log files, for tests and for those who ask where the bytes are.
   const ShardState& state() const { return state_; }
@@ -99,6 +103,8 @@ class CommitLogStore final : public LogStore {
   CommitLogStore(FileSystem& files, CommitLogOptions options, const Identity& identity, std::unique_ptr<FileLock> lock,
                  RecoveredShard recovered);
 
+  static Result<std::unique_ptr<CommitLogStore>> try_open(FileSystem& files, CommitLogOptions options,
+                                                          protocol::WallTime now);
   static Result<std::unique_ptr<CommitLogStore>> make(FileSystem& files, CommitLogOptions options,
                                                       const Identity& identity, std::unique_ptr<FileLock> lock,
                                                       RecoveredShard recovered, const RecoveryReport& before,
@@ -107,8 +113,16 @@ class CommitLogStore final : public LogStore {
   static EntryHeader about(const ShardPartition& partition, EntryType type, Offset base);
   Result<Offset> batch_base(const ShardPartition& partition, Offset within);
 
+  void set_concurrent(bool enabled) override;
+  bool wants_background_sync() const override { return writer_->wants_background_sync(); }
+  Result<void> background_sync() override { return writer_->sync(); }
+  std::unique_ptr<Chore> next_allocation(protocol::Instant now) override;
+  bool allocates_concurrently() const;
+  std::unique_ptr<StoreChore> allocation_chore();
+
   std::unique_ptr<StoreChore> choose_chore();
   std::unique_ptr<StoreChore> removal_chore();
+  std::unique_ptr<StoreChore> slice_map_chore();
   std::unique_ptr<StoreChore> checkpoint_chore();
   void begin_checkpoint();
   /// No start needs the log files that were freed before: it reads from the checkpoint on, or, without one, what is
@@ -137,11 +151,14 @@ class CommitLogStore final : public LogStore {
   std::unique_ptr<LogWriter> writer_;
 
   // What maintenance is given to do: each decides about its own.
+  SpaceReserve space_reserve_;
   BlockSupply blocks_;
   QueueWriteOut queue_write_out_;
   QueueRepair queue_repair_;
   DeadFiles dead_files_;
-  bool chore_is_out_ = false;
+  bool is_concurrent_ = false;
+  const Chore* running_chore_ = nullptr;       // from next_chore()
+  const Chore* running_allocation_ = nullptr;  // from blocks_, on either thread
   protocol::Instant now_{};                    // of the last next_chore
   std::optional<protocol::Instant> retry_at_;  // the disk was full: nothing grows before
 

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "protocol/base/crc32c.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/state/checkpoint.h"
+#include "storage/commitlog/state/slice_map.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -13,13 +15,13 @@ using protocol::check;
 using protocol::Instant;
 
 std::unique_ptr<Chore> CommitLogStore::next_chore(Instant now) {
-  if (chore_is_out_ || progress_.failed()) return nullptr;
+  if (running_chore_ != nullptr || progress_.failed()) return nullptr;
   now_ = now;
   blocks_.watch_growth(now);
   mark_idle(now);
   dead_files_.step(freed_may_go());
   std::unique_ptr<Chore> chore = choose_chore();
-  chore_is_out_ = chore != nullptr;
+  running_chore_ = chore.get();
   return chore;
 }
 
@@ -28,12 +30,18 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   const bool may_grow = !retry_at_ || now_ >= *retry_at_;
   std::unique_ptr<StoreChore> chore;
   // It may take long until a large file is gone: appends go on meanwhile. After a full disk, space comes first.
-  if (!retry_at_ && blocks_.is_short()) chore = blocks_.next_chore();
+  const bool allocates = !allocates_concurrently() && (!queue_write_out_.is_overloaded() || retry_at_);
+  if (allocates && !retry_at_ && blocks_.is_short()) chore = allocation_chore();
   if (!chore) chore = dead_files_.next_chore(freed_may_go(), !may_grow);
   if (!chore) chore = removal_chore();
   // Dead files wait for it, and on a full disk blocks can be prepared only when they are gone.
   if (!chore && may_grow && dead_files_.needs_checkpoint(freed_may_go())) chore = checkpoint_chore();
-  if (!chore && may_grow) chore = blocks_.next_chore();
+  if (!chore && may_grow && allocates) chore = allocation_chore();
+  if (!chore && !progress_.waits_for_space()) chore = space_reserve_.next_chore(footprint().bytes, now_);
+  if (!chore && may_grow) chore = slice_map_chore();
+  // Under sustained load queue write-out may never pause, and recovery time must stay bounded.
+  const bool is_overdue = (tail_.end().value - checkpointed_.value) / 2 >= options_.checkpoint_interval_bytes;
+  if (!chore && may_grow && is_concurrent_ && is_overdue) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_write_out_.next_chore();
   if (!chore) chore = queue_repair_.check_chore();
   if (!chore && may_grow) chore = checkpoint_chore();
@@ -41,9 +49,34 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   return chore;
 }
 
+void CommitLogStore::set_concurrent(bool enabled) {
+  is_concurrent_ = enabled;
+  writer_->set_background_sync(enabled);
+}
+
+/// Shortly after a full disk, allocation takes its turn behind the tasks that free space.
+bool CommitLogStore::allocates_concurrently() const {
+  return is_concurrent_ && (!retry_at_ || now_ >= *retry_at_ + std::chrono::milliseconds(kDiskFullRetryMs));
+}
+
+std::unique_ptr<Chore> CommitLogStore::next_allocation(Instant now) {
+  now_ = now;
+  if (progress_.failed() || !allocates_concurrently() || queue_write_out_.is_overloaded()) return nullptr;
+  blocks_.watch_growth(now);
+  return allocation_chore();
+}
+
+std::unique_ptr<StoreChore> CommitLogStore::allocation_chore() {
+  if (running_allocation_ != nullptr || progress_.waits_for_space()) return nullptr;
+  std::unique_ptr<StoreChore> chore = blocks_.next_chore();
+  running_allocation_ = chore.get();
+  return chore;
+}
+
 Result<void> CommitLogStore::finish(std::unique_ptr<Chore> chore) {
-  check(chore_is_out_, "a chore is finished once");
-  chore_is_out_ = false;
+  check(chore.get() == running_chore_ || chore.get() == running_allocation_, "a chore is finished once");
+  if (chore.get() == running_chore_) running_chore_ = nullptr;
+  if (chore.get() == running_allocation_) running_allocation_ = nullptr;
   const auto& done = static_cast<const StoreChore&>(*chore);
   const bool full = done.found_disk_full();
   if (done.outcome().has_error() && !full) {
@@ -70,6 +103,20 @@ std::unique_ptr<StoreChore> CommitLogStore::removal_chore() {
   chore->then([this, count](bool /*disk_full*/) {
     std::vector<Removal>& removals = state_.removals();
     removals.erase(removals.begin(), removals.begin() + count);
+  });
+  return chore;
+}
+
+/// Seals the oldest complete log file that has no slice map yet.
+std::unique_ptr<StoreChore> CommitLogStore::slice_map_chore() {
+  const auto& sealed = state_.sealed();
+  const auto next = sealed.empty() ? state_.files().begin() : state_.files().upper_bound(sealed.rbegin()->first);
+  if (next == state_.files().end() || geometry_.next_file(*next) > progress_.synced()) return nullptr;
+  protocol::Bytes map = encode_slice_map(state_, *next);
+  const std::uint32_t crc = protocol::crc32c(map);
+  auto chore = std::make_unique<WriteSliceMap>(files_, *next, std::move(map));
+  chore->then([this, file = *next, crc](bool disk_full) {
+    if (!disk_full) state_.seal(file, crc);
   });
   return chore;
 }

@@ -71,15 +71,16 @@ std::optional<Offset> ConsumeQueue::find_time(std::int64_t timestamp, Offset fro
   return std::nullopt;
 }
 
-bool ConsumeQueue::take(LogPosition log_synced, QueueWrite& write) {
+bool ConsumeQueue::take(LogPosition log_synced, QueueWrite& write, std::int64_t units_max) {
   check(taken_end_.value == kNothingTaken, "one write-out at a time");
   write.runs.clear();
   write.first = written_end_;
   write.end = written_end_;
   write.page_timestamp = page_timestamp_;
-  const Offset limit{written_end_.value + kQueueWriteUnitsMax};
-  write.runs.reserve(std::min<std::size_t>(runs_.size(), kQueueWriteUnitsMax));  // a unit each, or more
-  for (std::uint32_t index = 0; index < runs_.size() && write.end < limit; ++index) {
+  const Offset limit{written_end_.value + units_max};
+  const auto runs_max = std::min<std::size_t>(runs_.size(), kQueueWriteUnitsMax);
+  write.runs.reserve(runs_max);
+  for (std::uint32_t index = 0; index < runs_max && write.end < limit; ++index) {
     const QueueRun& run = runs_[index];
     if (run.position.value > log_synced.value - run.size_bytes) break;  // lost units lie at 0
     write.runs.push_back(run);

@@ -8,6 +8,7 @@
 
 #include "storage/consumequeue/queue_run.h"
 #include "storage/consumequeue/run_ring.h"
+#include "storage/limits.h"
 #include "storage/types.h"
 
 namespace braid::storage {
@@ -83,9 +84,9 @@ class ConsumeQueue {
   /// Of the units in memory from `from` on, the first whose batch has this timestamp or a later one. O(runs in memory).
   std::optional<Offset> find_time(std::int64_t timestamp, Offset from) const;
 
-  /// Copies up to kQueueWriteUnitsMax units of entries that end at or below `log_synced`; false when there are none.
-  /// Precondition: what was taken before was written or given back.
-  bool take(LogPosition log_synced, QueueWrite& write);
+  /// Copies up to `units_max` units, in at most kQueueWriteUnitsMax runs, of entries that end at or below `log_synced`;
+  /// false when there are none. Precondition: what was taken before was written or given back.
+  bool take(LogPosition log_synced, QueueWrite& write, std::int64_t units_max = kQueueWriteUnitsMax);
   /// What was taken is in the files and synced there.
   void written();
   /// What was taken is not, for want of space: the next take() starts there again.

@@ -117,13 +117,11 @@ Result<void> File::write(std::uint64_t at, std::span<const ByteView> pieces) {
 }
 
 Result<void> remove_tree(FileSystem& files, const std::string& path) {
-  const auto entries = files.list(path);
-  if (entries.has_error()) {
-    if (is_missing(entries.error())) return protocol::ok();
-    if (entries.error() == boost::system::errc::not_a_directory) return files.remove_file(path);
-    return entries.error();
-  }
-  for (const DirectoryEntry& entry : *entries) {
+  const auto unlinked = files.remove_file(path);
+  if (unlinked.has_value() || is_missing(unlinked.error())) return protocol::ok();
+  if (unlinked.error() != boost::system::errc::is_a_directory) return unlinked;
+  TRY(const std::vector<DirectoryEntry> entries, files.list(path));
+  for (const DirectoryEntry& entry : entries) {
     const std::string below = path + "/" + entry.name;
     if (entry.kind == FileKind::kDirectory) {
       TRY_DO(remove_tree(files, below));
@@ -132,6 +130,10 @@ Result<void> remove_tree(FileSystem& files, const std::string& path) {
     }
   }
   return files.remove_directory(path);
+}
+
+bool is_disk_full(const boost::system::error_code& error) {
+  return error == boost::system::errc::no_space_on_device || error == file_error(EDQUOT);
 }
 
 bool is_missing(const boost::system::error_code& error) {

@@ -20,11 +20,16 @@ using protocol::ByteView;
 using protocol::MutableBytes;
 using protocol::Result;
 
-/// An errno as an error, in boost's system category: compare it with boost::system::errc values (no_space_on_device is
-/// the one that storage tells from the rest).
+/// An errno as an error, in boost's system category: compare it with boost::system::errc values.
 boost::system::error_code file_error(int error_number);
 /// True for the error that says that there is no such file or directory.
 bool is_missing(const boost::system::error_code& error);
+/// True for ENOSPC and EDQUOT, the errors that go away when space is freed.
+bool is_disk_full(const boost::system::error_code& error);
+template <class T>
+bool is_disk_full(const Result<T>& result) {
+  return result.has_error() && is_disk_full(result.error());
+}
 
 enum class OpenMode {
   kRead,       // must exist; writes fail with EBADF
@@ -108,8 +113,8 @@ struct DiskSpace {
 };
 
 /// A directory tree. Paths are relative to its root (file_path.h), "" is the root where a directory is meant; any other
-/// form is EINVAL. Symbolic links are not followed at a path's last name. Any thread, also several at once; calls block
-/// on the disk. Files and locks may outlive it.
+/// form is EINVAL. Symbolic links to directories are followed, links to files are not. Any thread, also several at
+/// once; calls block on the disk. Files and locks may outlive it.
 class FileSystem {
  public:
   FileSystem() = default;
@@ -139,7 +144,8 @@ class FileSystem {
   virtual Result<DiskSpace> space() = 0;
 };
 
-/// Removes a file or a directory with all that is in it; nothing happens when there is none.
+/// Removes a file or a directory with all that is in it; nothing happens when there is none. Of a symbolic link, only
+/// the link is removed.
 Result<void> remove_tree(FileSystem& files, const std::string& path);
 
 }  // namespace braid::storage

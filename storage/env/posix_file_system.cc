@@ -110,8 +110,8 @@ Result<Descriptor> PosixFileSystem::open_file(std::string_view path, int flags) 
 Result<Descriptor> PosixFileSystem::open_directory(std::string_view directory) {
   if (!is_directory_path(directory)) return file_error(EINVAL);
   const std::string name(directory.empty() ? "." : directory);
-  Descriptor descriptor(uninterrupted(
-      [&] { return ::openat(root_.number(), name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW); }));
+  Descriptor descriptor(
+      uninterrupted([&] { return ::openat(root_.number(), name.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC); }));
   if (descriptor.number() < 0) return file_error(errno);
   return descriptor;
 }
@@ -180,7 +180,20 @@ Result<void> PosixFileSystem::sync_directory(std::string_view directory) {
   return outcome(::fsync(descriptor.number()));
 }
 
-Result<void> PosixFileSystem::sync_all() { return outcome(::syncfs(root_.number())); }
+Result<void> PosixFileSystem::sync_all() {
+  struct stat root{};
+  if (::fstat(root_.number(), &root) < 0) return file_error(errno);
+  // A top-level directory may be a mount point or a link to another file system.
+  TRY(const std::vector<DirectoryEntry> entries, list(""));
+  for (const DirectoryEntry& entry : entries) {
+    struct stat status{};
+    if (::fstatat(root_.number(), entry.name.c_str(), &status, 0) < 0) continue;  // a dangling link
+    if (!S_ISDIR(status.st_mode) || status.st_dev == root.st_dev) continue;
+    TRY(const Descriptor directory, open_directory(entry.name));
+    TRY_DO(outcome(::syncfs(directory.number())));
+  }
+  return outcome(::syncfs(root_.number()));
+}
 
 Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(std::string_view path) {
   TRY(Descriptor descriptor, open_file(path, O_RDWR | O_CREAT));

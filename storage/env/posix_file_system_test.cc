@@ -56,11 +56,13 @@ TEST(PosixFileSystem, FollowsNoLinksAndWaitsForNoPipes) {
   EXPECT_EQ(files->open("link", {}).error(), errc::too_many_symbolic_link_levels);
   EXPECT_EQ(files->open("pipe", {}).error(), errc::invalid_argument);
   EXPECT_EQ(files->open("pipe", {.mode = OpenMode::kWrite, .direct = true}).error(), errc::invalid_argument);
-  EXPECT_TRUE(files->list("here").has_error());
+  EXPECT_EQ(*files->list("here"), *files->list(""));
   EXPECT_EQ(
       *files->list(""),
       (std::vector<DirectoryEntry>{
           {"f", FileKind::kFile}, {"here", FileKind::kOther}, {"link", FileKind::kOther}, {"pipe", FileKind::kOther}}));
+  EXPECT_TRUE(remove_tree(*files, "here").has_value());
+  EXPECT_EQ(files->list("")->size(), 3U) << "only the link is removed";
 }
 
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;

@@ -53,9 +53,11 @@ SlotReading read_once(FileSystem& files, const InspectedPlace& place, const LogS
   const ReadCheckpoint read = read_checkpoint(bytes, source.store);
   reading.fault = words_for(read.fault);
   if (read.fault != CheckpointFault::kNone) return reading;
-  std::optional<ShardState> state = decode_checkpoint(bytes, source.geometry);
+  std::optional<ShardState> state = decode_checkpoint(bytes, source.geometry, &shard);
   if (!state) {
-    reading.fault = "the payload makes no sense, though its CRC matches";
+    reading.fault = decode_checkpoint(bytes, source.geometry)
+                        ? "a slice map (checkpoint/slices-*) is missing or damaged"
+                        : "the payload makes no sense, though its CRC matches";
     return reading;
   }
   reading.checkpoint.emplace(CheckpointReading{.slot = slot, .header = read.header, .state = *std::move(state)});

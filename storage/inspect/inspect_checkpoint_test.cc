@@ -27,10 +27,10 @@ TEST_F(InspectCheckpoint, ShowsBothSlotsAndAllThatTheOneSaysThatCounts) {
   store_.fill(400);
   EXPECT_EQ(inspect().findings, 0U);
   const std::vector<std::string> expected = {
-      "slot 0: sequence 3, all below position 276080, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 527 "
+      "slot 0: sequence 3, all below position 276080, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 391 "
       "bytes; "
       "this one counts",
-      "slot 1: sequence 2, all below position 204704, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 435 "
+      "slot 1: sequence 2, all below position 204704, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 375 "
       "bytes",
       "",
       "partition                    start           end   in the files    indexing  epochs (first offset)",
@@ -52,8 +52,8 @@ TEST_F(InspectCheckpoint, ShowsAnObjectALine) {
   store_.fill(400);
   inspect(InspectFormat::kJson);
   const std::vector<std::string> expected = {
-      R"({"kind":"slot","slot":0,"state":"whole","counts":true,"bytes":527,"sequence":3,"position":276080,"append_time":0,"incarnation":1})",
-      R"({"kind":"slot","slot":1,"state":"whole","counts":false,"bytes":435,"sequence":2,"position":204704,"append_time":0,"incarnation":1})",
+      R"({"kind":"slot","slot":0,"state":"whole","counts":true,"bytes":391,"sequence":3,"position":276080,"append_time":0,"incarnation":1})",
+      R"({"kind":"slot","slot":1,"state":"whole","counts":false,"bytes":375,"sequence":2,"position":204704,"append_time":0,"incarnation":1})",
       R"({"kind":"partition","topic":"orders","topic_id":"AAAAAAAAAAEAAAAAAAAAAQ","partition":0,"start":0,"end":532,"written_end":532,"runs":0,"indexing":1,"leader_epochs":[[0,0]],"kept_as_of":0,"kept_bytes":0})",
   };
   ASSERT_GT(lines_.rows.size(), 5U);

@@ -5,10 +5,15 @@
 #include <cerrno>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "protocol/base/printable.h"
+#include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/errors.h"
+#include "storage/inspect/log_source.h"
 #include "storage/inspect/read_only_files.h"
 
 namespace braid::storage {
@@ -66,11 +71,23 @@ class UnitTeller {
     if (gap_kind_ == UnitKind::kFiller) end_gap();
   }
 
+  /// Ignores the units from `index` on.
+  void stop_at(std::int64_t index) { end_index_ = index; }
+  /// Reports what is missing or empty below the index given to stop_at().
+  void expect_complete() {
+    if (enough()) return;
+    end_gap();
+    if (next_ && *next_ < end_index_) {
+      out_.finding({.what = range_text(*next_, end_index_) + ": not in the files", .path = part_.path});
+      next_ = end_index_;
+    }
+  }
+
   /// Units below `index` were told about otherwise.
   void skip_to(std::int64_t index) { next_ = index; }
 
   void unit(std::int64_t index, const QueueUnit& unit) {
-    if (index < options_.first_index || enough()) return;
+    if (index < options_.first_index || index >= end_index_ || enough()) return;
     if (next_ && index > *next_)
       out_.finding({.what = range_text(*next_, index) + ": not in the files", .path = part_.path});
     next_ = index + 1;
@@ -135,6 +152,7 @@ class UnitTeller {
   Part part_;
   bool full_ = false;                 // as many rows as were asked for
   std::optional<std::int64_t> next_;  // the index that should come
+  std::int64_t end_index_ = INT64_MAX;
   std::int64_t last_position_ = 0;
   std::optional<UnitKind> gap_kind_;  // kNone or kFiller while in [gap_begin_, gap_end_)
   Begin gap_begin_;
@@ -201,7 +219,8 @@ Result<std::vector<Part>> parts_of(FileSystem& files, std::string_view directory
     }
   }
   if (parts.empty()) {
-    out.finding({.what = "no queue here: the directory of one queue looks like consumequeue/orders/0",
+    out.finding({.what = "no queue here: the directory of one queue looks like consumequeue/orders/0; for a data "
+                         "directory, add TOPIC and PARTITION",
                  .path = std::string(directory)});
     return parts;
   }
@@ -224,7 +243,65 @@ void tell_part(FileSystem& files, const Part& part, const QueueInspection& optio
   tell_file(**file, part, options, teller, out);
 }
 
+void tell_queue(FileSystem& files, const std::string& directory, const ConsumeQueue& queue, QueueInspection options,
+                InspectOutput& out) {
+  options.first_index = std::max(options.first_index, queue.begin().value);
+  const std::int64_t written_end = queue.written_end().value;
+  UnitTeller teller(options, out);
+  teller.begin();
+  teller.skip_to(options.first_index);
+  teller.stop_at(written_end);
+  for (std::int64_t index = options.first_index; index < written_end && !teller.enough();) {
+    const std::int64_t number = index / kQueueFileUnits;
+    tell_part(files, {path_in(directory, queue_file_name(number)), number * kQueueFileUnits}, options, teller, out);
+    index = (number + 1) * kQueueFileUnits;
+  }
+  teller.expect_complete();
+  teller.stop_at(queue.end().value);
+  for (std::int64_t index = std::max(options.first_index, written_end);
+       index < queue.end().value && !teller.enough();) {
+    const auto [run, end] = *queue.find(Offset{index});
+    if (run.size_bytes > 0) {
+      teller.unit(index++, {.position = run.position.value, .size_bytes = run.size_bytes, .tag_hash = run.tag_hash});
+    } else {
+      out.finding({.what = range_text(index, end.value) + ": the records are lost"});
+      index = end.value;
+      teller.skip_to(index);
+    }
+  }
+}
+
+Result<ShardReading> load_shard_state(FileSystem& shard, const LogSource& source) {
+  if (!source.identity) return make_error_code(StorageErrc::no_identity);
+  TRY(const std::set<LogPosition> existing, find_log_files(shard, source.geometry));
+  RecoveryReport report;  // damage elsewhere is the subject of `inspect verify`
+  return read_shard(shard, {.identity = *source.identity, .tags = {}}, existing, report);
+}
+
 }  // namespace
+
+InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path, std::string_view topic,
+                                       QueueId partition, const QueueInspection& options, InspectSink& sink) {
+  InspectOutput out(options.format, sink);
+  const auto place = find_place(files, path, out);
+  const auto source = place ? open_log(files, *place, out) : std::nullopt;
+  if (!source) return out.summary();
+  ReadOnlyFiles shard(files, place->shard);
+  const auto reading = load_shard_state(shard, *source);
+  if (reading.has_error()) {
+    out.finding({.what = reading.error().message(), .path = place->shard});
+    return out.summary();
+  }
+  const std::string number = std::to_string(partition.value);
+  for (const auto& [id, stored] : reading->state.partitions()) {
+    if (stored.identity->name != topic || stored.identity->queue != partition) continue;
+    tell_queue(files, path_in(place->shard, "consumequeue/" + stored.identity->name + "/" + number), stored.queue,
+               options, out);
+    return out.summary();
+  }
+  out.finding({.what = "unknown partition " + protocol::printable(topic) + "-" + number});
+  return out.summary();
+}
 
 InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
                                      InspectSink& sink) {

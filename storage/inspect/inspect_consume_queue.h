@@ -25,4 +25,9 @@ struct QueueInspection {
 InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
                                      InspectSink& sink);
 
+/// The same rows for one partition of the data directory `path`, from its log start to its end. Includes the units that
+/// are so far only in the checkpoint or the log.
+InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path, std::string_view topic,
+                                       QueueId partition, const QueueInspection& options, InspectSink& sink);
+
 }  // namespace braid::storage

@@ -99,7 +99,7 @@ TEST_P(StoreFault, LosesNothingAcknowledgedWhicheverCallFails) {
     const CutVariant variant = nth % 2 == 0 ? CutVariant::kKeepAll : CutVariant::kDropUnsynced;
     ASSERT_EQ(survives(fault, variant, went_wrong), "") << "call " << nth;
     if (went_wrong) ++failures;
-    if (!went_wrong && nth > 50) break;
+    if (!went_wrong && nth > 50 && fault.error != ENOSPC) break;  // ENOSPC is fatal only in an fsync
   }
   EXPECT_GT(failures, 5U);
 }

@@ -12,6 +12,7 @@
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/random_seed.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/test_batch.h"
 #include "storage/testing/test_clock.h"
@@ -162,6 +163,60 @@ TEST_F(StoreThreadsTest, InAsyncModeTheIntervalBringsTheSync) {
   const LogPosition end = append(Durability::kWritten);
   threads_->appended();
   EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return synced() >= end; }));
+}
+
+TEST_F(StoreThreadsTest, AcknowledgementsDoNotWaitForSyncfs) {
+  Gate gate;
+  gate.close();
+  files_.observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSyncAll) gate.pass();
+  });
+  open();
+  // Many times the prepared blocks, over several log files.
+  for (std::uint64_t round = 0; round < test_scale(40, 400) && !HasFailure(); ++round) {
+    LogPosition end;
+    for (int i = 0; i < 50 && !HasFailure(); ++i) end = append();
+    threads_->appended();
+    EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return synced() >= end; }));
+  }
+  EXPECT_TRUE(gate.wait_for_somebody());
+  gate.open();
+  EXPECT_TRUE(threads_->stop().has_value());
+}
+
+TEST_F(StoreThreadsTest, AsyncAcknowledgementsDoNotWaitForThePeriodicFsync) {
+  Gate gate;
+  files_.observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSync && call.path.starts_with("commitlog/")) gate.pass();
+  });
+  CommitLogOptions options = small_store_options();
+  options.new_store.file_bytes = 16 << 20;
+  options.bounds = {.interval = 1ms, .bytes = 8 << 20};
+  open(std::move(options));
+  gate.close();
+  const LogPosition before = synced();
+  LogPosition end = append(Durability::kWritten);
+  threads_->appended();
+  EXPECT_TRUE(gate.wait_for_somebody());
+  for (std::uint64_t round = 0; round < test_scale(40, 400) && !HasFailure(); ++round) {
+    for (int i = 0; i < 50 && !HasFailure(); ++i) end = append(Durability::kWritten);
+    threads_->appended();
+    EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return store_->progress().written >= end; }));
+  }
+  EXPECT_EQ(synced(), before);
+  gate.open();
+  EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return synced() >= end; }));
+  EXPECT_TRUE(threads_->stop().has_value());
+}
+
+TEST_F(StoreThreadsTest, AFailedBackgroundFsyncIsFatal) {
+  open();
+  files_.plan({.operation = Operation::kSync, .path_prefix = log_file_path(LogPosition{0})});
+  const LogPosition end = append(Durability::kWritten);
+  store_->request_sync();
+  EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return threads_->turn().has_error(); }));
+  EXPECT_EQ(threads_->stop().error(), file_error(EIO));
+  EXPECT_LT(synced(), end);
 }
 
 TEST_F(StoreThreadsTest, AnIdleLogGetsItsMarkThoughNobodyAppends) {

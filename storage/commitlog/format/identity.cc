@@ -15,7 +15,6 @@ using protocol::Bytes;
 
 constexpr const char* kPath = "identity";
 constexpr std::uint32_t kMagic = 0x42524944;  // "BRID"
-constexpr std::uint32_t kVersion = 1;
 constexpr std::uint32_t kLayoutLast = 1;
 constexpr std::size_t kSlotBytes = 4096;
 constexpr std::size_t kCoveredFrom = 8;
@@ -30,13 +29,13 @@ Bytes encode_slot(const Identity& identity, std::uint64_t sequence) {
   protocol::Writer out(slot);
   out.u32(kMagic);
   out.u32(0);
-  out.u32(kVersion);
+  out.u32(identity.version);
   out.u32(identity.layout);
   out.u64(sequence);
   out.uuid(identity.store);
   out.uuid(identity.cluster);
   out.u32(identity.seed);
-  out.u32(0);
+  out.u32(identity.has_log ? 1 : 0);
   out.i64(identity.file_bytes);
   out.i64(identity.unsynced_bytes_max);
   protocol::Writer(MutableBytes(slot).subspan(4)).u32(slot_crc(slot));
@@ -48,14 +47,15 @@ Result<std::optional<StoredIdentity>> decode_slot(ByteView slot) {
   protocol::Reader in(slot);
   if (slot.size() < kCoveredEnd || in.u32() != kMagic || in.u32() != slot_crc(slot))
     return std::optional<StoredIdentity>();
-  if (in.u32() != kVersion) return make_error_code(StorageErrc::foreign);
   StoredIdentity found;
+  found.identity.version = in.u32();
+  if (!is_readable_format(found.identity.version)) return make_error_code(StorageErrc::foreign);
   found.identity.layout = in.u32();
   found.sequence = in.u64();
   found.identity.store = in.uuid();
   found.identity.cluster = in.uuid();
   found.identity.seed = in.u32();
-  in.skip(4);
+  found.identity.has_log = in.u32() != 0;
   found.identity.file_bytes = in.i64();
   found.identity.unsynced_bytes_max = in.i64();
   if (found.identity.layout == 0 || found.identity.layout > kLayoutLast) return make_error_code(StorageErrc::foreign);
@@ -98,7 +98,11 @@ Result<std::optional<StoredIdentity>> load_identity(FileSystem& files) {
   const std::size_t newest = !slots[0] || (slots[1] && slots[1]->sequence > slots[0]->sequence) ? 1 : 0;
   StoredIdentity found = *slots[newest];
   found.repaired = !slots[1 - newest];
-  if (found.repaired || slots[1 - newest]->sequence != found.sequence) TRY_DO(write_slot(file, 1 - newest, found));
+  if (found.repaired || slots[1 - newest]->sequence != found.sequence) {
+    // On a full disk the repair is left to the next call.
+    if (const auto wrote = write_slot(file, 1 - newest, found); wrote.has_error())
+      TRY_DO(is_disk_full(wrote) ? file.sync() : wrote);
+  }
   return std::optional(found);
 }
 
@@ -106,6 +110,12 @@ Result<void> store_identity(FileSystem& files, const Identity& identity, std::ui
   TRY(const std::unique_ptr<File> file, files.open(kPath, {.mode = OpenMode::kCreate}));
   for (std::size_t slot = 0; slot < 2; ++slot) TRY_DO(write_slot(*file, slot, {identity, sequence}));
   return files.sync_directory("");
+}
+
+Result<void> update_identity(FileSystem& files, const Identity& identity) {
+  TRY(const std::optional<StoredIdentity> stored, load_identity(files));
+  if (!stored) return make_error_code(StorageErrc::no_identity);
+  return store_identity(files, identity, stored->sequence + 1);
 }
 
 }  // namespace braid::storage

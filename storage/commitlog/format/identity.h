@@ -11,6 +11,10 @@
 
 namespace braid::storage {
 
+/// The version of the data directory format that this program writes. It reads all earlier versions.
+inline constexpr std::uint32_t kFormatVersion = 2;
+constexpr bool is_readable_format(std::uint32_t version) { return version >= 1 && version <= kFormatVersion; }
+
 /// Who a store is: what nothing else could say again. docs/formats/commit_log.md. A value.
 struct Identity {
   std::uint32_t layout = 1;  // 1: commitlog
@@ -19,6 +23,8 @@ struct Identity {
   std::uint32_t seed = 0;               // of the entries' header CRC
   std::int64_t file_bytes = 0;          // of a log file
   std::int64_t unsynced_bytes_max = 0;  // the log is never further ahead of its synced position
+  std::uint32_t version = kFormatVersion;
+  bool has_log = false;  // an entry has been made durable, so an empty commitlog/ means lost data
 
   bool operator==(const Identity&) const = default;
 };
@@ -38,5 +44,8 @@ Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& f
 
 /// One slot, sync, the other slot, sync; makes the file. After a cut in between one of both is found.
 Result<void> store_identity(FileSystem& files, const Identity& identity, std::uint64_t sequence);
+
+/// Replaces the stored identity.
+Result<void> update_identity(FileSystem& files, const Identity& identity);
 
 }  // namespace braid::storage

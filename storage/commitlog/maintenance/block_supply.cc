@@ -1,7 +1,6 @@
 #include "storage/commitlog/maintenance/block_supply.h"
 
 #include <algorithm>
-#include <boost/system/errc.hpp>
 #include <chrono>
 
 #include "storage/limits.h"
@@ -16,7 +15,7 @@ Result<void> BlockSupply::start() {
   while (allocated_.value - end.value < 2 * options_.essential_bytes) {
     const BlockPreparation next = piece(options_.piece_bytes);
     const auto done = prepare_blocks(files_, next);
-    if (done.has_error() && done.error() == boost::system::errc::no_space_on_device) break;
+    if (is_disk_full(done)) return start_on_full_disk();
     TRY_DO(done);
     allocated_ = next.end;
     room_.prepared(allocated_);
@@ -24,7 +23,19 @@ Result<void> BlockSupply::start() {
   return protocol::ok();
 }
 
+/// Grants the essential entries space in the last file without allocating it, so that the store can open.
+Result<void> BlockSupply::start_on_full_disk() {
+  const LogPosition needed{round_up(tail_.end().value + options_.essential_bytes, kBlockBytes)};
+  if (allocated_ >= needed) return protocol::ok();
+  if (options_.geometry.place_in_file(allocated_) != 0) {
+    allocated_ = std::min(needed, options_.geometry.next_file(allocated_));
+    room_.prepared(allocated_);
+  }
+  return reserve_.release();
+}
+
 std::int64_t BlockSupply::target_bytes() const {
+  if (reserve_.is_released()) return room_.kept_back();  // the released space is for deletions only
   const std::int64_t ahead = std::clamp(appended_bytes_, options_.ahead_bytes_min, options_.ahead_bytes_max);
   return std::max(ahead + room_.kept_back(), room_.wanted_bytes());
 }
@@ -55,7 +66,7 @@ std::unique_ptr<StoreChore> BlockSupply::next_chore() {
   const std::int64_t target = target_bytes();
   if (ahead_bytes() >= target) return nullptr;
   // What is allocated will do.
-  const bool hurries = !zeros_pay_ || ahead_bytes() < target / 4;
+  const bool hurries = !zeros_pay_ || reserve_.is_released() || ahead_bytes() < target / 4;
   if (hurries && allocated_ > room_.prepared()) room_.prepared(allocated_);
   const std::int64_t missing = target - ahead_bytes();
   if (missing <= 0) return nullptr;

@@ -11,6 +11,7 @@
 #include "protocol/base/uuid.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
+#include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/write/log_progress.h"
 #include "storage/commitlog/write/log_room.h"
@@ -35,10 +36,11 @@ class BlockSupply {
     std::size_t pooled_files_max = 0;
   };
   /// All outlive it. Nothing is there before start().
-  BlockSupply(FileSystem& files, const Tail& tail, const LogProgress& progress, LogRoom& room, const Options& options)
-      : files_(files), tail_(tail), progress_(progress), room_(room), options_(options) {}
+  BlockSupply(FileSystem& files, const Tail& tail, const LogProgress& progress, LogRoom& room, SpaceReserve& reserve,
+              const Options& options)
+      : files_(files), tail_(tail), progress_(progress), room_(room), reserve_(reserve), options_(options) {}
 
-  /// The first blocks behind the log's end, at once. A full disk is no error: the rest of the last block may do.
+  /// The first blocks behind the log's end, at once. A full disk is no error: the writer then waits for space.
   Result<void> start();
   void appended(std::int64_t bytes) { appended_bytes_ += bytes; }
   /// So much is kept back besides half of what always is, as far as a log file allows.
@@ -55,7 +57,9 @@ class BlockSupply {
   std::unique_ptr<StoreChore> next_chore();
 
   /// Freed files that it would take besides those that it has.
-  std::size_t pool_places() const { return options_.pooled_files_max - pool_.size(); }
+  std::size_t pool_places() const {
+    return options_.pooled_files_max - std::min(pool_.size(), options_.pooled_files_max);
+  }
   /// They are in the pool's directory entries already.
   void take_pooled(const std::vector<LogPosition>& files) { pool_.insert(pool_.end(), files.begin(), files.end()); }
 
@@ -63,6 +67,7 @@ class BlockSupply {
   Result<void> give_back();
 
  private:
+  Result<void> start_on_full_disk();
   std::int64_t target_bytes() const;
   std::int64_t ahead_bytes() const;
   BlockPreparation piece(std::int64_t bytes) const;
@@ -74,6 +79,7 @@ class BlockSupply {
   const Tail& tail_;
   const LogProgress& progress_;
   LogRoom& room_;
+  SpaceReserve& reserve_;
   const Options options_;
   std::int64_t appended_bytes_ = 0;  // since the open
   LogPosition allocated_;            // blocks exist up to here, not yet all for the room to give away

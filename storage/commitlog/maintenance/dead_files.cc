@@ -1,5 +1,6 @@
 #include "storage/commitlog/maintenance/dead_files.h"
 
+#include <algorithm>
 #include <set>
 
 #include "storage/limits.h"
@@ -66,13 +67,19 @@ std::vector<LogPosition> DeadFiles::find() const {
   const LogGeometry& geometry = shard_.geometry;
   const LogPosition synced = shard_.progress.synced();
   const LogPosition active = geometry.file_of(shard_.tail.end());
-  std::set<LogPosition> alive;
-  for (const auto& [id, partition] : shard_.state.partitions())
-    for (const Slice& slice : partition.slices.living(partition.start.shown(synced))) alive.insert(slice.file);
-  std::vector<LogPosition> dead;
+  std::set<LogPosition> dead;
   for (const LogPosition file : shard_.state.files())
-    if (file < active && geometry.next_file(file) <= synced && !alive.contains(file)) dead.push_back(file);
-  return dead;
+    if (file < active && geometry.next_file(file) <= synced) dead.insert(dead.end(), file);
+  for (const auto& [id, partition] : shard_.state.partitions()) {
+    const auto living = partition.slices.living(partition.start.shown(synced));
+    // Walking the shorter list avoids visiting every slice of the shard.
+    if (living.size() <= dead.size()) {
+      for (const Slice& slice : living) dead.erase(slice.file);
+    } else {
+      std::erase_if(dead, [&](LogPosition file) { return std::ranges::binary_search(living, file, {}, &Slice::file); });
+    }
+  }
+  return {dead.begin(), dead.end()};
 }
 
 std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool disk_is_full) {

@@ -1,7 +1,6 @@
 #include "storage/commitlog/maintenance/queue_repair.h"
 
 #include <algorithm>
-#include <boost/system/errc.hpp>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -16,7 +15,7 @@ Result<void> QueueRepair::rebuild_now(const std::vector<PartitionId>& damaged) {
   Result<void> built = protocol::ok();
   while (built.has_value() && !rebuild->done()) built = rebuild->step(shard_.queues);
   if (built.has_value()) built = shard_.files.sync_all();
-  if (built.has_error() && built.error() == boost::system::errc::no_space_on_device) {
+  if (is_disk_full(built)) {
     rebuild_ = rebuild;
     return protocol::ok();
   }

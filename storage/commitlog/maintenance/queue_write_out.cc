@@ -2,47 +2,76 @@
 
 #include <utility>
 
+#include "storage/consumequeue/consume_queue_format.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
+namespace {
+
+constexpr std::int64_t kFullQueueUnits = kQueueFileBacklogBytes / std::int64_t{kQueueUnitBytes};
+constexpr std::int64_t kRoundUnits = kQueueRoundFileBytes / std::int64_t{kQueueUnitBytes};
+
+std::int64_t unwritten_units(const ConsumeQueue& queue) { return queue.end().value - queue.written_end().value; }
+
+}  // namespace
 
 QueueWriteOut::QueueWriteOut(FileSystem& files, ConsumeQueueFiles& queues, const LogProgress& progress,
                              ShardState& state, const Options& options)
     : files_(files), queues_(queues), progress_(progress), state_(state), options_(options) {
   for (const auto& [id, partition] : state.partitions())
-    if (is_full(partition.queue)) full_.push_back(id);
+    if (is_full(partition.queue)) full_.insert(id);
 }
 
-void QueueWriteOut::grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes) {
-  if (from_bytes <= options_.queue_bytes_max && is_full(queue)) full_.push_back(partition);
+bool QueueWriteOut::is_full(const ConsumeQueue& queue) const {
+  if (queue.waiting_bytes() > options_.queue_bytes_max) return true;
+  // A range of lost offsets can have any length and is no reason to write.
+  return unwritten_units(queue) > kFullQueueUnits && queue.run(0).run.size_bytes > 0;
+}
+
+void QueueWriteOut::grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes,
+                          std::int64_t units) {
+  const bool filled_memory = from_bytes <= options_.queue_bytes_max && queue.waiting_bytes() > options_.queue_bytes_max;
+  const bool filled_file =
+      unwritten_units(queue) - units <= kFullQueueUnits && unwritten_units(queue) > kFullQueueUnits;
+  if (filled_memory || filled_file) full_.insert(partition);
   gathered_bytes_ += queue.waiting_bytes() - from_bytes;
-  if (gathered_bytes_ < options_.round_bytes) return;
+  gathered_units_ += units;
+}
+
+void QueueWriteOut::begin_round_if_due() {
+  if (!round_.empty() || (gathered_bytes_ < options_.round_bytes && gathered_units_ < kRoundUnits)) return;
+  round_.assign(full_.begin(), full_.end());
+  full_.clear();
   gathered_bytes_ = 0;
-  in_round_ = true;
+  gathered_units_ = 0;
 }
 
 std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
-  if (!in_round_) return nullptr;
+  if (is_closed_) return nullptr;
+  begin_round_if_due();
   std::vector<WriteQueues::Item> items;
-  std::vector<PartitionId> later;  // nothing of them is synced yet
   const LogPosition synced = progress_.synced();
-  while (!full_.empty() && items.size() < kQueuesWrittenAtOnceMax) {
-    const PartitionId id = full_.back();
-    full_.pop_back();
+  std::int64_t units_left = kRoundUnits;
+  while (!round_.empty() && items.size() < kQueuesWrittenAtOnceMax && units_left > 0) {
+    const PartitionId id = round_.back();
+    round_.pop_back();
     ShardPartition* const partition = state_.partition(id);
-    if (partition == nullptr || partition->identity->name.empty() || partition->queue.is_taken()) continue;
+    if (partition == nullptr || partition->identity->name.empty() || partition->queue.is_taken() ||
+        !is_full(partition->queue))
+      continue;
     WriteQueues::Item item{.partition = id, .identity = {}, .begin = {}, .units = {}};
-    if (!partition->queue.take(synced, item.units)) {
-      later.push_back(id);
+    if (!partition->queue.take(synced, item.units, units_left)) {
+      full_.insert(id);  // none of its entries is synced yet
       continue;
     }
+    units_left -= item.units.end.value - item.units.first.value;
+    item.is_partial = units_left == 0 || std::ssize(item.units.runs) == kQueueWriteUnitsMax;
     item.identity = partition->identity;
     item.begin = partition->start.shown(synced);
     items.push_back(std::move(item));
   }
-  full_.insert(full_.end(), later.begin(), later.end());
-  in_round_ = !items.empty();
   if (items.empty()) return nullptr;
+  is_closed_ = is_closing_;
   auto chore = std::make_unique<WriteQueues>(files_, queues_, std::move(items));
   chore->then([this, &done = *chore](bool disk_full) { finish(done, disk_full); });
   return chore;
@@ -57,7 +86,12 @@ void QueueWriteOut::finish(const WriteQueues& chore, bool disk_full) {
     } else {
       partition->queue.written();
     }
-    if (is_full(partition->queue)) full_.push_back(item.partition);
+    if (!is_full(partition->queue)) continue;
+    if (disk_full || item.is_partial) {
+      round_.push_back(item.partition);
+    } else {
+      full_.insert(item.partition);
+    }
   }
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "storage/commitlog/maintenance/store_chores.h"
@@ -10,13 +12,14 @@
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
+#include "storage/limits.h"
 #include "storage/types.h"
 
 namespace braid::storage {
 
-/// Takes units from full queues in memory to their files, in rounds: a round begins when enough has gathered in all
-/// queues together, since each write-out ends with a sync of the file system, and goes on until no queue is full. The
-/// lane's.
+/// Moves units from full queues in memory to their files. Each write-out ends with a syncfs, so they happen in rounds:
+/// a round begins when enough has accumulated, in memory or in file bytes, and covers the queues that are full then.
+/// Used by the lane.
 class QueueWriteOut {
  public:
   struct Options {
@@ -27,13 +30,18 @@ class QueueWriteOut {
   QueueWriteOut(FileSystem& files, ConsumeQueueFiles& queues, const LogProgress& progress, ShardState& state,
                 const Options& options);
 
-  /// After an append: the partition's queue has grown from so many waiting bytes.
-  void grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes);
+  /// After an append of `units` records to a queue that had `from_bytes` waiting in memory.
+  void grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes, std::int64_t units);
+  /// Whether write-out is so far behind that appends should wait for it.
+  bool is_overloaded() const { return gathered_bytes_ > kQueueBacklogBytesMax; }
+  /// Makes the next write-out the last one. The final checkpoint holds the rest far more compactly.
+  void close() { is_closing_ = true; }
   /// Null: there is nothing to write.
   std::unique_ptr<StoreChore> next_chore();
 
  private:
-  bool is_full(const ConsumeQueue& queue) const { return queue.waiting_bytes() > options_.queue_bytes_max; }
+  bool is_full(const ConsumeQueue& queue) const;
+  void begin_round_if_due();
   void finish(const WriteQueues& chore, bool disk_full);
 
   FileSystem& files_;
@@ -41,9 +49,13 @@ class QueueWriteOut {
   const LogProgress& progress_;
   ShardState& state_;
   const Options options_;
-  std::vector<PartitionId> full_;   // may name one twice, or one that is gone
-  std::size_t gathered_bytes_ = 0;  // since the last round began
-  bool in_round_ = false;
+  std::set<PartitionId> full_;      // for the next round; may name removed partitions
+  std::vector<PartitionId> round_;  // what is left of the current round
+  // Appended since the last round began.
+  std::size_t gathered_bytes_ = 0;
+  std::int64_t gathered_units_ = 0;
+  bool is_closing_ = false;
+  bool is_closed_ = false;
 };
 
 }  // namespace braid::storage

@@ -1,25 +1,16 @@
 #include "storage/commitlog/maintenance/store_chores.h"
 
-#include <boost/system/errc.hpp>
-
 #include "storage/commitlog/state/checkpoint.h"
+#include "storage/commitlog/state/slice_map.h"
 #include "storage/env/file_system.h"
 
 namespace braid::storage {
 
-namespace {
-
-bool is_full(const Result<void>& outcome) {
-  return outcome.has_error() && outcome.error() == boost::system::errc::no_space_on_device;
-}
-
-}  // namespace
-
-bool StoreChore::found_disk_full() const { return is_full(outcome_); }
+bool StoreChore::found_disk_full() const { return is_disk_full(outcome_); }
 
 Result<void> AllocateBlocks::work() {
   auto done = allocate_blocks(files_, preparation_);
-  if (!is_full(done) || preparation_.end == smaller_.end) return done;
+  if (!is_disk_full(done) || preparation_.end == smaller_.end) return done;
   preparation_ = smaller_;
   return allocate_blocks(files_, preparation_);
 }
@@ -37,9 +28,11 @@ Result<void> WriteQueues::work() {
 Result<void> WriteCheckpoint::work() {
   const auto done = store_checkpoint(files_, slot_, bytes_);
   // The files that wait would make room. An old checkpoint may end in one of them: the log alone says all of it too.
-  if (is_full(done) && is_awaited_) TRY_DO(remove_checkpoints(files_));
+  if (is_disk_full(done) && is_awaited_) TRY_DO(remove_checkpoints(files_));
   return done;
 }
+
+Result<void> WriteSliceMap::work() { return store_slice_map(files_, file_, bytes_); }
 
 Result<void> RemoveQueues::work() {
   for (const Removal& removal : removals_) {
@@ -80,7 +73,10 @@ Result<void> RemoveFiles::work() {
     if (is_kept && gone.has_value()) pooled_.push_back(file);
   }
   // Before the pool's files become others: else one could come back under its old name as what it is then.
-  return files_.sync_directory("commitlog");
+  TRY_DO(files_.sync_directory("commitlog"));
+  // The older checkpoint needs a slice map for as long as its log file exists.
+  for (const LogPosition file : options_.log_files) TRY_DO(remove_tree(files_, slice_map_path(file)));
+  return protocol::ok();
 }
 
 /// Nobody reads it, and all its blocks are there.

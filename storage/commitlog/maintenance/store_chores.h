@@ -80,6 +80,7 @@ class WriteQueues final : public StoreChore {
     std::shared_ptr<const PartitionIdentity> identity;
     Offset begin;  // files that lie wholly below it go
     QueueWrite units;
+    bool is_partial = false;  // a size limit left synced units behind
   };
   WriteQueues(FileSystem& files, ConsumeQueueFiles& queues, std::vector<Item> items)
       : files_(files), queues_(queues), items_(std::move(items)) {}
@@ -106,6 +107,19 @@ class WriteCheckpoint final : public StoreChore {
   const int slot_;
   const protocol::Bytes bytes_;
   const bool is_awaited_;
+};
+
+class WriteSliceMap final : public StoreChore {
+ public:
+  WriteSliceMap(FileSystem& files, LogPosition file, protocol::Bytes bytes)
+      : files_(files), file_(file), bytes_(std::move(bytes)) {}
+
+ private:
+  Result<void> work() override;
+
+  FileSystem& files_;
+  const LogPosition file_;
+  const protocol::Bytes bytes_;
 };
 
 class RemoveQueues final : public StoreChore {

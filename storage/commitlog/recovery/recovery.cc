@@ -11,6 +11,7 @@
 #include "storage/commitlog/format/superblock.h"
 #include "storage/commitlog/read/log_scan.h"
 #include "storage/commitlog/recovery/torn_tail.h"
+#include "storage/commitlog/state/slice_map.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
 #include "storage/errors.h"
@@ -48,6 +49,7 @@ class Recovery {
     TRY_DO(keep_cut_aside());
     TRY_DO(write_again());
     TRY_DO(drop_behind_end());
+    TRY_DO(remove_orphaned_slice_maps(files_, reading_->state));
     return finish();
   }
 
@@ -98,7 +100,8 @@ Result<void> Recovery::check_superblocks() {
         return make_error_code(StorageErrc::foreign);
       case SuperblockState::kDamaged:
         report_.add({Kind::kBadSuperblock, path, file, kSuperblockBytes});
-        TRY_DO(opened->write(0, encode(expected, identity.seed)));
+        // On a full disk the repair is left to the next start.
+        if (const auto wrote = opened->write(0, encode(expected, identity.seed)); !is_disk_full(wrote)) TRY_DO(wrote);
         TRY_DO(opened->sync());
         break;
     }
@@ -177,8 +180,11 @@ Result<void> Recovery::write_again() {
       std::ranges::copy(bytes, piece.bytes().begin());
       // What can't be read is damage that was reported: it is not made worse.
       if (static_cast<std::int64_t>(bytes.size()) == count) {
-        TRY_DO(opened->write(static_cast<std::uint64_t>(geometry_.place_in_file(from)),
-                             piece.bytes().first(static_cast<std::size_t>(round_up(count, kBlockBytes)))));
+        const auto wrote = opened->write(static_cast<std::uint64_t>(geometry_.place_in_file(from)),
+                                         piece.bytes().first(static_cast<std::size_t>(round_up(count, kBlockBytes))));
+        // Bytes that were read with direct I/O are on the device, so the fsync alone makes them durable.
+        const bool is_optional = opened->direct() || synced_ >= end_;
+        if (!is_disk_full(wrote) || !is_optional) TRY_DO(wrote);
       }
       from.value += count;
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/commitlog/format/identity.h"
+#include "storage/commitlog/state/slice_map.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/limits.h"
 
@@ -21,12 +24,12 @@ using protocol::Bytes;
 using protocol::Reader;
 using protocol::Writer;
 
-constexpr std::uint32_t kMagic = 0x42524350;  // "BRCP"
-constexpr std::uint32_t kVersion = 1;
+constexpr std::uint32_t kMagic = 0x42524350;   // "BRCP"
+constexpr std::uint32_t kSealed = UINT32_MAX;  // in place of a slice count: the CRC of a slice map follows
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kCoveredFrom = 8;
 constexpr std::size_t kRunBytes = 4 + 8 + 4 + 8 + 8;
-constexpr std::size_t kSliceBytes = 4 + 8 + 4 + 8 + 8 + 8;
+constexpr std::size_t kSliceBytes = 4 + kEncodedSliceBytes;
 
 std::uint32_t header_crc(ByteView slot) {
   return protocol::crc32c(slot.subspan(kCoveredFrom, kHeaderBytes - kCoveredFrom));
@@ -110,6 +113,7 @@ struct Encoding {
   PartitionRecordView record;
   const ConsumeQueue* queue = nullptr;
   std::uint32_t runs = 0;
+  LogPosition first_file;
 };
 
 std::size_t encoded_size(const SlicesOfFiles& files) {
@@ -118,41 +122,75 @@ std::size_t encoded_size(const SlicesOfFiles& files) {
   return size;
 }
 
-void encode_files(const SlicesOfFiles& files, Writer& out) {
+void encode_files(const SlicesOfFiles& files, const ShardState& state, Writer& out) {
   out.u32(static_cast<std::uint32_t>(files.size()));
   for (const auto& [file, slices] : files) {
     out.i64(file.value);
+    if (const auto sealed = state.sealed().find(file); sealed != state.sealed().end()) {
+      out.u32(kSealed);
+      out.u32(sealed->second);
+      continue;
+    }
     out.u32(static_cast<std::uint32_t>(slices.size()));
     for (const auto& [number, slice] : slices) {
       out.u32(number);
-      out.i64(slice->bytes);
-      out.i32(slice->entries);
-      out.i64(slice->first.value);
-      out.i64(slice->last.value);
-      out.i64(slice->timestamp_max);
+      encode_slice(*slice, out);
     }
   }
 }
 
-void decode_files(const std::vector<ShardPartition*>& partitions, ShardState& state, Reader& in) {
+/// Files are sealed in log order, so only the last slices of a partition are visited.
+void add_unsealed(std::span<const Slice> slices, std::uint32_t number, const ShardState& state, SlicesOfFiles& files) {
+  for (auto slice = slices.rbegin(); slice != slices.rend() && !state.sealed().contains(slice->file); ++slice)
+    files[slice->file].emplace_back(number, &*slice);
+}
+
+/// A partition that was read from a slot. Slices below `first_file` are those of a deleted predecessor.
+struct Restored {
+  ShardPartition* partition = nullptr;
+  LogPosition first_file;
+
+  /// Slice maps do not record later truncations. Each one shows in the first offset of the next slice.
+  void add(const Slice& slice) const {
+    if (slice.file < first_file) return;
+    partition->slices.truncate(slice.first);
+    partition->slices.add(slice);
+  }
+};
+
+bool restore_slice_map(FileSystem& files, LogPosition file, const std::vector<Restored>& partitions,
+                       const ShardState& state) {
+  const auto map = load_slice_map(files, file, state.sealed().at(file));
+  if (map.has_error()) return false;
+  for (const MappedSlice& mapped : *map) {
+    // Restored partitions have consecutive ids.
+    if (const auto id = state.find(mapped.topic, mapped.queue))
+      partitions[id->value - partitions.front().partition->id.value].add(mapped.slice);
+  }
+  return true;
+}
+
+void decode_files(const std::vector<Restored>& partitions, FileSystem* maps, ShardState& state, Reader& in) {
   const std::uint32_t files = in.u32();
   for (std::uint32_t i = 0; in.ok() && i < files; ++i) {
     const LogPosition file{in.i64()};
+    if (i > 0 && file <= *state.files().rbegin()) in.fail();
     state.restore_file(file);
     const std::uint32_t slices = in.u32();
+    if (slices == kSealed) {
+      if (state.sealed().size() != i) in.fail();
+      state.seal(file, in.u32());
+      if (in.ok() && maps != nullptr && !restore_slice_map(*maps, file, partitions, state)) in.fail();
+      continue;
+    }
     for (std::uint32_t j = 0; in.ok() && j < slices; ++j) {
       const std::uint32_t number = in.u32();
-      Slice slice;
-      slice.file = file;
-      slice.bytes = in.i64();
-      slice.entries = in.i32();
-      slice.first.value = in.i64();
-      slice.last.value = in.i64();
-      slice.timestamp_max = in.i64();
+      const Slice slice = decode_slice(file, in);
       if (number >= partitions.size()) in.fail();
-      if (in.ok()) partitions[number]->slices.add(slice);
+      if (in.ok()) partitions[number].add(slice);
     }
   }
+  for (const Restored& restored : partitions) restored.partition->slices.truncate(restored.partition->queue.end());
 }
 
 void encode_removals(const ShardState& state, Writer& out) {
@@ -195,7 +233,7 @@ ReadHead read_head(ByteView begin, std::uint64_t slot_bytes, const protocol::Uui
   Reader in(begin);
   const bool has_magic = in.u32() == kMagic;
   const bool has_crc = in.u32() == header_crc(begin);
-  const bool is_known = in.u32() == kVersion;
+  const bool is_known = is_readable_format(in.u32());
   head.payload_crc = in.u32();
   header.sequence = in.u64();
   header.position.value = in.i64();
@@ -225,28 +263,30 @@ Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& st
   partitions.reserve(state.partitions().size());
   std::size_t size = 0;
   for (const auto& [id, partition] : state.partitions()) {
-    for (const Slice& slice : partition.slices.all())
-      files[slice.file].emplace_back(static_cast<std::uint32_t>(partitions.size()), &slice);
-    const Encoding& one =
-        partitions.emplace_back(Encoding{state.record(partition), &partition.queue, encoded_runs(partition.queue)});
-    size += encoded_size(one.record) + 8 + 4 + one.runs * kRunBytes;
+    const std::span<const Slice> slices = partition.slices.all();
+    add_unsealed(slices, static_cast<std::uint32_t>(partitions.size()), state, files);
+    const LogPosition first_file = slices.empty() ? LogPosition{INT64_MAX} : slices.front().file;
+    const Encoding& one = partitions.emplace_back(
+        Encoding{state.record(partition), &partition.queue, encoded_runs(partition.queue), first_file});
+    size += encoded_size(one.record) + 8 + 4 + one.runs * kRunBytes + 8;
   }
-  size += kHeaderBytes + 4 + encoded_size(files) + size_of_removals(state);
+  size += kHeaderBytes + 4 + encoded_size(files) + 4 * state.sealed().size() + size_of_removals(state);
   Bytes slot(size);
   Writer payload(MutableBytes(slot).subspan(kHeaderBytes));
   payload.u32(static_cast<std::uint32_t>(partitions.size()));
   for (const Encoding& one : partitions) {
     encode(one.record, payload);
     encode_queue(*one.queue, one.runs, payload);
+    payload.i64(one.first_file.value);
   }
-  encode_files(files, payload);
+  encode_files(files, state, payload);
   encode_removals(state, payload);
   protocol::check(payload.position() == size - kHeaderBytes, "the size was computed before");
 
   Writer out(slot);
   out.u32(kMagic);
   out.u32(0);
-  out.u32(kVersion);
+  out.u32(kFormatVersion);
   out.u32(protocol::crc32c(ByteView(slot).subspan(kHeaderBytes)));
   out.u64(header.sequence);
   out.i64(header.position.value);
@@ -272,7 +312,8 @@ std::optional<CheckpointHeader> read_checkpoint_header(ByteView slot, const prot
   return read.fault == CheckpointFault::kNone ? std::optional(read.header) : std::nullopt;
 }
 
-std::optional<ShardState> decode_checkpoint(ByteView slot, const LogGeometry& geometry) {
+std::optional<ShardState> decode_checkpoint(ByteView slot, const LogGeometry& geometry, FileSystem* files) {
+  const std::uint32_t version = Reader(slot.subspan(kCoveredFrom)).u32();
   Reader header(slot.subspan(24));
   header.skip(8);
   const std::int64_t append_time = header.i64();
@@ -282,16 +323,16 @@ std::optional<ShardState> decode_checkpoint(ByteView slot, const LogGeometry& ge
   Reader in(slot.subspan(kHeaderBytes, payload_bytes));
   ShardState state(geometry);
   state.restore(incarnation, append_time);
-  std::vector<ShardPartition*> restored;
+  std::vector<Restored> restored;
   const std::uint32_t partitions = in.u32();
   for (std::uint32_t i = 0; in.ok() && i < partitions; ++i) {
     const PartitionRecord record = decode_partition_record(in);
     if (!in.ok() || state.find(record.topic, record.queue)) return std::nullopt;
     ConsumeQueue queue = decode_queue(record.start, in);
     if (!in.ok() || queue.end() != record.end) return std::nullopt;
-    restored.push_back(&state.restore(record, std::move(queue)));
+    restored.push_back({&state.restore(record, std::move(queue)), LogPosition{version >= 2 ? in.i64() : 0}});
   }
-  decode_files(restored, state, in);
+  decode_files(restored, files, state, in);
   decode_removals(state, in);
   return in.ok() && in.remaining() == 0 ? std::optional(std::move(state)) : std::nullopt;
 }

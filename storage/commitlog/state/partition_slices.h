@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/container/small_vector.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <span>
 
@@ -33,14 +34,18 @@ class PartitionSlices {
   /// Offsets from `end` on are gone.
   void truncate(Offset end);
 
-  std::span<const Slice> all() const { return {slices_.data(), slices_.size()}; }
+  std::span<const Slice> all() const { return {slices_.data() + removed_, slices_.size() - removed_}; }
   /// Those that have something at or above `start`. O(log files).
   std::span<const Slice> living(Offset start) const;
+  /// The bytes of living(start). O(log files) unless many slices are dead.
+  std::int64_t bytes_from(Offset start) const;
   /// Null when it has nothing there. O(log files).
   const Slice* in(LogPosition file) const;
 
  private:
   boost::container::small_vector<Slice, 1> slices_;
+  std::size_t removed_ = 0;  // leading elements that are erased lazily, because files are freed oldest first
+  std::int64_t bytes_ = 0;   // of all()
 };
 
 }  // namespace braid::storage

@@ -66,6 +66,7 @@ void ShardState::apply(const EntryHeader& header, ByteView payload, std::span<co
     case EntryType::kFileFreed:
       freed_.insert(LogPosition{header.base.value});
       log_files_.erase(LogPosition{header.base.value});
+      sealed_.erase(LogPosition{header.base.value});
       for (auto& [id, partition] : partitions_) partition.slices.remove_file(LogPosition{header.base.value});
       return;
     case EntryType::kFiller:

@@ -50,6 +50,11 @@ class ShardState {
 
   /// The first positions of the log files that are there, with or without slices of partitions.
   const std::set<LogPosition>& files() const { return log_files_; }
+  /// The files whose slice map is on disk, with the CRC of that map.
+  const std::map<LogPosition, std::uint32_t>& sealed() const { return sealed_; }
+  void seal(LogPosition file, std::uint32_t map_crc) {
+    if (log_files_.contains(file)) sealed_[file] = map_crc;
+  }
   /// Said to be freed.
   const std::set<LogPosition>& freed() const { return freed_; }
   /// An entry says that the file was freed, or a complete snapshot behind it does not keep it: it may be missing.
@@ -87,6 +92,7 @@ class ShardState {
   PartitionIndex index_;  // into partitions_
   std::uint32_t next_id_ = 1;
   std::set<LogPosition> log_files_;
+  std::map<LogPosition, std::uint32_t> sealed_;
   std::set<LogPosition> freed_;
   std::set<LogPosition> kept_;  // files that the newest complete snapshot keeps
   LogPosition snapshot_position_;

@@ -14,6 +14,7 @@ using protocol::check;
 
 Result<Reservation> LogAppender::reserve(std::int64_t bytes, Purpose purpose) {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
+  if (progress_.waits_for_space()) return make_error_code(StorageErrc::disk_full);
   room_.written(progress_.written());
   return room_.reserve(bytes, purpose);
 }
@@ -23,7 +24,8 @@ EntryHeader LogAppender::append_control(EntryHeader header, ByteView payload) {
   place(header, payload.size());
   tail_.append(encode(header, options_.seed));
   tail_.append(payload);
-  finish(header, true);
+  finish(header, false);
+  progress_.want_sync();
   return header;
 }
 

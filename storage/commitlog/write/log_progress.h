@@ -9,8 +9,8 @@
 
 namespace braid::storage {
 
-/// The few numbers that lane and writer share. Each has one writing thread and only grows; a number that is seen makes
-/// everything before it seen too.
+/// The few numbers that lane and writer share. Each has one writer at a time and only grows; a number that is seen
+/// makes everything before it seen too.
 class LogProgress {
  public:
   explicit LogProgress(LogPosition end)
@@ -23,7 +23,14 @@ class LogProgress {
   }
   LogPosition published() const { return LogPosition{published_.load(std::memory_order_acquire)}; }
   /// Any thread: all that is published by now is to be synced.
-  void want_sync() { want_sync_of_all_.store(published_.load(std::memory_order_acquire), std::memory_order_release); }
+  void want_sync() {
+    const std::int64_t end = published().value;
+    std::int64_t wanted = want_sync_of_all_.load();
+    while (wanted < end && !want_sync_of_all_.compare_exchange_weak(wanted, end)) {
+    }
+  }
+  /// The end of the last batch whose acknowledgement waits for an fsync.
+  LogPosition sync_awaited() const { return LogPosition{sync_wanted_.load(std::memory_order_relaxed)}; }
   LogPosition sync_wanted() const {
     return LogPosition{
         std::max(sync_wanted_.load(std::memory_order_relaxed), want_sync_of_all_.load(std::memory_order_acquire))};
@@ -35,13 +42,15 @@ class LogProgress {
   void wrote(LogPosition end) { written_.store(end.value, std::memory_order_release); }
   void synced(LogPosition end) { synced_.store(end.value, std::memory_order_release); }
   void fail() { failed_.store(true, std::memory_order_release); }
+  void set_waits_for_space(bool waits) { waits_for_space_.store(waits); }
 
   LogPosition written() const { return LogPosition{written_.load(std::memory_order_acquire)}; }
   LogPosition synced() const { return LogPosition{synced_.load(std::memory_order_acquire)}; }
   bool failed() const { return failed_.load(std::memory_order_acquire); }
+  bool waits_for_space() const { return waits_for_space_.load(); }
   Progress snapshot() const {
     const LogPosition synced_before = synced();
-    return {written(), synced_before, failed()};
+    return {written(), synced_before, failed(), waits_for_space()};
   }
 
  private:
@@ -51,6 +60,7 @@ class LogProgress {
   std::atomic<std::int64_t> written_;
   std::atomic<std::int64_t> synced_;
   std::atomic<bool> failed_{false};
+  std::atomic<bool> waits_for_space_{false};
 };
 
 }  // namespace braid::storage

@@ -15,17 +15,16 @@ using protocol::Instant;
 Result<std::unique_ptr<LogWriter>> LogWriter::create(FileSystem& files, Tail& tail, LogProgress& progress,
                                                      Options options) {
   TRY(AlignedBuffer block, AlignedBuffer::allocate(kBlockBytes));
-  return std::unique_ptr<LogWriter>(new LogWriter(files, tail, progress, options, std::move(block)));
+  return std::unique_ptr<LogWriter>(new LogWriter(files, tail, progress, std::move(options), std::move(block)));
 }
 
 LogWriter::LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options, AlignedBuffer last_block)
     : files_(files),
       tail_(tail),
       progress_(progress),
-      options_(options),
+      options_(std::move(options)),
       last_block_(std::move(last_block)),
-      written_(progress.written()),
-      synced_(progress.synced()) {}
+      written_(progress.written()) {}
 
 Result<Step> LogWriter::step(Instant now) {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
@@ -37,11 +36,37 @@ Result<Step> LogWriter::step(Instant now) {
 Result<Step> LogWriter::work(Instant now) {
   const LogPosition published = progress_.published();
   check(published >= written_, "the published end only grows");
-  const bool writes = published > written_;
-  if (writes) TRY_DO(write_group(published, now));
-  const bool syncs = sync_due(now);
-  if (syncs) TRY_DO(sync());
-  return writes || syncs ? Step::kWorked : Step::kIdle;
+  const LogPosition before = written_;
+  const bool was_waiting = progress_.waits_for_space();
+  if (published > written_) TRY_DO(write_or_wait(published, now));
+  const bool is_due = should_sync(now);
+  if (must_sync() || (is_due && !syncs_in_background_)) {
+    TRY_DO(sync());
+    return Step::kWorked;
+  }
+  if (is_due) delegated_.store(written_.value);
+  return written_ > before || progress_.waits_for_space() != was_waiting ? Step::kWorked : Step::kIdle;
+}
+
+/// Copy-on-write file systems need new space even to overwrite prepared blocks.
+Result<void> LogWriter::write_or_wait(LogPosition published, Instant now) {
+  Result<void> wrote = write_group(published, now);
+  if (is_disk_full(wrote) && options_.free_space) {
+    TRY_DO(options_.free_space());
+    wrote = write_group(published, now);
+  }
+  if (is_disk_full(wrote) && file_ != nullptr && !progress_.waits_for_space()) {
+    wrote = release_prepared_blocks();
+    if (wrote.has_value()) wrote = write_group(published, now);
+  }
+  progress_.set_waits_for_space(is_disk_full(wrote));
+  return is_disk_full(wrote) ? protocol::ok() : wrote;
+}
+
+/// Blocks that cannot be overwritten only occupy the space that the pending entries need.
+Result<void> LogWriter::release_prepared_blocks() {
+  const std::int64_t used_bytes = std::max(written_.value - file_begin_.value, kSuperblockBytes);
+  return file_->truncate(static_cast<std::uint64_t>(round_up(used_bytes, kBlockBytes)));
 }
 
 Result<void> LogWriter::write_group(LogPosition published, Instant now) {
@@ -65,7 +90,7 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
       static_cast<std::uint64_t>(options_.geometry.place_in_file(LogPosition{round_down(begin.value, kBlockBytes)})),
       gathered_.pieces));
 
-  if (written_ == synced_) unsynced_since_ = now;
+  if (written_ == sync_covered()) unsynced_since_ = now;
   const bool file_ends = options_.geometry.file_of(published) != file_begin_;
   written_ = file_ends ? options_.geometry.next_file(begin) : gathered_.end;
   progress_.wrote(written_);
@@ -74,7 +99,9 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
 
 Result<void> LogWriter::open_file(LogPosition file) {
   if (file == file_begin_) return protocol::ok();
-  check(file_ == nullptr || written_ == synced_, "a file is synced before the next one is written");
+  check(file_ == nullptr || written_ == progress_.synced(), "a file is synced before the next one is written");
+  if (file_ == nullptr && options_.before_first_write) TRY_DO(options_.before_first_write());
+  const std::lock_guard lock(sync_mutex_);
   TRY(file_, files_.open(log_file_path(file), {.mode = OpenMode::kWrite, .direct = true}));
   file_begin_ = file;
   return protocol::ok();
@@ -85,28 +112,50 @@ void LogWriter::stamp(LogPosition entry) {
   check(tail_.copy(entry, bytes), "what is not written is in the tail");
   ReadHeader read = read_header(bytes, options_.seed, entry);
   check(read.fault == HeaderFault::kNone, "a group begins with an entry");
-  read.header.synced = synced_;
+  read.header.synced = progress_.synced();
   tail_.overwrite(entry, encode(read.header, options_.seed));
 }
 
-bool LogWriter::sync_due(Instant now) const {
-  if (written_ == synced_) return false;
-  const bool wanted = progress_.sync_wanted() > synced_;
+LogPosition LogWriter::sync_covered() const { return std::max(progress_.synced(), LogPosition{delegated_.load()}); }
+
+/// Whether the next write has to wait for an fsync.
+bool LogWriter::must_sync() const {
+  const LogPosition synced = progress_.synced();
+  if (written_ == synced) return false;
   const bool file_ended = options_.geometry.place_in_file(written_) == 0;
-  const bool many = written_.value - synced_.value >= options_.bounds.bytes;
-  return wanted || file_ended || many || now - unsynced_since_ >= options_.bounds.interval;
+  return progress_.sync_awaited() > synced || file_ended || written_.value - synced.value >= options_.bounds.bytes;
+}
+
+bool LogWriter::should_sync(Instant now) const {
+  const LogPosition covered = sync_covered();
+  if (written_ == covered) return false;
+  // Starting halfway lets the fsync finish before flush.bytes stops the writer.
+  const bool is_halfway = syncs_in_background_ && written_.value - covered.value >= options_.bounds.bytes / 2;
+  return progress_.sync_wanted() > covered || is_halfway || now - unsynced_since_ >= options_.bounds.interval;
 }
 
 std::optional<Instant> LogWriter::next_sync() const {
-  if (written_ == synced_) return std::nullopt;
+  if (written_ == sync_covered()) return std::nullopt;
   return unsynced_since_ + options_.bounds.interval;
 }
 
+void LogWriter::set_background_sync(bool enabled) {
+  syncs_in_background_ = enabled;
+  delegated_.store(0);
+}
+
 Result<void> LogWriter::sync() {
-  TRY_DO(file_->sync());
-  synced_ = written_;
-  progress_.synced(synced_);
-  return protocol::ok();
+  const std::lock_guard lock(sync_mutex_);
+  if (progress_.failed()) return make_error_code(StorageErrc::failed);
+  const LogPosition written = progress_.written();  // what is written during the fsync is not covered by it
+  if (written == progress_.synced()) return protocol::ok();
+  const Result<void> synced = file_->sync();
+  if (synced.has_value()) {
+    progress_.synced(written);
+  } else {
+    progress_.fail();
+  }
+  return synced;
 }
 
 }  // namespace braid::storage

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -19,13 +22,16 @@ namespace braid::storage {
 /// Takes the log from the tail to the disk: all that has gathered as one direct write into blocks that exist, then one
 /// sync if it is due. While that is on its way the next group gathers; nobody waits on purpose.
 ///
-/// The writer thread's alone. It waits for the disk and for nothing else. Any error is final.
+/// Used by the writer thread, except where noted. A write that finds the disk full is repeated from the tail until it
+/// succeeds; any other error, and any failed fsync, is final.
 class LogWriter {
  public:
   struct Options {
     LogGeometry geometry;
     std::uint32_t seed = 0;
     AsyncBounds bounds;
+    std::function<Result<void>()> before_first_write = {};  // repeated like a write while the disk is full
+    std::function<Result<void>()> free_space = {};          // called when a write finds the disk full
   };
   /// All outlive it; progress says where the log ends.
   static Result<std::unique_ptr<LogWriter>> create(FileSystem& files, Tail& tail, LogProgress& progress,
@@ -36,16 +42,27 @@ class LogWriter {
   /// When a sync is due by time though nothing else happens.
   std::optional<protocol::Instant> next_sync() const;
 
+  /// While enabled, step() leaves the fsyncs that no producer waits for to another thread, which calls sync().
+  void set_background_sync(bool enabled);
+  /// Any thread.
+  bool wants_background_sync() const { return delegated_.load() > progress_.synced().value; }
+  /// Any thread. Makes everything written so far durable.
+  Result<void> sync();
+
  private:
   LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options, AlignedBuffer last_block);
 
   Result<Step> work(protocol::Instant now);
+  Result<void> write_or_wait(LogPosition published, protocol::Instant now);
+  Result<void> release_prepared_blocks();
   Result<void> write_group(LogPosition published, protocol::Instant now);
   Result<void> open_file(LogPosition file);
   /// The first entry of a group says how far the log is synced, so that this is never older than one group.
   void stamp(LogPosition entry);
-  bool sync_due(protocol::Instant now) const;
-  Result<void> sync();
+  /// The position up to which an fsync is complete or delegated.
+  LogPosition sync_covered() const;
+  bool must_sync() const;
+  bool should_sync(protocol::Instant now) const;
 
   FileSystem& files_;
   Tail& tail_;
@@ -54,10 +71,14 @@ class LogWriter {
 
   AlignedBuffer last_block_;  // a copy: the lane goes on filling the block while it is written
   Tail::Gathered gathered_;
+  // Held during an fsync and while file_ is replaced. Linux reports a write-back error to only one of two concurrent
+  // fsyncs, and the other one would acknowledge lost data.
+  std::mutex sync_mutex_;
   std::unique_ptr<File> file_;
   LogPosition file_begin_{-1};
   LogPosition written_;
-  LogPosition synced_;
+  bool syncs_in_background_ = false;
+  std::atomic<std::int64_t> delegated_{0};
   protocol::Instant unsynced_since_{};
 };
 

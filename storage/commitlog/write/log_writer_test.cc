@@ -142,6 +142,31 @@ TEST_F(Writing, SyncsByTimeOrBytesWhenNobodyAsks) {
   EXPECT_EQ(progress_.synced(), progress_.written());
 }
 
+TEST_F(Writing, DelegatesAnFsyncHalfwayAndWaitsForOneAtTheByteLimit) {
+  writer_->set_background_sync(true);
+  append(16'000, false);
+  step();
+  EXPECT_TRUE(writer_->wants_background_sync());
+  EXPECT_LT(progress_.synced(), progress_.written());
+  append(16'000, false);
+  step();
+  EXPECT_EQ(progress_.synced(), progress_.written());
+}
+
+TEST_F(Writing, DoesNotCountAWriteDuringAnFsyncAsSynced) {
+  writer_->set_background_sync(true);
+  append(1000, false);
+  step();
+  const LogPosition before = progress_.written();
+  append(1000, false);
+  files_.observe([&](const MemoryCall& call) {
+    if (call.operation == Operation::kSync) step();
+  });
+  ASSERT_TRUE(writer_->sync().has_value());
+  EXPECT_GT(progress_.written(), before);
+  EXPECT_EQ(progress_.synced(), before);
+}
+
 TEST_F(Writing, SyncsWhenAsked) {
   append(1000, false);
   step(0);

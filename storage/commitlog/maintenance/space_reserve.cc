@@ -1,0 +1,84 @@
+#include "storage/commitlog/maintenance/space_reserve.h"
+
+#include <algorithm>
+#include <bit>
+#include <boost/system/errc.hpp>
+#include <cerrno>
+#include <chrono>
+
+#include "storage/env/split_mix.h"
+#include "storage/limits.h"
+
+namespace braid::storage {
+namespace {
+
+constexpr const char* kReservePath = "reserve";
+
+Result<void> occupy_space(File& file, std::uint64_t bytes) {
+  const auto allocated = file.allocate(0, bytes);
+  if (allocated.has_value() || allocated.error() != boost::system::errc::operation_not_supported) return allocated;
+  SplitMix random(bytes);  // zeros would take no space on a compressing file system
+  protocol::Bytes piece(kZerosBytes);
+  for (std::uint64_t at = 0; at < bytes; at += piece.size()) {
+    std::ranges::generate(piece, [&] { return static_cast<std::byte>(random.next()); });
+    TRY_DO(file.write(at, piece));
+  }
+  return protocol::ok();
+}
+
+/// Grows the reserve file, provided that as much space again remains free. A full disk is not an error here: it would
+/// postpone the tasks that free space.
+class GrowReserve final : public StoreChore {
+ public:
+  GrowReserve(FileSystem& files, std::int64_t bytes) : files_(files), bytes_(static_cast<std::uint64_t>(bytes)) {}
+  bool succeeded() const { return succeeded_; }
+
+ private:
+  Result<void> work() override {
+    const Result<void> grown = grow();
+    succeeded_ = grown.has_value();
+    return is_disk_full(grown) ? protocol::ok() : grown;
+  }
+
+  Result<void> grow() {
+    TRY(const std::unique_ptr<File> file, files_.open(kReservePath, {.mode = OpenMode::kCreate}));
+    TRY(const std::uint64_t size, file->size());
+    if (size >= bytes_) return protocol::ok();
+    TRY(const DiskSpace space, files_.space());
+    if (space.available_bytes + size < 2 * bytes_) return file_error(ENOSPC);
+    const Result<void> occupied = occupy_space(*file, bytes_);
+    if (occupied.has_error()) TRY_DO(file->truncate(size));
+    return occupied;
+  }
+
+  FileSystem& files_;
+  const std::uint64_t bytes_;
+  bool succeeded_ = false;
+};
+
+}  // namespace
+
+Result<void> SpaceReserve::release() {
+  const Result<void> removed = remove_tree(files_, kReservePath);
+  releases_.fetch_add(1);
+  return is_disk_full(removed) ? protocol::ok() : removed;
+}
+
+std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, protocol::Instant now) {
+  const auto share = static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(log_bytes / 4)));
+  const std::int64_t bytes = std::clamp(share, kSpaceReserveBytesMin, kSpaceReserveBytesMax);
+  const bool is_too_small = share >= kSpaceReserveBytesMin && bytes > size_bytes_;
+  if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
+  auto task = std::make_unique<GrowReserve>(files_, bytes);
+  task->then([this, &done = *task, bytes, now, releases = releases_.load()](bool /*disk_full*/) {
+    if (done.succeeded()) {
+      size_bytes_ = bytes;
+      restored_releases_.store(releases);
+    } else {
+      retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
+    }
+  });
+  return task;
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "protocol/base/clock.h"
+#include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/env/file_system.h"
+
+namespace braid::storage {
+
+/// The file "reserve", which only occupies space. It is deleted when the log cannot be written, so that the entries
+/// that delete data still fit. Producers are refused until it has been restored.
+class SpaceReserve {
+ public:
+  /// `files` must outlive this object.
+  explicit SpaceReserve(FileSystem& files) : files_(files) {}
+
+  /// Any thread. Deletes the file.
+  Result<void> release();
+  /// Any thread.
+  bool is_released() const { return releases_.load() != restored_releases_.load(); }
+  /// Lane. A task that restores the file or grows it with the log, or null if none is due.
+  std::unique_ptr<StoreChore> next_chore(std::int64_t log_bytes, protocol::Instant now);
+
+ private:
+  FileSystem& files_;
+  // Counters rather than a flag, because the writer may release the file while a task restores it.
+  std::atomic<std::uint64_t> releases_{0};
+  std::atomic<std::uint64_t> restored_releases_{0};
+  std::int64_t size_bytes_ = 0;
+  protocol::Instant retry_at_{};
+};
+
+}  // namespace braid::storage
