@@ -1,4 +1,7 @@
-"""Power cuts of a real ext4: its image is copied under load and mounted again, so that only what was synced is sure.
+"""Power cuts of a real ext4: its image is copied under load and mounted again.
+
+This proves that the store recovers after losing the page cache and uncommitted file system metadata. It does not detect a missing
+fdatasync of the log, because direct writes reach the image without one; sync_order_test.py checks that.
 
 Exit code 77, not run: where images can't be mounted.
 """
@@ -56,13 +59,10 @@ def cut_once(folder, chance, mode, journal):
         return acked, check(str(place)), load.acknowledgements
 
 
-def notices_missing_syncs(folder, chance):
-    """The control: a store that acknowledges as if it had synced."""
+def loses_the_page_cache(folder, chance):
+    """The control: with buffered log writes and no fsync of them, acknowledged records must be missing from a store that opens."""
     for _ in range(CONTROLS_MAX):
-        try:
-            acked, found, _ = cut_once(folder, chance, "unsynced", "ordered")
-        except AssertionError:
-            return True
+        acked, found, _ = cut_once(folder, chance, "unsynced", "ordered")
         if missing(acked, found):
             return True
     return False
@@ -87,8 +87,8 @@ def main():
                 if lost:
                     print(f"cut {cut}: {lost}")
                     return 1
-            if not notices_missing_syncs(folder, chance):
-                print("a store that syncs nothing is not noticed")
+            if not loses_the_page_cache(folder, chance):
+                print("the control lost nothing: copying the image does not drop the page cache")
                 return 1
         except CantMount as why:
             print(f"not run: {why}")

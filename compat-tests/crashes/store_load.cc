@@ -5,7 +5,7 @@
 // store_load DIRECTORY load SEED sync|async|early|unsynced  lines "acked PARTITION END" until it is killed
 // store_load DIRECTORY check  lines "found PARTITION START END", then "whole"; exit 1 and why
 //
-// Two controls that a judge must notice: early acknowledges what is only appended, unsynced syncs nothing.
+// Two controls that a judge must notice: early acknowledges what is only appended, unsynced never syncs the log.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -35,7 +35,7 @@ constexpr std::int32_t kPartitions = 4;
 constexpr std::int64_t kKept = 3000;  // records that a trim leaves
 const TopicId kTopic = protocol::uuid_from_halves(11, 12);
 
-CommitLogOptions options() {
+CommitLogOptions options(bool is_unsynced) {
   CommitLogOptions small;
   small.new_store = {.layout = 1,
                      .store = protocol::uuid_from_halves(1, 2),
@@ -52,6 +52,12 @@ CommitLogOptions options() {
   small.essential_bytes = 64 * 1024;
   small.checkpoint_interval_bytes = 700 * 1024;
   small.queue_memory_bytes = 2000;
+  if (is_unsynced) {
+    // Nothing durable may refer to the lost entries, or the loss would be reported as corruption.
+    small.new_store.file_bytes = 1 << 30;
+    small.checkpoint_interval_bytes = INT64_MAX;
+    small.queue_round_bytes = SIZE_MAX;
+  }
   return small;
 }
 
@@ -173,7 +179,7 @@ int run(const std::string& directory, const std::string& what, std::uint64_t see
   if (root.has_error()) return std::fprintf(stderr, "%s\n", root.error().message().c_str()), 1;
   std::unique_ptr<FileSystem> files = *std::move(root);
   if (mode == "unsynced") files = std::make_unique<UnsyncedFileSystem>(std::move(files));
-  auto opened = CommitLogStore::open(*files, options(), TestClock().wall_now());
+  auto opened = CommitLogStore::open(*files, options(mode == "unsynced"), TestClock().wall_now());
   if (opened.has_error()) return std::fprintf(stderr, "open: %s\n", opened.error().message().c_str()), 1;
   CommitLogStore& store = **opened;
   for (const RecoveryFinding& finding : store.report().findings) {

@@ -8,20 +8,19 @@
 
 namespace braid::storage {
 
-/// The control of a power-cut test: a file system that passes everything on, through the page cache, and claims to have
-/// synced what it never synced. Contract otherwise: FileSystem.
+/// The control of the power-cut test: writes log entries through the page cache and skips their fsync. Everything else,
+/// including the creation of files, stays durable, so that the store still opens.
 class UnsyncedFileSystem final : public PassingFileSystem {
  public:
   explicit UnsyncedFileSystem(std::unique_ptr<FileSystem> below)
       : PassingFileSystem(*below), below_(std::move(below)) {}
 
   Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override {
+    if (!path.starts_with("commitlog/") || options.mode != OpenMode::kWrite) return below_->open(path, options);
     options.direct = false;
     TRY(std::unique_ptr<File> file, PassingFileSystem::open(path, options));
     return std::unique_ptr<File>(std::make_unique<UnsyncedFile>(std::move(file)));
   }
-  Result<void> sync_directory(std::string_view) override { return protocol::ok(); }
-  Result<void> sync_all() override { return protocol::ok(); }
 
  private:
   class UnsyncedFile final : public PassingFile {

@@ -38,6 +38,7 @@ def script(name, path, loops="1"):
     return [step(name, sys.executable, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
                  summary=lambda text: "; ".join([last_line(text), *[f"seed {seed}" for seed in re.findall(r"^BRAID_SEED=(.*)", text, re.MULTILINE)]]),
                  BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
+                 BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/frames/libfaulty_machine.so"),
                  BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"), PYTHONPATH=str(ROOT / "compat-tests/frames"))]
 
 
@@ -81,6 +82,8 @@ PARTS = {
     "kills of Apache Kafka": lambda: script("the same rules with Apache Kafka", "history/kafka_test.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
     "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
+    "maintenance cost": lambda: random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),
+    "fsync order": lambda: script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),
     "kills of a store": lambda: script("kill -9 of a store", "crashes/kill_test.py"),
     "cuts of ext4": lambda: script("power cuts of ext4", "crashes/cut_test.py"),
     "side by side": side_by_side,
