@@ -29,7 +29,7 @@ TEST(Dispatch, RefusesWhatHasNoHeader) {
 
 TEST(Dispatch, RefusesAKeyThatIsNotServedAndNamesIt) {
   EXPECT_EQ(reason_for("003a 0000 00000001 ffff 00"), "unsupported API (key 58, version 0)");
-  EXPECT_EQ(reason_for("0000 0002 00000001 ffff"), "unsupported API version (key 0, version 2)");
+  EXPECT_EQ(reason_for("0000 0002 00000001 ffff"), "unsupported API version (key 0, version 2): Produce");
   EXPECT_EQ(reason_for("ffff 0000 00000001 ffff"), "unsupported API (key -1, version 0)");
 }
 
