@@ -40,7 +40,7 @@ def mounted(image, place, options="loop"):
         subprocess.run(["umount", place], check=True)
 
 
-def cut_once(folder, chance, mode, journal):
+def cut_once(folder, chance, mode, journal, seconds_max=SECONDS_MAX):
     """Loads a store on a new image, cuts the power; what was acknowledged by then, and what is found."""
     image, copy = folder / "a.img", folder / "b.img"
     with open(image, "wb") as file:
@@ -49,7 +49,7 @@ def cut_once(folder, chance, mode, journal):
     with mounted(image, folder / "a", f"loop,data={journal}") as place:
         load = Load(str(place), chance.randrange(2**32), mode)
         try:
-            load.run_for(chance.uniform(0.05, SECONDS_MAX))
+            load.run_for(chance.uniform(0.05, seconds_max))
         finally:
             load.process.send_signal(signal.SIGSTOP)
             # What it said before it stopped is read to the end once it is dead: it says nothing more in between.
@@ -62,7 +62,7 @@ def cut_once(folder, chance, mode, journal):
 def loses_the_page_cache(folder, chance):
     """The control: with buffered log writes and no fsync of them, acknowledged records must be missing from a store that opens."""
     for _ in range(CONTROLS_MAX):
-        acked, found, _ = cut_once(folder, chance, "unsynced", "ordered")
+        acked, found, _ = cut_once(folder, chance, "unsynced", "ordered", seconds_max=0.1)  # before the kernel starts write-back
         if missing(acked, found):
             return True
     return False

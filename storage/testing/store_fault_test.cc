@@ -128,12 +128,13 @@ TEST(StoreFault, AnOpenThatFailsAtAnyCallHarmsNothing) {
         store.files().plan({.operation = std::nullopt, .nth = nth, .error = error});
         const bool opened = store.open();
         if (!opened) ++failed;
+        EXPECT_FALSE(is_disk_full(store.error())) << "an open that lacks space frees the reserve and tries again";
         store.files().clear_faults();
         ASSERT_TRUE(opened || store.open()) << store.error().message();
         store.settle();
         ASSERT_EQ(store.difference_to_model(), "");
       }
-      EXPECT_GT(failed, 5);
+      EXPECT_TRUE(error == ENOSPC || failed > 5) << failed;
     }
   }
 }
