@@ -57,6 +57,7 @@ set(folders
   logging runtime config metrics
   partition
   metadata
+  indexing
   coordinator/groups
   api api/cluster api/configs api/data api/groups api/topics
   net

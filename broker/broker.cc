@@ -166,6 +166,7 @@ std::string Broker::Wiring::open_storage() {
   take_altered(*parts->metadata.image()->broker);
   while (limits_applied < limits_requested && !stopping) loops.front()->context().run_one();
   parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
+  if (data->files() != nullptr) parts->indexer.start(*data->files(), data->queue_tags());
   parts->groups.start();
   parts->renew_in_each_file();
   return {};
@@ -383,12 +384,15 @@ void Broker::Wiring::storage_failed() {
 
 void Broker::Wiring::close_storage() {
   parts->workers.stop();
+  parts->indexer.stop();
   parts->shard.stop();
   if (parts->shard.failed()) return;
   if (const std::string problem = data->close(); !problem.empty()) {
     log(LogLevel::kError, "storage", "the data directory could not be closed: " + problem);
     exit_code = 1;
+    return;
   }
+  parts->indexer.close();
 }
 
 void Broker::Wiring::finish() {

@@ -24,6 +24,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       producer_ids(shard, metadata),
       fetch_sessions(session_limits(of.config)),
       workers(of.worker_threads),
+      indexer(shard, metadata, workers),
       groups(shard, metadata, topics, workers, of.config),
       node{.facts = of.facts,
            .config = of.config,
@@ -35,6 +36,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .producer_ids = producer_ids,
            .fetch_sessions = fetch_sessions,
            .workers = workers,
+           .indexer = indexer,
            .groups = groups,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {}

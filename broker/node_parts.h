@@ -5,6 +5,7 @@
 
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/runtime/lane.h"
 
@@ -39,6 +40,7 @@ struct NodeParts {
   ProducerIds producer_ids;
   FetchSessions fetch_sessions;
   Workers workers;
+  Indexer indexer;
   GroupCoordinator groups;
   Node node;
 

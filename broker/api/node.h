@@ -15,6 +15,7 @@ namespace braid::broker {
 
 class FetchSessions;
 class GroupCoordinator;
+class Indexer;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
 struct Node {
@@ -28,6 +29,7 @@ struct Node {
   ProducerIds& producer_ids;
   FetchSessions& fetch_sessions;
   Workers& workers;
+  Indexer& indexer;
   GroupCoordinator& groups;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches

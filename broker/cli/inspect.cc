@@ -18,6 +18,7 @@
 #include "storage/inspect/inspect_checkpoint.h"
 #include "storage/inspect/inspect_commit_log.h"
 #include "storage/inspect/inspect_consume_queue.h"
+#include "storage/inspect/inspect_index.h"
 #include "storage/inspect/inspect_where.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/rebuild_shard.h"
@@ -117,6 +118,10 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
                                        sink);
       return inspect_consume_queue(files, path,
                                    {.format = format, .first_index = options.from, .rows_max = options.limit}, sink);
+    case Subject::kFind:
+      return inspect_find(files, path, options.find, sink);
+    case Subject::kIndex:
+      return inspect_index(files, path, format, static_cast<std::uint64_t>(options.limit), sink);
     case Subject::kCheckpoint:
       return inspect_checkpoint(files, path, format, sink);
     case Subject::kWhere:
@@ -156,6 +161,10 @@ storage::InspectSummary rebuild(storage::FileSystem& files, const Reach& reach, 
 }
 
 int run(const InspectOptions& options) {
+  if (options.find.since > options.find.until) {
+    complain("--since is later than --until");
+    return kExitUsage;
+  }
   std::error_code missing;
   const fs::path path = fs::canonical(options.path, missing);
   if (missing) {

@@ -2,6 +2,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/cli/time_argument.h"
+#include "broker/config/value.h"
+
 namespace braid::broker {
 namespace {
 
@@ -98,6 +101,61 @@ void add_where(CLI::App& inspect, InspectOptions& options) {
       std::string(kExitCodes));
 }
 
+void add_time(CLI::App& command, const std::string& name, std::int64_t& milliseconds, const std::string& help) {
+  const auto parse = [&milliseconds](const std::string& text) {
+    const auto time = parse_time_argument(text);
+    if (!time) return "malformed time '" + text + "'; use 2025-03-01T12:30:00Z or milliseconds since 1970";
+    milliseconds = *time;
+    return std::string();
+  };
+  command.add_option(name)->description(help)->type_name("TIME")->check(parse);
+}
+
+void add_find(CLI::App& inspect, InspectOptions& options) {
+  storage::FindOptions& find = options.find;
+  CLI::App* const command = add_subject(inspect, options, Subject::kFind, "find", "print the records that have a key",
+                                        "DIR", "a data or shard directory");
+  command->add_option("--topic", find.topic, "the topic to search")->required();
+  command->add_option("--key", find.key, "the record key")->required();
+  add_time(*command, "--since", find.since, "the earliest record timestamp");
+  add_time(*command, "--until", find.until, "the latest record timestamp");
+  command->add_option("--limit", find.rows_max, "print at most this many records")
+      ->type_name("N")
+      ->check(CLI::PositiveNumber)
+      ->default_val(100'000);
+  const auto parse_from = [&find](const std::string& text) {
+    const std::size_t colon = text.find(':');
+    const std::int64_t partition = parse_integer(text.substr(0, colon)).value_or(-1);
+    const std::int64_t offset = colon == std::string::npos ? -1 : parse_integer(text.substr(colon + 1)).value_or(-1);
+    if (partition < 0 || partition > INT32_MAX || offset < 0) return std::string("expected PARTITION:OFFSET");
+    find.from_partition.value = static_cast<std::int32_t>(partition);
+    find.from_offset.value = offset;
+    return std::string();
+  };
+  command->add_option("--from", "continue where --limit stopped")->type_name("PARTITION:OFFSET")->check(parse_from);
+  command->add_flag("--scan", find.scan, "read all records instead of using the index");
+  command->parse_complete_callback([&options] {
+    options.find.format = options.json ? storage::InspectFormat::kJson : storage::InspectFormat::kText;
+  });
+  command->footer(
+      "Uses the key index of a topic with index.enable=true, and scans otherwise.\n"
+      "TIME is ISO 8601 (UTC unless it has a zone) or milliseconds since 1970.\n"
+      "\nExample:\n"
+      "  braid inspect find /var/lib/braid --topic orders --key k1 --since 2025-03-01\n\n" +
+      std::string(kExitCodes));
+}
+
+void add_index(CLI::App& inspect, InspectOptions& options) {
+  CLI::App* const command =
+      add_subject(inspect, options, Subject::kIndex, "index", "list the entries of an IndexFile, Braid's or RocketMQ's",
+                  "PATH", "an IndexFile, a directory of them, or a data directory");
+  command->add_option("--limit", options.limit, "list at most this many entries")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber);
+  command->footer("Example:\n  braid inspect index /var/lib/braid/shard-0/index --limit 20\n\n" +
+                  std::string(kExitCodes));
+}
+
 void add_verify(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kVerify, "verify", "check every byte that has a check, and every unit", "DIR",
               "data directory, shard's directory, folder of log files, or log file")
@@ -131,6 +189,8 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_consume_queue(*inspect, options);
   add_checkpoint(*inspect, options);
   add_where(*inspect, options);
+  add_find(*inspect, options);
+  add_index(*inspect, options);
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);
   inspect->footer(

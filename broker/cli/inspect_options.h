@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include "storage/inspect/inspect_find.h"
 
 namespace CLI {
 class App;
@@ -11,7 +12,7 @@ namespace braid::broker {
 
 /// `braid inspect …` as it was typed.
 struct InspectOptions {
-  enum class Subject { kCommitLog, kConsumeQueue, kCheckpoint, kWhere, kVerify, kRebuild };
+  enum class Subject { kCommitLog, kConsumeQueue, kCheckpoint, kWhere, kFind, kIndex, kVerify, kRebuild };
   Subject subject = Subject::kCommitLog;
   std::string path;
   bool json = false;
@@ -21,6 +22,7 @@ struct InspectOptions {
   std::string topic;
   std::int32_t partition = 0;
   std::int64_t offset = 0;
+  storage::FindOptions find;
 };
 
 /// Adds the command with all that it takes; parsing fills `options`, which outlives `app`.

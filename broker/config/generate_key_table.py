@@ -109,7 +109,7 @@ std::span<const ConfigKey> config_keys() {{ return kKeys; }}
 
 
 RESOURCES = ("topic", "group", "client_metrics")
-OWN_TOPIC_KEYS = ("flush.mode", "index.enable", "tag.header")
+OWN_TOPIC_KEYS = ("flush.mode", "index.enable", "tag.header", "view.index", "view.source", "view.tags")
 
 
 def resource_row(row, acting):
@@ -171,7 +171,7 @@ def topic_docs_table(rows, acting):
     """One table of the keys that are shown; `acting` has those that do something."""
     lines = []
     for row in rows:
-        if row["internal"] == "y":
+        if row["internal"] == "y" and row["key"] not in OWN_TOPIC_KEYS:
             continue
         brokers = [f"`{re.sub('[(].*', '', name)}`" for name in row["server_synonyms"].split(" > ") if name != "-"]
         about = row["about"] if row["key"] in acting else "no effect yet: " + row["about"]

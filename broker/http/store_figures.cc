@@ -84,7 +84,7 @@ std::size_t member_count(const DurableGroups::DurableGroup& group) {
 void add_group_topic(const Node& node, const std::string& name, const DurableGroups::Partitions& offsets,
                      MetricsSnapshot& snapshot) {
   const auto image = node.metadata.image();
-  const TopicImage* const topic = image->find(name);
+  const TopicImage* const topic = image->find_stored(name);
   if (topic == nullptr) return;  // it was deleted just now
   GroupTopicFigures& figures = snapshot.group_topics.emplace_back(snapshot.groups.size() - 1, name, 0);
   for (const auto& [index, committed] : offsets) {

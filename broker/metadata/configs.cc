@@ -6,6 +6,7 @@
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -45,6 +46,9 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   ChangedConfigs changed = changed_configs(wish, own == nullptr ? OwnConfigs{} : *own, *image->broker);
   if (own == nullptr && changed.objection.none())
     changed.objection = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
+  if (wish.type != ConfigResource::kTopic || !changed.objection.none()) return changed;
+  if (auto error = view_config_error(*image, wish.name, changed.configs))
+    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   return changed;
 }
 

@@ -60,6 +60,7 @@ struct MetadataImage {
   SharedIndex<TopicImage, TopicsByName> by_name;
   SharedIndex<TopicImage, TopicsById> by_id;
   SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;
+  SharedIndex<TopicImage, TopicsByName> views;
   std::size_t partition_count = 0;
   SharedIndex<ResourceImage, ResourcesByName> resources;
   std::shared_ptr<const Config> broker;  // this one's: what it started with, below what was altered since
@@ -67,6 +68,16 @@ struct MetadataImage {
   /// Null when there is none.
   const TopicImage* find(std::string_view name) const { return by_name.find(name).get(); }
   const TopicImage* find(const protocol::Uuid& id) const { return by_id.find(id).get(); }
+  /// The topic whose partitions hold the records: the source of a view, and otherwise the topic itself.
+  const TopicImage& stored_topic(const TopicImage& topic) const {
+    const TopicImage* const source = topic.settings->view ? find(topic.settings->view->source) : nullptr;
+    return source == nullptr ? topic : *source;
+  }
+  /// The stored_topic() of the topic with this name. Null if there is none.
+  const TopicImage* find_stored(std::string_view name) const {
+    const TopicImage* const topic = find(name);
+    return topic == nullptr ? nullptr : &stored_topic(*topic);
+  }
   /// What a resource says itself; null for a topic that is not there.
   const OwnConfigs* own_configs(ConfigResource type, std::string_view name) const;
 };

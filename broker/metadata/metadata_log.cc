@@ -106,6 +106,7 @@ Result<void> MetadataLog::replay_batch(const protocol::RecordBatch& batch) {
 asio::awaitable<Result<void>> MetadataLog::make_agree() {
   const std::shared_ptr<const MetadataImage> image = state_.image();
   for (const auto& topic : image->by_id) {
+    if (topic->settings->view) continue;
     const protocol::Uuid& id = topic->id;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (const auto stored = shard_.find_stored(id, QueueId{index})) {
@@ -123,7 +124,10 @@ asio::awaitable<Result<void>> MetadataLog::make_agree() {
 }
 
 std::int32_t MetadataLog::leader_epoch(const protocol::Uuid& topic, std::int32_t partition) const {
-  const auto found = leader_epochs_.find({topic, partition});
+  if (leader_epochs_.empty()) return 0;
+  const auto current = image();
+  const TopicImage* const named = current->find(topic);
+  const auto found = leader_epochs_.find({named == nullptr ? topic : current->stored_topic(*named).id, partition});
   return found == leader_epochs_.end() ? 0 : found->second;
 }
 

@@ -93,6 +93,7 @@ void MetadataState::put(TopicImage topic) {
   image.by_name.put(shared);
   image.by_id.put(shared);
   image.by_metric_name.put(shared);
+  if (shared->settings->view) image.views.put(shared);
 }
 
 Result<void> MetadataState::replay_topic(Reader& in, Arena& arena) {
@@ -120,6 +121,7 @@ Result<void> MetadataState::replay_removal(Reader& in, Arena& arena) {
   image.partition_count -= static_cast<std::size_t>(topic->partition_count);
   image.by_name.erase(topic->name);
   image.by_id.erase(topic->id);
+  if (topic->settings->view) image.views.erase(topic->name);
   image.by_metric_name.erase(topic->name);
   return protocol::ok();
 }

@@ -10,6 +10,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
+#include "broker/metadata/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
 #include "storage/errors.h"
@@ -23,6 +24,19 @@ using protocol::ErrorCode;
 TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
 
 TopicOutcome no_room() { return refused(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
+
+/// Some clients always send a count, so that of a view is overridden rather than refused.
+std::int32_t partition_count_of(const NewTopic& wanted, const MetadataImage& image) {
+  if (const TopicImage* const source = view_source(image, wanted.configs)) return source->partition_count;
+  if (wanted.partition_count != -1) return wanted.partition_count;
+  return static_cast<std::int32_t>(image.broker->integer("num.partitions"));
+}
+
+/// Fetch sessions of a view follow the partitions of its source.
+void wake_view_consumers(Shard& shard, const TopicImage& source) {
+  for (std::int32_t index = 0; index < source.partition_count; ++index)
+    if (Partition* const partition = shard.find(source.id, index)) partition->changed();
+}
 
 TopicOutcome unknown_topic() {
   return refused(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
@@ -74,10 +88,11 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   const auto image = metadata_.state().image();
   if (auto no = configs_objection(ConfigResource::kTopic, wanted.name, wanted.configs, *image->broker))
     return refused(no->error, std::move(no->message));
+  if (auto error = view_config_error(*image, wanted.name, wanted.configs))
+    return refused(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.partition_count != -1 && wanted.partition_count < 1)
     return refused(ErrorCode::kInvalidPartitions, "Number of partitions must be larger than 0, or -1.");
-  const std::int64_t partitions =
-      wanted.partition_count == -1 ? image->broker->integer("num.partitions") : wanted.partition_count;
+  const std::int64_t partitions = partition_count_of(wanted, *image);
   if (partitions > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
                    "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
@@ -92,9 +107,7 @@ TopicImage Topics::planned(const NewTopic& wanted) const {
   const auto image = metadata_.state().image();
   TopicImage topic;
   topic.name = wanted.name;
-  topic.partition_count = wanted.partition_count;
-  if (topic.partition_count == -1)
-    topic.partition_count = static_cast<std::int32_t>(image->broker->integer("num.partitions"));
+  topic.partition_count = partition_count_of(wanted, *image);
   topic.configs = wanted.configs;
   topic.settings = derive_topic_settings(wanted.configs, *image->broker);
   return topic;
@@ -129,22 +142,27 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
   if (!is_internal_topic(topic->name)) {
     for (const auto& config : topic->configs) warn_if_ineffective(ConfigResource::kTopic, topic->name, config.first);
   }
+  if (topic->settings->view) co_return co_await settled(committed, topic);
   const auto created = co_await metadata_.create_partitions(topic, 0, topic->partition_count);
   co_return co_await settled(created, topic);
 }
 
 asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
   MetadataImage::TopicPointer topic;
+  std::optional<std::string> blocked;
   const auto remove_it = [&] {
     const auto image = metadata_.state().image();
     topic = image->by_id.find(id);
-    return topic == nullptr ? MetadataDecision{} : MetadataDecision{record_of_removal(id)};
+    if (topic != nullptr) blocked = blocked_by_views(*image, topic->name, "delete");
+    return topic == nullptr || blocked ? MetadataDecision{} : MetadataDecision{record_of_removal(id)};
   };
   const auto committed = co_await metadata_.commit(remove_it);
   if (topic == nullptr) co_return refused(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
+  if (blocked) co_return refused(ErrorCode::kPolicyViolation, *blocked);
   if (committed.has_error()) co_return co_await settled(committed, nullptr);
   log_topic("deleted topic", *topic);
   if (follower_ != nullptr) follower_->removed(*topic);
+  if (topic->settings->view) wake_view_consumers(shard_, metadata_.state().image()->stored_topic(*topic));
   const auto removed = co_await metadata_.remove_partitions(topic);
   if (removed.has_error()) co_return co_await settled(removed, nullptr);
   const protocol::Result<storage::LogPosition> last = std::max(*committed, *removed);
@@ -155,6 +173,9 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   const auto image = metadata_.state().image();
   const TopicImage* const topic = image->find(name);
   if (topic == nullptr) return unknown_topic();
+  if (const auto& view = topic->settings->view)
+    return refused(ErrorCode::kInvalidPartitions,
+                   "A view has the partitions of its source. Add them to '" + view->source + "'.");
   if (is_internal_topic(name))  // what is in a partition follows from how many there are
     return refused(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
   if (partition_count == topic->partition_count)
@@ -167,7 +188,7 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (partition_count > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
                    "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  return capacity_objection(partition_count - topic->partition_count);
+  return capacity_objection((partition_count - topic->partition_count) * (1 + std::ssize(views_of(*image, name))));
 }
 
 asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count) {
@@ -179,7 +200,10 @@ asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partit
     const auto image = metadata_.state().image();
     const TopicImage* const topic = image->find(name);
     before = topic->partition_count;
-    return MetadataDecision{record_of_partition_count(*topic, partition_count)};
+    MetadataDecision records{record_of_partition_count(*topic, partition_count)};
+    for (const auto& view : views_of(*image, name))
+      records.push_back(record_of_partition_count(*view, partition_count));
+    return records;
   };
   const auto committed = co_await metadata_.commit(grow_it);
   if (no) co_return *std::move(no);

@@ -38,6 +38,8 @@ class ShardDirectory final : public DataDirectory {
       : files_(std::move(files)), store_(std::move(store)) {}
 
   storage::LogStore& store() override { return *store_; }
+  storage::FileSystem* files() override { return files_.get(); }
+  storage::QueueTags* queue_tags() override { return &store_->queue_tags(); }
   storage::LogFootprint footprint() const override { return store_->footprint(); }
   std::vector<std::string> findings() const override {
     std::vector<std::string> lines;

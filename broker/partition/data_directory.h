@@ -8,6 +8,7 @@
 #include "broker/config/settings.h"
 #include "protocol/base/clock.h"
 #include "storage/env/file_system.h"
+#include "storage/index/queue_tags.h"
 #include "storage/log_footprint.h"
 #include "storage/log_store.h"
 
@@ -18,6 +19,10 @@ class DataDirectory {
  public:
   virtual ~DataDirectory() = default;
   virtual storage::LogStore& store() = 0;
+  /// The shard's directory. Null for a store in memory.
+  virtual storage::FileSystem* files() { return nullptr; }
+  /// Null if the layout has no ConsumeQueues.
+  virtual storage::QueueTags* queue_tags() { return nullptr; }
   /// The lane's.
   virtual storage::LogFootprint footprint() const = 0;
   /// What an operator should know of the opening, one line each.

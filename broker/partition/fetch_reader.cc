@@ -51,8 +51,13 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
   if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
   budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0};
   round_begin_ = round_end_;
+  if (reads_[round_begin_].filtered) {
+    ++round_end_;
+    return Round::kFiltered;
+  }
   std::size_t expected_bytes = 0;
-  while (round_end_ < reads_.size() && expected_bytes < budget_.bytes_left + kFetchRoundSlackBytes) {
+  while (round_end_ < reads_.size() && !reads_[round_end_].filtered &&
+         expected_bytes < budget_.bytes_left + kFetchRoundSlackBytes) {
     Read& next = reads_[round_end_++];
     const Partition* const partition = shard_.find(next.topic, next.partition);
     if (partition == nullptr) {

@@ -4,6 +4,7 @@
 #include <boost/system/error_code.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <utility>
 
 #include "broker/partition/shard.h"
@@ -25,11 +26,17 @@ class FetchReader {
     bool stale = false;                    // the partition was truncated during the read: read again
   };
 
+  /// Reads a partition of a view, and later passes the outcome to its last argument on the lane.
+  using FilteredRead =
+      std::function<void(const storage::ReadRequest&, storage::ReadBudget, std::function<void(Outcome)>)>;
+
   /// The shard and the workers must outlive this object.
   FetchReader(Shard& shard, Workers& workers) : shard_(shard), workers_(workers) {}
 
   /// Adds a read from an offset in [log start, high watermark). Returns its index for outcome().
   std::size_t add(const Partition& partition, storage::Offset from, std::size_t bytes_max);
+  /// Replaces the read with this index, which then has a round of its own.
+  void filter(std::size_t index, FilteredRead filtered) { reads_[index].filtered = std::move(filtered); }
   bool empty() const { return reads_.empty(); }
   /// The sum of the partitions' limits.
   std::size_t requested_bytes() const { return totals_.requested_bytes; }
@@ -53,6 +60,7 @@ class FetchReader {
     std::int32_t partition = 0;
     storage::ReadRequest request;
     Outcome outcome;
+    FilteredRead filtered = {};
   };
   struct Totals {
     std::size_t requested_bytes = 0;
@@ -61,7 +69,7 @@ class FetchReader {
     bool full = false;
     bool lagging = false;
   };
-  enum class Round : std::uint8_t { kNone, kOnLane, kOnWorker };
+  enum class Round : std::uint8_t { kNone, kOnLane, kOnWorker, kFiltered };
 
   Round plan_round(std::size_t bytes_max);
   /// Runs on any thread.
@@ -90,6 +98,15 @@ void FetchReader::read(std::size_t bytes_max, Done done) {
     finish_round(bytes_max);
   }
   if (round == Round::kNone) return done();
+  if (round == Round::kFiltered) {
+    Read& next = reads_[round_begin_];
+    return next.filtered(next.request, budget_,
+                         [this, &next, bytes_max, later = std::move(done)](Outcome result) mutable {
+                           next.outcome = std::move(result);
+                           finish_round(bytes_max);
+                           read(bytes_max, std::move(later));
+                         });
+  }
   workers_.run([this, bytes_max, on_worker = std::move(done)]() mutable {
     read_round();
     boost::asio::post(shard_.lane().loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {

@@ -11,6 +11,12 @@ void FetchedPartition::attach(Partition& partition) {
   partition.follow(*this);
 }
 
+void FetchedPartition::detach() {
+  partition_ = nullptr;
+  view_settings = nullptr;
+  Follower::unlink();
+}
+
 void FetchedPartition::partition_changed(std::size_t bytes) { session_.got_news(*this, bytes); }
 
 void FetchedPartition::partition_removed() {

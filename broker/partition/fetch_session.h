@@ -51,6 +51,7 @@ class FetchedPartition final
   /// Null: it does not exist, as far as was seen.
   Partition* partition() const { return partition_; }
   void attach(Partition& partition);
+  void detach();
 
   void partition_changed(std::size_t bytes) override;
   void partition_removed() override;
@@ -58,6 +59,7 @@ class FetchedPartition final
   bool has_news() const { return NewsHook::is_linked(); }
 
   FetchPosition position;
+  std::shared_ptr<const TopicSettings> view_settings;  // set for a view; partition() is then that of its source
   std::int64_t told_high_watermark = -1;
   std::int64_t told_start = -1;
 

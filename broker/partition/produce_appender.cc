@@ -16,7 +16,8 @@ protocol::Result<void> ProduceAppender::reserve() {
   return protocol::ok();
 }
 
-protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& partition, protocol::ByteView batch) {
+protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& partition, protocol::ByteView batch,
+                                                                  std::span<const std::int64_t> tag_hashes) {
   const auto producer = ProducerBatch::of(protocol::RecordBatch(batch));
   if (producer) {
     TRY(const std::optional<RememberedBatch> original, shard_.producers(partition).judge(*producer));
@@ -25,7 +26,7 @@ protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& par
       return Stored{original->base, original->timestamp_max};
     }
   }
-  const storage::Appended appended = shard_.append(partition, batch, now_, reservation_);
+  const storage::Appended appended = shard_.append(partition, batch, now_, reservation_, tag_hashes);
   if (producer) partition.producers().stored(*producer, appended.base, appended.end_position, shard_.age_now());
   for (TopicCounters* const counters : {&shard_.counters(), &partition.counters()}) {
     counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 
 #include "broker/partition/shard.h"
 
@@ -27,7 +28,8 @@ class ProduceAppender {
   /// failed.
   protocol::Result<void> reserve();
   /// Appends a validated batch. Fails with old_producer_epoch or out_of_order_sequence.
-  protocol::Result<Stored> append(Partition& partition, protocol::ByteView batch);
+  protocol::Result<Stored> append(Partition& partition, protocol::ByteView batch,
+                                  std::span<const std::int64_t> tag_hashes);
   /// Notifies `waiter` when the batches are as durable as their topics require.
   void await(AckWaiter& waiter) const;
 

@@ -175,13 +175,13 @@ std::vector<Partition*> Shard::partitions() {
 }
 
 storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
-                                storage::Reservation& reservation) {
+                                storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes) {
   const protocol::Instant began = clock_.now();
   const TopicSettings& settings = partition.settings();
   const storage::Appended appended = store_.append(partition.place().stored,
                                                    {.bytes = batch,
                                                     .epoch = partition.leader_epoch(),
-                                                    .tag_hashes = {},
+                                                    .tag_hashes = tag_hashes,
                                                     .durability = settings.durability,
                                                     .now = now},
                                                    reservation);

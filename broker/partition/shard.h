@@ -108,7 +108,7 @@ class Shard {
   /// The batch is valid, the reservation suffices. Its records become visible when they are as durable as the topic
   /// asks.
   storage::Appended append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
-                           storage::Reservation& reservation);
+                           storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes = {});
   /// Moves the log start; visible when it is synced. offset_out_of_range, not_yet, disk_full, failed.
   protocol::Result<storage::LogPosition> trim(Partition& partition, storage::Offset start);
 

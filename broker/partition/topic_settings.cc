@@ -81,6 +81,15 @@ std::optional<protocol::TargetCodec> recompression(const Values& values) {
   return std::nullopt;  // producer
 }
 
+std::optional<ViewSettings> view_settings(const Values& values) {
+  if (!values.given("view.source")) return std::nullopt;
+  const std::string list = values.text("view.tags");
+  const auto tags = split_list(list);
+  return ViewSettings{std::string(trimmed(values.text("view.source"))),
+                      {tags.begin(), tags.end()},
+                      trimmed(values.text("view.index")) != "scan"};
+}
+
 storage::FlushSettings flush_settings(const Values& values, const Config& broker) {
   constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
   storage::FlushSettings flush;
@@ -102,6 +111,9 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   auto settings = std::make_shared<TopicSettings>();
   settings->rules = batch_rules(values);
   settings->recompression = recompression(values);
+  settings->tag_header = trimmed(values.text("tag.header"));
+  settings->indexes_keys = parse_boolean(values.text("index.enable")).value_or(false);
+  settings->view = view_settings(values);
   settings->in_sync_replicas_min = static_cast<std::int32_t>(values.integer("min.insync.replicas"));
   settings->flush = flush_settings(values, broker);
   settings->durability = storage::durability_of(settings->flush);

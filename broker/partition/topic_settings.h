@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "broker/config/resource_key.h"
 #include "protocol/records/batch_validation.h"
@@ -11,10 +13,20 @@
 
 namespace braid::broker {
 
+/// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
+struct ViewSettings {
+  std::string source;
+  std::vector<std::string> tags;
+  bool uses_queues = true;  // view.index
+};
+
 /// A topic's configuration in the types that the code uses. Immutable.
 struct TopicSettings {
   protocol::BatchRules rules;                          // but for `now` and what a request says
   std::optional<protocol::TargetCodec> recompression;  // compression.type; none: as the producer sent it
+  std::string tag_header;                              // empty: no tags
+  bool indexes_keys = false;
+  std::optional<ViewSettings> view;
   std::int32_t in_sync_replicas_min = 1;
   storage::FlushSettings flush;
   storage::Durability durability = storage::Durability::kSynced;  // what the high watermark waits for

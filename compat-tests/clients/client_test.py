@@ -9,7 +9,7 @@ import raw
 from braid_process import Broker, eventually
 from client_program import ClientProgram, chosen, enter
 from records import START_MS, Record, numbered, odd
-from records_on_the_wire import produce, record_batch
+from records_on_the_wire import create_topic, produce, record_batch
 from wire import Client
 
 NAME = chosen()
@@ -126,6 +126,35 @@ class Contents(WithClient):
         written = [record for size in sizes for record in numbered(1, f"size-{size}", size)]
         self.client.produce(self.made(), written)
         self.expect(self.client.read(self.topic, len(written)), written)
+
+
+class Views(WithClient):
+    def setUp(self):
+        super().setUp()
+        self.view = f"{self.topic}-view"
+        create_topic(self.broker.port, self.topic, 1, [("tag.header", "tag")])
+        create_topic(self.broker.port, self.view, 1, [("view.source", self.topic), ("view.tags", "Aa")])
+
+    def write(self, tags, codec="none"):
+        self.client.produce(self.topic, [Record(b"key", tag * 100, START_MS, (("tag", tag),)) for tag in tags], codec=codec)
+
+    def test_a_view_has_exactly_the_matches_of_every_codec_at_their_offsets(self):
+        for codec in CODECS:
+            self.write([b"BB", b"Aa", b"Aa", b"BB"], codec)  # these tags have the same hash
+        self.assertEqual([(record.offset, record.value) for record in self.client.read(self.view, 10)],
+                         [(offset, b"Aa" * 100) for offset in range(20) if offset % 4 in (1, 2)])
+
+    def test_a_consumer_advances_through_many_responses_without_a_match(self):
+        self.write([b"Aa"])
+        match = raw.fetch(self.broker.port, self.topic, 0)[1]
+        with concurrent.futures.ThreadPoolExecutor() as pool, Client(self.broker.port) as producer:
+            reading = pool.submit(self.client.read, self.view, 2)
+            for _ in range(15):
+                before = raw.fetches(self.broker, self.topic)
+                produce(producer, self.topic, 0, records=3)
+                eventually(lambda count=before: raw.fetches(self.broker, self.topic) > count or reading.done(), "a response")
+            produce(producer, self.topic, 0, batch=match)
+            self.assertEqual([record.offset for record in reading.result()], [0, 46])
 
 
 class Acknowledgements(WithClient):

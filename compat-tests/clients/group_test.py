@@ -9,7 +9,8 @@ import unittest
 import raw
 from braid_process import Broker, eventually
 from client_program import ClientProgram, chosen, enter
-from records import numbered
+from records import START_MS, Record, numbered
+from records_on_the_wire import create_topic
 
 NAME = chosen()
 PARTITIONS = 4
@@ -66,6 +67,19 @@ class WithClient(unittest.TestCase):
             return assigned if right else None
 
         return eventually(look, f"partitions shared as {counts}")
+
+
+class Views(WithClient):
+    def test_a_group_resumes_a_view_at_its_committed_offset(self):
+        source, self.topic = f"{self.topic}-source", f"{self.topic}-view"
+        create_topic(self.broker.port, source, PARTITIONS, [("tag.header", "tag")])
+        create_topic(self.broker.port, self.topic, 1, [("view.source", source), ("view.tags", "paid")])
+        for member, offset in (("a", 1), ("b", 4)):
+            self.client.produce(source, [Record(b"key", tag, START_MS, (("tag", tag),)) for tag in (b"open", b"paid", b"open")], 2)
+            self.member(member)
+            self.assertEqual(self.client.consume(member, 1), [(2, offset, b"paid")])
+            self.client.commit(member)
+            self.leave(member)
 
 
 class Sharing(WithClient):

@@ -58,7 +58,7 @@ def batch_around(body, records, timestamp=1_700_000_000_000, compressed=False, p
 
 
 def _text(word):
-    return struct.pack(">h", len(word)) + word.encode()
+    return struct.pack(">h", len(word.encode())) + word.encode()
 
 
 def produce_request(topic, partition, batch, acks=-1, timeout_ms=30_000, correlation_id=7):

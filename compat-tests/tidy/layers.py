@@ -30,7 +30,7 @@ PROGRAMS = {
 # Inside broker/ and storage/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
-    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "coordinator", "api", "api/data",
+    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "coordinator", "api", "api/data",
                "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "inspect"],

@@ -14,6 +14,8 @@
 
 namespace braid::protocol {
 
+class HeaderObserver;
+
 /// What a topic and a request allow a client's batch to be. The defaults are Kafka's.
 struct BatchRules {
   std::size_t batch_bytes_max = 1'048'588;             // max.message.bytes; header included, compressed as it came
@@ -25,6 +27,7 @@ struct BatchRules {
   WallTime now;
   bool compacted = false;    // cleanup.policy holds compact
   bool zstd_allowed = true;  // false for Produce below version 7
+  HeaderObserver* header_observer = nullptr;
 };
 
 /// What validation found out about a batch that may be stored.

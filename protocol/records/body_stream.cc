@@ -41,15 +41,4 @@ boost::system::error_code early_end(const BodyStream& body, BatchErrc otherwise)
                                                            : BatchErrc::undecodable_body);
 }
 
-Result<RecordShape> read_record(BodyStream& body) {
-  if (!body.fetch()) return early_end(body, BatchErrc::too_few_records);
-  StreamCursor length_in(body, kVarintBytesMax);
-  const std::int32_t length = length_in.varint();
-  if (!length_in.ok() || length < 0) return early_end(body, BatchErrc::malformed_record);
-  StreamCursor in(body, static_cast<std::size_t>(length));
-  const RecordShape shape = read_record_shape(in);
-  if (!well_formed(in)) return early_end(body, BatchErrc::malformed_record);
-  return shape;
-}
-
 }  // namespace braid::protocol

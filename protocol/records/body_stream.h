@@ -64,10 +64,20 @@ class StreamCursor {
   bool failed_ = false;
 };
 
-/// The next record, whose large fields are passed over: its shape tells where they were. BatchErrc: early_end().
-Result<RecordShape> read_record(BodyStream& body);
-
 /// Why the content ended where it should not have: by its codec, or else in the way that `otherwise` says.
 boost::system::error_code early_end(const BodyStream& body, BatchErrc otherwise);
+
+/// The next record, whose large fields are passed over: its shape tells where they were. BatchErrc: early_end().
+template <class ReadHeader = SkipHeader>
+Result<RecordShape> read_record(BodyStream& body, ReadHeader read_header = {}) {
+  if (!body.fetch()) return early_end(body, BatchErrc::too_few_records);
+  StreamCursor length_in(body, kVarintBytesMax);
+  const std::int32_t length = length_in.varint();
+  if (!length_in.ok() || length < 0) return early_end(body, BatchErrc::malformed_record);
+  StreamCursor in(body, static_cast<std::size_t>(length));
+  const RecordShape shape = read_record_shape(in, read_header);
+  if (!well_formed(in)) return early_end(body, BatchErrc::malformed_record);
+  return shape;
+}
 
 }  // namespace braid::protocol

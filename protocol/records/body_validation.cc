@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "protocol/records/body_stream.h"
+#include "protocol/records/header_observer.h"
 #include "protocol/records/plain_run.h"
 #include "protocol/records/record_cursor.h"
 #include "protocol/records/record_shape.h"
@@ -114,14 +115,16 @@ std::int32_t take_plain(BodyStream& body, std::int32_t index, std::int32_t count
 }
 
 /// Judges the records that lie whole in what is buffered, from `index` on; returns the index of the next.
-Result<std::int32_t> judge_buffered(BodyStream& body, std::int32_t index, std::int32_t count, RecordJudge& judge) {
+template <class HeadersOf>
+Result<std::int32_t> judge_buffered(BodyStream& body, std::int32_t index, std::int32_t count, RecordJudge& judge,
+                                    HeadersOf headers_of) {
   RecordCursor in(body.buffered());
   for (; index < count; ++index) {
     RecordCursor length_in = in;
     const std::int32_t length = length_in.varint();
     if (!length_in.ok() || length < 0 || static_cast<std::size_t>(length) > length_in.remaining()) break;
     RecordCursor record_in(length_in.rest().first(static_cast<std::size_t>(length)));
-    const RecordShape shape = read_record_shape(record_in);
+    const RecordShape shape = read_record_shape(record_in, headers_of(index));
     if (!well_formed(record_in)) return make_error_code(BatchErrc::malformed_record);
     if (!judge.accepts(index, shape)) return judge.fault();
     in = length_in;
@@ -131,10 +134,10 @@ Result<std::int32_t> judge_buffered(BodyStream& body, std::int32_t index, std::i
   return index;
 }
 
-}  // namespace
-
-Result<BodyFindings> validate_body(const RecordBatch& batch, const BatchRules& rules, Decompressor& decompressor,
-                                   RecordErrors& record_errors) {
+/// `headers_of(index)` reads the headers of a record. As a template argument it costs nothing without an observer.
+template <class HeadersOf>
+Result<BodyFindings> validate_records(const RecordBatch& batch, const BatchRules& rules, Decompressor& decompressor,
+                                      RecordErrors& record_errors, HeadersOf headers_of) {
   const bool compressed = batch.codec_bits() != 0;
   if (compressed) decompressor.start(batch.codec(), batch.body(), rules.decompressed_bytes_max);
   BodyStream body = compressed ? BodyStream(decompressor) : BodyStream(batch.body());
@@ -146,9 +149,9 @@ Result<BodyFindings> validate_body(const RecordBatch& batch, const BatchRules& r
     static_cast<void>(body.fetch());
     index = take_plain(body, index, count, judge);
     if (index == count) break;
-    TRY(index, judge_buffered(body, index, count, judge));
+    TRY(index, judge_buffered(body, index, count, judge, headers_of));
     if (index == count) break;
-    TRY(const RecordShape shape, read_record(body));
+    TRY(const RecordShape shape, read_record(body, headers_of(index)));
     if (!judge.accepts(index, shape)) return judge.fault();
     ++index;
   }
@@ -158,6 +161,17 @@ Result<BodyFindings> validate_body(const RecordBatch& batch, const BatchRules& r
   BodyFindings findings = judge.findings();
   findings.content_bytes = compressed ? decompressor.produced_bytes() : batch.body().size();
   return findings;
+}
+
+}  // namespace
+
+Result<BodyFindings> validate_body(const RecordBatch& batch, const BatchRules& rules, Decompressor& decompressor,
+                                   RecordErrors& record_errors) {
+  HeaderObserver* const observer = rules.header_observer;
+  const auto skip = [](std::int32_t /*index*/) { return SkipHeader{}; };
+  const auto observe = [=](std::int32_t index) { return [=](auto& in) { observer->read_header(in, index); }; };
+  return observer == nullptr ? validate_records(batch, rules, decompressor, record_errors, skip)
+                             : validate_records(batch, rules, decompressor, record_errors, observe);
 }
 
 }  // namespace braid::protocol

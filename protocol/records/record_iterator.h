@@ -64,6 +64,8 @@ class RecordIterator {
   /// None after as many records as the batch declares. Errc::malformed: a record that is none, fewer of them than
   /// declared, or bytes after the last.
   Result<std::optional<Record>> next();
+  /// The encoded records that next() has not returned yet.
+  ByteView rest() const { return rest_; }
 
  private:
   std::int64_t timestamp_of(std::int64_t delta) const;

@@ -47,12 +47,20 @@ template <class Cursor>
   pass_nullable(in);
 }
 
+struct SkipHeader {
+  template <class Cursor>
+  [[gnu::always_inline]] void operator()(Cursor& in) const {
+    pass_header(in);
+  }
+};
+
 /// Reads the record that `in` covers exactly, its length field excluded. It is well-formed only if the cursor is ok()
 /// afterwards with nothing remaining: ask well_formed().
 ///
-/// A Cursor has u8, varint, varlong, skip, fail, ok, position and remaining as RecordCursor does.
-template <class Cursor>
-[[gnu::always_inline]] inline RecordShape read_record_shape(Cursor& in) {
+/// A Cursor has u8, varint, varlong, skip, fail, ok, position and remaining as RecordCursor does. `read_header`
+/// consumes one header.
+template <class Cursor, class ReadHeader = SkipHeader>
+[[gnu::always_inline]] inline RecordShape read_record_shape(Cursor& in, ReadHeader read_header = {}) {
   RecordShape shape;
   shape.attributes = in.u8();
   shape.timestamp_delta = in.varlong();
@@ -64,7 +72,7 @@ template <class Cursor>
   shape.header_count = in.varint();
   shape.headers_begin = in.position();
   if (shape.header_count < 0) in.fail();
-  for (std::int32_t i = 0; i < shape.header_count && in.ok(); ++i) pass_header(in);
+  for (std::int32_t i = 0; i < shape.header_count && in.ok(); ++i) read_header(in);
   return shape;
 }
 

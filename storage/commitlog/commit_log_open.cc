@@ -185,7 +185,8 @@ Result<void> CommitLogStore::close() {
   const Instant now{};
   queue_write_out_.close();
   // Upkeep may append: a few rounds, until a checkpoint names the end.
-  for (int round = 0; round < 8 && (checkpointed_ != tail_.end() || kept_changed_); ++round) {
+  for (int round = 0; round < 8 && (checkpointed_ != tail_.end() || kept_changed_ || tag_backfill_.backlog() > 0);
+       ++round) {
     checkpoint_wanted_ = true;
     std::unique_ptr<Chore> chore;
     Step step = Step::kWorked;

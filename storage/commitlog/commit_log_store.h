@@ -15,6 +15,7 @@
 #include "storage/commitlog/maintenance/queue_write_out.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/maintenance/tag_backfill.h"
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
 #include "storage/commitlog/state/shard_state.h"
@@ -67,6 +68,7 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   const RecoveryReport& report() const { return report_; }
   /// Costs the same however many partitions there are. Lane.
   LogFootprint footprint() const;
+  QueueTags& queue_tags() { return tag_backfill_; }
   /// The clean stop: all is synced, a checkpoint says so, prepared blocks are given back. No other thread is in the
   /// store; nothing but the destructor follows. Without it the next open recovers.
   Result<void> close();
@@ -154,6 +156,7 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   SpaceReserve space_reserve_;
   BlockSupply blocks_;
   QueueWriteOut queue_write_out_;
+  TagBackfill tag_backfill_{state_, queues_, queue_write_out_};
   QueueRepair queue_repair_;
   DeadFiles dead_files_;
   bool is_concurrent_ = false;

@@ -44,6 +44,10 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   if (!chore && may_grow && is_concurrent_ && is_overdue) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_write_out_.next_chore();
   if (!chore) chore = queue_repair_.check_chore();
+  if (!chore) {
+    chore = tag_backfill_.next_chore();
+    if (chore) kept_changed_ = true;  // the checkpoint holds the entries that are in memory
+  }
   if (!chore && may_grow) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_repair_.rebuild_chore();
   return chore;

@@ -105,6 +105,33 @@ void ConsumeQueue::give_back() {
   taken_end_.value = kNothingTaken;
 }
 
+std::vector<std::int64_t> ConsumeQueue::copy_tags(Offset from, Offset to) const {
+  std::vector<std::int64_t> hashes;
+  if (from >= to) return hashes;
+  hashes.reserve(static_cast<std::size_t>(to.value - from.value));
+  for (std::uint32_t index = runs_.find(from); from.value + std::ssize(hashes) < to.value; ++index)
+    hashes.resize(static_cast<std::size_t>(std::min(to, end_of(index)).value - from.value), runs_[index].tag_hash);
+  return hashes;
+}
+
+void ConsumeQueue::retag(Offset first, std::span<const std::int64_t> hashes) {
+  const Offset hashes_end{first.value + std::ssize(hashes)};
+  if (hashes_end <= written_end_) return;
+  RunRing retagged;
+  for (std::uint32_t index = 0; index < runs_.size(); ++index) {
+    const QueueRun& old = runs_[index];
+    const Offset old_end = end_of(index);
+    for (QueueRun part = old; part.first < old_end;) {
+      const bool replaced = old.size_bytes > 0 && part.first >= first && part.first < hashes_end;
+      part.tag_hash = replaced ? hashes[static_cast<std::size_t>(part.first.value - first.value)] : old.tag_hash;
+      if (part.first == old.first || part.tag_hash != retagged.back().tag_hash) retagged.push_back(part);
+      if (!replaced && part.first >= first) break;
+      part.first = std::max(first, Offset{part.first.value + 1});
+    }
+  }
+  runs_ = std::move(retagged);
+}
+
 void ConsumeQueue::truncate(Offset end) {
   check(begin_ <= end && end <= end_, "a queue is cut within itself");
   while (!runs_.empty() && runs_.back().first >= end) runs_.pop_back();

@@ -95,6 +95,11 @@ class ConsumeQueue {
   /// so that a busy queue keeps its own.
   void release() { runs_.release(); }
 
+  /// The tag hashes of [from, to), which must be in memory.
+  std::vector<std::int64_t> copy_tags(Offset from, Offset to) const;
+  /// Replaces the tag hashes from `first` on, as far as they are in memory. Never reduces run_count().
+  void retag(Offset first, std::span<const std::int64_t> hashes);
+
   /// Offsets from `end` on are gone; begin() <= end <= end().
   void truncate(Offset end);
   /// Offsets below `begin` are gone; begin() <= begin <= end().

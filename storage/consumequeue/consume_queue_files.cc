@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/system/errc.hpp>
 #include <utility>
+#include <vector>
 
 #include "protocol/base/check.h"
 #include "storage/consumequeue/queue_times_format.h"
@@ -72,6 +73,25 @@ Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& u
     first = end;
   }
   return write_times(name, units);
+}
+
+Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes) {
+  while (!hashes.empty()) {
+    const UnitPlace place = place_of(first.value);
+    const auto left_in_file = static_cast<std::size_t>(file_end(place.file_number).value - first.value);
+    std::vector<QueueUnit> units(std::min({hashes.size(), kBufferUnits, left_in_file}));
+    if (read(name, first, units).has_error()) return make_error_code(StorageErrc::corrupt);
+    const MutableBytes bytes = MutableBytes(buffer_).first(units.size() * kQueueUnitBytes);
+    for (std::size_t i = 0; i < units.size(); ++i) {
+      units[i].tag_hash = hashes[i];
+      encode(units[i], bytes.subspan(i * kQueueUnitBytes).first<kQueueUnitBytes>());
+    }
+    TRY(const std::shared_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
+    TRY_DO(file->write(place.at_bytes, bytes));
+    first.value += std::ssize(units);
+    hashes = hashes.subspan(units.size());
+  }
+  return protocol::ok();
 }
 
 Result<void> ConsumeQueueFiles::read(const QueueName& name, Offset from, std::span<QueueUnit> into) {

@@ -40,6 +40,9 @@ class ConsumeQueueFiles {
   /// stale: it is removed first, with all its queues.
   Result<void> write(const QueueName& name, const QueueWrite& units);
 
+  /// Replaces the tag hashes of units that are in the files. Fails with corrupt if those cannot be read.
+  Result<void> write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes);
+
   /// Fills `into` from `from` on; the caller knows that all these units are in the files. StorageErrc::corrupt when one
   /// is not there, or is no locator of an entry: that queue has to be rebuilt.
   Result<void> read(const QueueName& name, Offset from, std::span<QueueUnit> into);

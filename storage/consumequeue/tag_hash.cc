@@ -48,8 +48,8 @@ Decoded decode_first(std::string_view text) {
 
 }  // namespace
 
-std::int64_t tag_hash(std::string_view tag) {
-  std::uint32_t hash = 0;
+std::int64_t tag_hash(std::string_view tag, std::int64_t prefix_hash) {
+  auto hash = static_cast<std::uint32_t>(prefix_hash);
   const auto add = [&](char32_t unit) { hash = 31 * hash + static_cast<std::uint32_t>(unit); };
   while (!tag.empty()) {
     const Decoded next = decode_first(tag);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/base/printable.h"
+#include "protocol/records/record_scanner.h"
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/consumequeue/queue_times_format.h"
 #include "storage/consumequeue/topic_directory.h"
@@ -94,16 +95,31 @@ bool QueueVerification::check_owner(const ShardPartition& partition, Findings& f
   return false;
 }
 
+bool QueueVerification::may_have_tags(const QueueUnit& unit) {
+  LogScan scan = source_.scan(files_);
+  const LogScan::Found found = scan.at(LogPosition{unit.position});
+  if (found.verdict != LogScan::Verdict::kEntry) return true;  // the check of the log reports it
+  const protocol::RecordBatch batch(payload_of(found.header, found.entry));
+  bool has_headers = false;
+  const auto scanned = protocol::RecordScanner().for_each(batch, [&](const protocol::Record& record, ByteView) {
+    has_headers = record.headers.left() > 0;
+    return !has_headers;
+  });
+  return batch.control() || (scanned.has_value() && has_headers);
+}
+
 void QueueVerification::check_units(const ShardPartition& partition, Findings& findings) {
   const ConsumeQueue& queue = partition.queue;
   const PartitionIdentity& identity = *partition.identity;
   protocol::Bytes chunk(static_cast<std::size_t>(kVerifiedChunkUnits) * kQueueUnitBytes);
   Offset run_begin = queue.begin();
   QueueUnit run;
+  bool keeps_tags = partition.indexing != 0;
   const auto end_run = [&](Offset end) {
     if (run_begin >= end) return;
     std::string what = entry_fault(identity, run_begin, end, run);
-    if (what.empty() && partition.indexing == 0 && run.tag_hash != 0)
+    if (what.empty() && !keeps_tags && run.tag_hash != 0) keeps_tags = may_have_tags(run);
+    if (what.empty() && !keeps_tags && run.tag_hash != 0)
       what = "tag hash " + number(run.tag_hash) + ", and this partition keeps no tags";
     if (what.empty()) return;
     const UnitPlace place = place_of(run_begin.value);
@@ -124,7 +140,7 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
     for (std::int64_t i = 0; i < there; ++i, ++at.value) {
       const QueueUnit unit =
           decode(ByteView(chunk).subspan(static_cast<std::size_t>(i) * kQueueUnitBytes).first<kQueueUnitBytes>());
-      const bool same_tag = partition.indexing != 0 || unit.tag_hash == run.tag_hash;
+      const bool same_tag = keeps_tags || unit.tag_hash == run.tag_hash;
       if (same(unit, run) && same_tag && at > run_begin) continue;
       end_run(at);
       run_begin = at;

@@ -40,6 +40,8 @@ class QueueVerification {
 
   Findings check_queue(const ShardPartition& partition);
   void check_again(const ShardPartition& partition, Findings first);
+  /// Whether the batch has a header that tag.header may name now, or may have named earlier.
+  bool may_have_tags(const QueueUnit& unit);
   void check_units(const ShardPartition& partition, Findings& findings);
   void check_times(const ShardPartition& partition, Findings& findings);
   void check_memory(const ShardPartition& partition, Findings& findings);

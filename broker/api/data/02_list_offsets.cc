@@ -132,7 +132,7 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<ListOffsetsResponse::ListOffsetsTopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
-    const TopicImage* const named = image->find(topics[i].name);
+    const TopicImage* const named = image->find_stored(topics[i].name);
     for (const Asked& asked : topics[i].partitions) {
       if (twice.contains({topics[i].name, asked.partition_index})) {
         if (seen.erase({topics[i].name, asked.partition_index}) == 0) continue;  // it has its answer

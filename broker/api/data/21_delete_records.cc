@@ -46,6 +46,10 @@ void refuse(Told& told, ErrorCode why) {
 boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked asked) {
   Cut cut;
   cut.told.partition_index = asked.partition_index;
+  if (topic != nullptr && topic->settings->view) {
+    refuse(cut.told, ErrorCode::kPolicyViolation);
+    co_return cut;
+  }
   Offset start{asked.offset};
   bool decided = false;
   while (true) {

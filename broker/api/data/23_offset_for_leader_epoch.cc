@@ -54,7 +54,7 @@ boost::asio::awaitable<void> find_epochs(Node& node,
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
-    const TopicImage* const topic = image->find(topics[i].topic);
+    const TopicImage* const topic = image->find_stored(topics[i].topic);
     for (const Asked& asked : topics[i].partitions) told[i].push_back(look_up(node.shard, topic, asked));
     answers.push_back({topics[i].topic, told[i]});
   }

@@ -51,7 +51,7 @@ boost::asio::awaitable<void> describe_all(Node& node, std::unique_ptr<KeptReques
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<DescribeProducersResponse::TopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
-    const TopicImage* const topic = image->find(topics[i].name);
+    const TopicImage* const topic = image->find_stored(topics[i].name);
     for (const std::int32_t index : topics[i].partition_indexes)
       told[i].push_back(describe(node, topic, index, request->arena));
     answers.push_back({topics[i].name, told[i]});

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/api/error_map.h"
+#include "broker/indexing/view_read.h"
 #include "broker/limits.h"
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/limits.h"
@@ -54,12 +55,15 @@ void FetchRun::look() {
 }
 
 void FetchRun::resolve(FetchedPartition& partition) const {
+  if (partition.view_settings) partition.detach();  // the view may have been altered or deleted
   if (partition.partition() != nullptr) return;
   const FetchKey& key = partition.key();
   const auto image = node_.metadata.image();
   const TopicImage* const topic = session_->by_id() ? image->find(key.topic) : image->find(key.name);
   if (topic == nullptr) return;  // the shard may have it, for the broker alone
-  if (Partition* const found = node_.shard.find(topic->id, key.partition)) partition.attach(*found);
+  if (topic->settings->view) partition.view_settings = topic->settings;
+  if (Partition* const found = node_.shard.find(image->stored_topic(*topic).id, key.partition))
+    partition.attach(*found);
 }
 
 FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
@@ -80,6 +84,8 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   if (found.diverging.epoch < 0 && of.position.from < partition->high_watermark())
     found.read =
         reader_.add(*partition, of.position.from, static_cast<std::size_t>(std::max(0, of.position.bytes_max)));
+  if (found.read && of.view_settings)
+    reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.committed_only));
   return found;
 }
 

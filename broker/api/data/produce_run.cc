@@ -10,6 +10,7 @@
 #include "protocol/records/recompression.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
+#include "storage/index/record_tag.h"
 
 namespace braid::broker {
 namespace {
@@ -192,7 +193,14 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
   if (acks != kAcksNone && acks != kAcksLeader && acks != kAcksAll) return part.refuse(ErrorCode::kInvalidRequiredAcks);
   if (is_internal_topic(part.image->name) && !from_admin_) return part.refuse(ErrorCode::kInvalidTopicException);
   const TopicSettings& settings = *part.image->settings;
+  if (settings.view) {
+    part.error_message = arena_->copy("Topic '" + part.image->name + "' is a read-only view. Produce to its source '" +
+                                      settings.view->source + "'.");
+    return part.refuse(ErrorCode::kInvalidTopicException);
+  }
   protocol::BatchRules rules = settings.rules;
+  storage::TagHashCollector tags(settings.tag_header);
+  if (!settings.tag_header.empty()) rules.header_observer = &tags;
   rules.now = now_;
   rules.zstd_allowed = head_.version >= kZstdFrom;
   const auto& data = request_->topic_data[part.topic].partition_data[part.place];
@@ -208,6 +216,7 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
     return;
   }
   if (is_transactional(part.batch)) return part.refuse(ErrorCode::kInvalidTxnState);  // there are no transactions yet
+  if (rules.header_observer != nullptr) part.tag_hashes = tag_hashes_.emplace_back(tags.finish(valid->record_count));
   settle_timestamps(part.batch, *valid, rules);
   if (rules.timestamp_type == protocol::TimestampType::kLogAppendTime) part.log_append_time_ms = now_.milliseconds;
   if (settings.recompression) recompress(part, settings, tools);
@@ -272,7 +281,7 @@ void ProduceRun::count() const {
 void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
   Partition* const partition = part.partition = find_partition(part);
   if (partition == nullptr) return part.refuse(ErrorCode::kUnknownTopicOrPartition);  // deleted, or being created
-  const auto stored = appender.append(*partition, part.batch);
+  const auto stored = appender.append(*partition, part.batch, part.tag_hashes);
   if (stored.has_error()) return part.refuse(to_kafka(stored.error()));
   part.base_offset = stored->base.value;
   part.log_append_time_ms = stored->original_timestamp.value_or(part.log_append_time_ms);

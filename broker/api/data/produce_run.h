@@ -29,6 +29,7 @@ struct ProducePart {
   const TopicImage* image = nullptr;
   Partition* partition = nullptr;  // once it was looked for; within a turn of the lane
   protocol::MutableBytes batch;
+  std::span<const std::int64_t> tag_hashes;  // one per record, or none
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
   boost::system::error_code fault;  // of the batch, as it was found; unset: none
   std::string_view error_message;   // empty: none
@@ -83,6 +84,7 @@ class ProduceRun {
   protocol::Arena* arena_;
   std::span<ProducePart> parts_;
   std::vector<protocol::Bytes> recompressed_;
+  std::vector<std::vector<std::int64_t>> tag_hashes_;
   protocol::WallTime now_;
 };
 

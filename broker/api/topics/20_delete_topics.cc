@@ -9,8 +9,10 @@
 // - Answered when the removal is durable; produces, and fetches that wait, get an error from then on.
 #include "broker/api/handlers.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <utility>
@@ -118,7 +120,16 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
              version < kDeletionDisabledFrom ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
              "Topic deletion is disabled.");
   }
-  const auto remove_it = [&](std::size_t i) { return remove(node, wishes[i], request->arena, outcomes[i]); };
+  // Views go first, so that one request can delete them together with their source.
+  std::vector<std::size_t> order(wishes.size());
+  std::iota(order.begin(), order.end(), std::size_t{0});
+  std::ranges::partition(order, [&](std::size_t i) {
+    const TopicImage* const topic = wishes[i].name ? image->find(*wishes[i].name) : image->find(wishes[i].id);
+    return topic != nullptr && topic->settings->view;
+  });
+  const auto remove_it = [&](std::size_t i) {
+    return remove(node, wishes[order[i]], request->arena, outcomes[order[i]]);
+  };
   if (enabled) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
   DeleteTopicsResponse response;
   response.responses = outcomes;

@@ -1,0 +1,125 @@
+#include "broker/indexing/index_catalog.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/partition/epoch_end.h"
+#include "storage/consumequeue/tag_hash.h"
+
+namespace braid::broker {
+
+using storage::IndexedId;
+using storage::IndexedPartition;
+using storage::Offset;
+
+bool is_truncated(const Shard& shard, const Partition& partition, const IndexedPartition& state) {
+  const EpochEnd end = find_epoch_end(shard.view(partition), partition.leader_epoch().value, state.epoch.value);
+  return end.end_offset < state.ends().end.value;
+}
+
+IndexCatalog::IndexCatalog(Shard& shard, storage::QueueTags* tags, const storage::IndexCheckpoint& checkpoint)
+    : shard_(shard), tags_(tags), last_queue_id_(checkpoint.last_queue_id) {
+  for (const auto& [id, state] : checkpoint.partitions) {
+    Entry& entry = entries_[id] = {state};
+    // Recovery loses the hashes at the end of a ConsumeQueue, and a rebuild those from its beginning.
+    if (state->checksums)
+      entry.suspects = {Offset{state->checksums->covered.end.value - 1}, state->checksums->covered.begin};
+  }
+}
+
+IndexCatalog::Entry* IndexCatalog::find(const Partition& partition) {
+  const auto found = entries_.find({partition.topic().id, storage::QueueId{partition.place().index}});
+  return found == entries_.end() || is_truncated(shard_, partition, *found->second.state) ? nullptr : &found->second;
+}
+
+void IndexCatalog::configure(const MetadataImage& image) {
+  auto before = std::exchange(wanted_, {});
+  for (const auto& view : image.views) {
+    if (!view->settings->view->uses_queues) continue;
+    for (const std::string& tag : view->settings->view->tags)
+      wanted_[image.stored_topic(*view).id].queue_hashes.insert(storage::tag_hash(tag));
+  }
+  const auto empty = std::make_shared<const IndexedPartition>();
+  for (const auto& topic : image.by_id) {
+    const TopicSettings& settings = *topic->settings;
+    const bool has_hashes = tags_ != nullptr && !settings.tag_header.empty();
+    if (!settings.indexes_keys && !has_hashes && !wanted_.contains(topic->id)) continue;
+    Wanted& wanted = wanted_[topic->id];
+    wanted.keys = settings.indexes_keys;
+    wanted.tag_header = settings.tag_header;
+    const bool differs = wanted != before[topic->id];
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      Entry& entry = entries_.try_emplace({topic->id, storage::QueueId{index}}, Entry{empty}).first->second;
+      entry.outdated = entry.outdated || differs;
+    }
+  }
+  if (std::erase_if(entries_, [&](const auto& entry) { return !wanted_.contains(entry.first.topic); }) > 0)
+    changed_ = true;
+}
+
+const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
+  const Partition* const partition = shard_.find(id.topic, id.queue.value);
+  if (partition == nullptr) return nullptr;
+  const IndexedPartition& old = *entry.state;
+  const Offset start = shard_.view(*partition).start;
+  const Offset hashes_start = tags_ == nullptr ? start : tags_->offsets(id.topic, id.queue).begin;
+  const bool truncated = is_truncated(shard_, *partition, old) || start < old.start;
+  const bool moved = start != old.start || (old.checksums && old.checksums->covered.begin < hashes_start);
+  if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == partition->leader_epoch())
+    return partition;
+
+  IndexedPartition state = truncated ? IndexedPartition{} : old;
+  if (entry.queues_corrupt) state.queues.clear();
+  entry.outdated = entry.queues_corrupt = false;
+  apply(wanted_.at(id.topic), state);
+  state.epoch = partition->leader_epoch();
+  state.expire(start);
+  if (state.checksums) state.checksums->expire(hashes_start);
+  update(entry, std::move(state));
+  return partition;
+}
+
+void IndexCatalog::apply(const Wanted& wanted, IndexedPartition& state) {
+  state.keys_end = wanted.keys ? std::optional(state.keys_end.value_or(Offset{})) : std::nullopt;
+  const bool retagged = std::exchange(state.tag_header, wanted.tag_header) != wanted.tag_header;
+  if (retagged || tags_ == nullptr) state.checksums.reset();
+  if (!state.checksums && tags_ != nullptr && !wanted.tag_header.empty()) state.checksums.emplace();
+  std::erase_if(state.queues,
+                [&](const storage::TagQueue& queue) { return retagged || !wanted.queue_hashes.contains(queue.hash); });
+  for (const std::int64_t hash : wanted.queue_hashes) {
+    if (std::ranges::find(state.queues, hash, &storage::TagQueue::hash) == state.queues.end())
+      state.queues.push_back({hash, ++last_queue_id_, Offset{}});
+  }
+}
+
+void IndexCatalog::update(Entry& entry, IndexedPartition state) {
+  entry.state = std::make_shared<const IndexedPartition>(std::move(state));
+  changed_ = true;
+}
+
+void IndexCatalog::forget_keys() {
+  for (auto& [id, entry] : entries_) {
+    IndexedPartition state = *entry.state;
+    if (state.keys_end) state.keys_end = state.start;
+    update(entry, std::move(state));
+  }
+}
+
+storage::IndexCheckpoint IndexCatalog::take_checkpoint() {
+  storage::IndexCheckpoint checkpoint{last_queue_id_};
+  for (const auto& [id, entry] : entries_) checkpoint.partitions.emplace(id, entry.state);
+  changed_ = false;
+  return checkpoint;
+}
+
+std::size_t IndexCatalog::backlog() const {
+  std::size_t offsets = 0;
+  for (const auto& [id, entry] : entries_) {
+    if (const Partition* const partition = shard_.find(id.topic, id.queue.value))
+      offsets += storage::OffsetSpan{entry.state->ends().begin, partition->high_watermark()}.size();
+  }
+  return offsets;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/metadata/image.h"
+#include "broker/partition/shard.h"
+#include "storage/index/index_checkpoint.h"
+#include "storage/index/queue_tags.h"
+
+namespace braid::broker {
+
+/// Which partitions are indexed, and how far. It follows topic configurations, log starts and truncations, and does no
+/// I/O. Belongs to the lane.
+class IndexCatalog {
+ public:
+  struct Entry {
+    std::shared_ptr<const storage::IndexedPartition> state;  // replaced, never changed: readers share it
+    std::vector<storage::Offset> suspects = {};              // pages of tag hashes to verify
+    bool queues_corrupt = false;
+    bool outdated = true;  // the configuration may have changed
+    protocol::Instant retry_at = {};
+  };
+
+  /// The shard and `tags`, which may be null, must outlive this object.
+  IndexCatalog(Shard& shard, storage::QueueTags* tags, const storage::IndexCheckpoint& checkpoint);
+
+  std::map<storage::IndexedId, Entry>& entries() { return entries_; }
+  /// Null unless the partition has indexes that agree with its log.
+  Entry* find(const Partition& partition);
+
+  /// Adds and removes entries.
+  void configure(const MetadataImage& image);
+  /// Adapts the entry to its partition, which it returns. Null while that is being created or deleted.
+  const Partition* refresh(const storage::IndexedId& id, Entry& entry);
+  void update(Entry& entry, storage::IndexedPartition state);
+  /// Makes all keys be indexed again.
+  void forget_keys();
+
+  /// Whether there is a change since the last take_checkpoint().
+  bool changed() const { return changed_; }
+  void mark_changed() { changed_ = true; }
+  storage::IndexCheckpoint take_checkpoint();
+  /// The number of offsets that are not indexed yet.
+  std::size_t backlog() const;
+
+ private:
+  struct Wanted {
+    bool keys = false;
+    std::string tag_header;
+    std::set<std::int64_t> queue_hashes;
+    bool operator==(const Wanted&) const = default;
+  };
+
+  void apply(const Wanted& wanted, storage::IndexedPartition& state);
+
+  Shard& shard_;
+  storage::QueueTags* const tags_;
+  std::map<storage::TopicId, Wanted> wanted_;
+  std::map<storage::IndexedId, Entry> entries_;
+  std::int64_t last_queue_id_;
+  bool changed_ = false;
+};
+
+/// Whether records that `state` covers were removed from the end of the partition.
+bool is_truncated(const Shard& shard, const Partition& partition, const storage::IndexedPartition& state);
+
+}  // namespace braid::broker

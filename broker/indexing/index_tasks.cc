@@ -1,0 +1,113 @@
+#include "broker/indexing/index_tasks.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/indexing/limits.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::Result;
+using storage::Offset;
+using storage::OffsetSpan;
+
+/// Extends the indexes that are furthest behind, and corrects the ConsumeQueue's tag hashes where they differ.
+class IndexRecords final : public IndexTask {
+ public:
+  IndexRecords(const IndexTaskContext& context, std::string topic_name, storage::ReadPlan plan, OffsetSpan span)
+      : context_(context),
+        topic_name_(std::move(topic_name)),
+        plan_(std::move(plan)),
+        span_(span),
+        state_(*context.entry.state) {
+    if (state_.checksums) unverified_ = {state_.checksums->covered.end, span.end};
+    if (!unverified_.empty()) read_hashes_ = context.tags->plan_read(context.id.topic, context.id.queue, unverified_);
+  }
+
+  Result<void> run() override {
+    TRY(const storage::ReadBatches read, context_.shard.read(plan_));
+    if (!read.batches.empty())
+      span_.end = std::min(span_.end, Offset{protocol::RecordBatch(read.batches.back()).next_offset()});
+    TRY(const auto hashes, context_.writer.add({context_.id, topic_name_, span_, read.batches}, state_));
+    const auto expected = std::span(hashes).last(unverified_.within(span_).size());
+    if (expected.empty()) return protocol::ok();
+    const auto stored = read_hashes_();
+    if (stored.has_error() || !std::ranges::equal(expected, std::span(*stored).first(expected.size())))
+      corrections_.assign(expected.begin(), expected.end());
+    return protocol::ok();
+  }
+
+  void finish() override {
+    context_.catalog.update(context_.entry, std::move(state_));
+    if (!corrections_.empty())
+      context_.tags->rewrite(context_.id.topic, context_.id.queue, unverified_.begin, std::move(corrections_));
+  }
+
+ private:
+  const IndexTaskContext context_;
+  const std::string topic_name_;
+  const storage::ReadPlan plan_;
+  OffsetSpan span_;
+  storage::IndexedPartition state_;
+  OffsetSpan unverified_;
+  storage::QueueTags::Read read_hashes_;
+  std::vector<std::int64_t> corrections_;
+};
+
+/// If a page of tag hashes is wrong, restarts the backfill there and has the page before it verified as well.
+class VerifyHashes final : public IndexTask {
+ public:
+  VerifyHashes(const IndexTaskContext& context, OffsetSpan page)
+      : context_(context), page_(page), read_(context.tags->plan_read(context.id.topic, context.id.queue, page)) {}
+
+  Result<void> run() override {
+    const auto stored = read_();
+    intact_ = stored.has_value() && context_.entry.state->checksums->matches(page_, *stored);
+    return protocol::ok();
+  }
+
+  void finish() override {
+    if (intact_) return;
+    storage::IndexedPartition state = *context_.entry.state;
+    state.checksums->roll_back(page_.begin);
+    // Including the partly deleted first page, which has no checksum.
+    if (state.checksums->pages.empty()) state.checksums.emplace().expire(state.start);
+    context_.catalog.update(context_.entry, std::move(state));
+    context_.entry.suspects.emplace_back(page_.begin.value - 1);
+  }
+
+ private:
+  const IndexTaskContext context_;
+  const OffsetSpan page_;
+  const storage::QueueTags::Read read_;
+  bool intact_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<IndexTask> next_index_task(const IndexTaskContext& context, const Partition& partition) {
+  const storage::IndexedPartition& state = *context.entry.state;
+  std::vector<Offset>& suspects = context.entry.suspects;
+  while (state.checksums && !suspects.empty() && context.tags->backlog() == 0) {
+    const OffsetSpan page = state.checksums->page_of(suspects.back());
+    suspects.pop_back();
+    if (!page.empty()) return std::make_unique<VerifyHashes>(context, page);
+  }
+
+  OffsetSpan span{state.ends().begin, partition.high_watermark()};
+  if (span.empty() || (state.checksums && context.tags->backlog() >= kTagBacklogMax)) return nullptr;
+  const storage::PartitionView view = context.shard.view(partition);
+  const std::int64_t record_bytes = 1 + view.size_bytes / (view.end.value - view.start.value);
+  span.end.value =
+      std::min(span.end.value, span.begin.value + std::min(1 + kIndexStepBytes / record_bytes, kIndexStepOffsetsMax));
+  auto plan = context.shard.plan_read(partition, {span.begin, span.end, 2 * kIndexStepBytes});
+  if (plan.has_error()) return nullptr;  // the log start is moving, which a later refresh sees
+  return std::make_unique<IndexRecords>(context, partition.topic().name, *std::move(plan), span);
+}
+
+}  // namespace braid::broker

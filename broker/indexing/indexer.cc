@@ -1,0 +1,171 @@
+#include "broker/indexing/indexer.h"
+
+#include <boost/asio/post.hpp>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "broker/indexing/limits.h"
+#include "broker/logging/log.h"
+#include "storage/errors.h"
+#include "storage/index/key_lookup.h"
+
+namespace braid::broker {
+
+class Indexer::Commit final : public IndexTask {
+ public:
+  explicit Commit(Indexer& indexer) : indexer_(indexer), checkpoint_(indexer.catalog_->take_checkpoint()) {}
+
+  protocol::Result<void> run() override { return indexer_.writer_->commit(checkpoint_); }
+  void finish() override {
+    indexer_.committed_ = std::make_shared<const storage::IndexCheckpoint>(std::move(checkpoint_));
+  }
+
+ private:
+  Indexer& indexer_;
+  storage::IndexCheckpoint checkpoint_;
+};
+
+void Indexer::start(storage::FileSystem& directory, storage::QueueTags* tags) {
+  files_ = &directory;
+  tags_ = tags;
+  auto loaded = storage::load_index_checkpoint(directory);
+  const bool is_lost = loaded.has_error();
+  if (is_lost) {
+    log(LogLevel::kWarning, "index", "cannot read index.checkpoint; rebuilding the indexes",
+        {{"error", loaded.error().message()}});
+    loaded = storage::IndexCheckpoint{};
+  }
+  committed_ = std::make_shared<const storage::IndexCheckpoint>(*std::move(loaded));
+  catalog_.emplace(shard_, tags, *committed_);
+  if (is_lost) catalog_->mark_changed();
+  writer_.emplace(directory, shard_.clock(), committed_->files);
+  if (storage::check_index_files(directory, *committed_).has_error()) corrupt_ = committed_;
+  committed_at_ = shard_.clock().now();
+  step();
+}
+
+void Indexer::stop() {
+  if (!catalog_) return;
+  timer_.cancel();
+  if (thread_) thread_->stop();
+  if (task_ == nullptr) {
+    follow_changes();
+    task_ = next_partition_task();
+  }
+  const protocol::Instant deadline = shard_.clock().now() + kIndexShutdownMax;
+  while (task_ != nullptr) {
+    if (!outcome_) outcome_ = task_->run();
+    finish_task();
+    follow_changes();
+    if (shard_.clock().now() < deadline) task_ = next_partition_task();
+  }
+}
+
+void Indexer::close() {
+  if (!catalog_ || !catalog_->changed()) return;
+  task_ = std::make_unique<Commit>(*this);
+  outcome_ = task_->run();
+  finish_task();
+}
+
+void Indexer::step() {
+  if (shard_.failed()) return;
+  follow_changes();
+  task_ = commit_is_due() ? next_commit() : next_partition_task();
+  if (task_ == nullptr) {
+    const bool is_busy = awaited_sync_ || shard_.clock().now() - worked_at_ < kIndexIdlePause;
+    timer_.expires_after(is_busy ? kIndexBusyPause : kIndexIdlePause);
+    timer_.async_wait([this](const boost::system::error_code& cancelled) {
+      if (!cancelled) step();
+    });
+    return;
+  }
+  if (!thread_) thread_.emplace(1);
+  thread_->run([this] {
+    outcome_ = task_->run();
+    boost::asio::post(shard_.lane().loop(), [this] {
+      finish_task();
+      step();
+    });
+  });
+}
+
+void Indexer::finish_task() {
+  const std::unique_ptr<IndexTask> task = std::move(task_);
+  const protocol::Result<void> outcome = *std::exchange(outcome_, std::nullopt);
+  IndexCatalog::Entry* const entry = std::exchange(task_entry_, nullptr);
+  const protocol::Instant now = shard_.clock().now();
+  (entry == nullptr ? committed_at_ : worked_at_) = now;
+  if (outcome.has_value()) return task->finish();
+
+  using enum storage::StorageErrc;
+  const auto is = [&](storage::StorageErrc code) { return outcome.error() == make_error_code(code); };
+  const bool is_transient = is(stale_read) || is(offset_out_of_range) || is(not_yet);
+  if (entry == nullptr) {
+    catalog_->mark_changed();
+    committed_at_ += kIndexRetryPause;
+  } else {
+    entry->retry_at = now + (is_transient ? kIndexIdlePause : kIndexRetryPause);
+  }
+  if (is_transient || !error_rate_.admit(now)) return;
+  const std::string subject =
+      entry == nullptr ? "write the index checkpoint"
+                       : "index " + image_->find(cursor_.topic)->name + "-" + std::to_string(cursor_.queue.value);
+  log(LogLevel::kWarning, "index", "cannot " + subject + "; views and look-ups scan until a retry succeeds",
+      {{"error", outcome.error().message()}});
+}
+
+void Indexer::follow_changes() {
+  if (auto image = metadata_.image(); image != image_) {
+    image_ = std::move(image);
+    catalog_->configure(*image_);
+  }
+  if (const auto reported = std::exchange(corrupt_, nullptr); reported != nullptr && reported == committed_) {
+    log(LogLevel::kWarning, "index", "an IndexFile is missing or corrupt; rebuilding the key index");
+    committed_ = nullptr;
+    catalog_->forget_keys();
+    writer_.emplace(*files_, shard_.clock(), std::vector<storage::IndexFileInfo>{});
+  }
+}
+
+bool Indexer::commit_is_due() const {
+  const protocol::Instant now = shard_.clock().now();
+  const bool is_idle = now - worked_at_ >= kIndexIdlePause;
+  return catalog_->changed() && now - committed_at_ >= (is_idle ? kIndexIdleCommitInterval : kIndexBusyCommitInterval);
+}
+
+// With flush.mode=async a power loss can give indexed offsets to other records, so the log is synced first.
+std::unique_ptr<IndexTask> Indexer::next_commit() {
+  const storage::Progress progress = shard_.store().progress();
+  if (!awaited_sync_) awaited_sync_ = progress.written;
+  if (progress.synced < *awaited_sync_) {
+    shard_.store().request_sync();
+    shard_.tell_writer_soon();
+    return nullptr;
+  }
+  awaited_sync_.reset();
+  if (const std::size_t backlog = catalog_->backlog(); backlog >= kIndexProgressOffsetsMin)
+    log(LogLevel::kInfo, "index", "indexing", {{"remaining_offsets", std::to_string(backlog)}});
+  return std::make_unique<Commit>(*this);
+}
+
+std::unique_ptr<IndexTask> Indexer::next_partition_task() {
+  auto& entries = catalog_->entries();
+  const protocol::Instant now = shard_.clock().now();
+  auto next = entries.upper_bound(cursor_);
+  for (std::size_t left = entries.size(); left > 0; --left, ++next) {
+    if (next == entries.end()) next = entries.begin();
+    auto& [id, entry] = *next;
+    const Partition* const partition = catalog_->refresh(id, entry);
+    if (partition == nullptr || now < entry.retry_at) continue;
+    if (auto task = next_index_task({shard_, tags_, *writer_, *catalog_, id, entry}, *partition)) {
+      cursor_ = id;
+      task_entry_ = &entry;
+      return task;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "broker/indexing/index_catalog.h"
+#include "broker/indexing/index_tasks.h"
+#include "broker/logging/log_rate.h"
+#include "broker/metadata/metadata_log.h"
+#include "broker/runtime/workers.h"
+
+namespace braid::broker {
+
+/// Builds the tag queues and the key index, and backfills tag hashes, from ordinary reads on a thread of its own. No
+/// request waits for it, and no answer depends on it: readers scan what it has not reached. docs/decisions/indexing.md
+/// gives the reasons. Belongs to the lane.
+class Indexer {
+ public:
+  /// All arguments must outlive this object.
+  Indexer(Shard& shard, MetadataLog& metadata, Workers& workers)
+      : shard_(shard), metadata_(metadata), workers_(workers), timer_(shard.lane().loop()) {}
+
+  /// Loads the checkpoint from the shard's directory and starts indexing. `tags` is null without ConsumeQueues.
+  void start(storage::FileSystem& directory, storage::QueueTags* tags);
+  /// Indexes what is left, for at most kIndexShutdownMax. The loops have stopped, and the store is still open.
+  void stop();
+  /// Writes the last checkpoint. The store was closed successfully, so all indexed records are durable.
+  void close();
+
+  // -- for readers
+
+  Shard& shard() { return shard_; }
+  MetadataLog& metadata() { return metadata_; }
+  Workers& workers() { return workers_; }
+  /// Null before start().
+  storage::FileSystem* files() { return files_; }
+  storage::QueueTags* queue_tags() { return tags_; }
+  /// Null if the partition has no index. Valid until the caller suspends.
+  IndexCatalog::Entry* find(const Partition& partition) { return catalog_ ? catalog_->find(partition) : nullptr; }
+  /// The last checkpoint, which says what can be looked up in the IndexFiles. May be null.
+  std::shared_ptr<const storage::IndexCheckpoint> committed() const { return committed_; }
+  /// Rebuilds the key index, unless the failed look-up used an outdated checkpoint.
+  void report_corrupt_keys(std::shared_ptr<const storage::IndexCheckpoint> used) { corrupt_ = std::move(used); }
+
+ private:
+  class Commit;
+
+  void step();
+  void finish_task();
+  void follow_changes();
+  bool commit_is_due() const;
+  std::unique_ptr<IndexTask> next_commit();
+  std::unique_ptr<IndexTask> next_partition_task();
+
+  Shard& shard_;
+  MetadataLog& metadata_;
+  Workers& workers_;
+  boost::asio::steady_timer timer_;
+  storage::FileSystem* files_ = nullptr;
+  storage::QueueTags* tags_ = nullptr;
+  std::shared_ptr<const MetadataImage> image_;
+  std::optional<IndexCatalog> catalog_;
+  std::shared_ptr<const storage::IndexCheckpoint> committed_;
+  std::shared_ptr<const storage::IndexCheckpoint> corrupt_;
+  storage::IndexedId cursor_;                         // partitions take turns
+  IndexCatalog::Entry* task_entry_ = nullptr;         // null during a commit
+  std::optional<storage::LogPosition> awaited_sync_;  // the next commit waits for it
+  protocol::Instant worked_at_;
+  protocol::Instant committed_at_;
+  LogRate error_rate_;
+
+  // These belong to the indexer's thread while a task runs.
+  std::optional<storage::IndexWriter> writer_;
+  std::unique_ptr<IndexTask> task_;
+  std::optional<protocol::Result<void>> outcome_;
+
+  std::optional<Workers> thread_;  // started by the first task; last, so that it ends first
+};
+
+}  // namespace braid::broker

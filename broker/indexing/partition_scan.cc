@@ -1,0 +1,138 @@
+#include "broker/indexing/partition_scan.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "broker/indexing/limits.h"
+#include "broker/logging/log.h"
+#include "storage/errors.h"
+#include "storage/index/limits.h"
+
+namespace braid::broker {
+
+using protocol::Result;
+using storage::Offset;
+using storage::OffsetSpan;
+
+boost::asio::awaitable<Result<void>> PartitionScan::run() {
+  Shard& shard = indexer_.shard();
+  Result<void> outcome = protocol::ok();
+  const auto read = [&] { outcome = read_round(); };
+  while (next_ < options_.span.end && !stopped_ && outcome.has_value()) {
+    const Result<Query> query = plan_query();
+    if (query.has_error()) co_return query.error();
+    if (*query) co_await indexer_.workers().finish(shard.lane().loop(), *query);
+    outcome = plan_reads();
+    if (outcome.has_error()) break;
+    if (plans_.empty()) {
+      next_ = candidates_.end;
+    } else {
+      co_await indexer_.workers().finish(shard.lane().loop(), read);
+    }
+    if (shard.clock().now() >= options_.deadline) break;
+  }
+  co_return outcome;
+}
+
+Result<const Partition*> PartitionScan::partition() const {
+  const Partition* const found = indexer_.shard().find(options_.id.topic, options_.id.queue.value);
+  if (found == nullptr) return make_error_code(storage::StorageErrc::unknown_partition);
+  if (next_ < indexer_.shard().view(*found).start) return make_error_code(storage::StorageErrc::offset_out_of_range);
+  return found;
+}
+
+Result<PartitionScan::Query> PartitionScan::plan_query() {
+  TRY(const Partition* const scanned, partition());
+  const OffsetSpan rest{next_, options_.span.end};
+  if (options_.keys != nullptr && options_.keys->indexed()) {
+    candidates_ = options_.keys->candidates(options_.id.queue, rest);
+    used_index_ = true;
+    return Query();
+  }
+  candidates_ = storage::Candidates::all(rest);
+  if (options_.tags == nullptr || rest.size() < kScanIndexedOffsetsMin) return Query();
+  const IndexCatalog::Entry* const entry = indexer_.find(*scanned);
+  if (entry == nullptr || entry->state->tag_header != options_.tags->header || next_ < entry->state->start)
+    return Query();
+  if (options_.uses_queues && !entry->queues_corrupt) {
+    if (Query query = query_queues(entry->state)) return query;
+  }
+  return query_hashes(entry->state);
+}
+
+PartitionScan::Query PartitionScan::query_queues(const State& state) {
+  std::vector<storage::TagQueue> queues;
+  for (const std::int64_t hash : options_.tags->hashes()) {
+    const auto queue = std::ranges::find(state->queues, hash, &storage::TagQueue::hash);
+    if (queue == state->queues.end() || queue->end <= next_) return {};
+    queues.push_back(*queue);
+  }
+  return [this, wanted = std::move(queues)] {
+    auto found = storage::find_in_tag_queues(*indexer_.files(), wanted, {next_, options_.span.end});
+    queue_error_ = found.error();
+    if (found.has_error()) return;
+    candidates_ = *std::move(found);
+    used_index_ = true;
+  };
+}
+
+PartitionScan::Query PartitionScan::query_hashes(const State& state) {
+  storage::QueueTags* const tags = indexer_.queue_tags();
+  if (tags == nullptr || !state->checksums) return {};
+  const storage::TagChecksums& checksums = *state->checksums;
+  const OffsetSpan first_page = checksums.page_of(next_);
+  const Offset limit{first_page.end.value + (kScanPagesMax - 1) * storage::kTagPageOffsets};
+  const OffsetSpan span = checksums.covered.within({next_, std::min(options_.span.end, limit)});
+  const auto [topic, queue] = options_.id;
+  if (span.empty() || span.begin != next_ || first_page.begin < tags->offsets(topic, queue).begin) return {};
+  const OffsetSpan pages{first_page.begin, checksums.page_of(Offset{span.end.value - 1}).end};
+  return [this, state, span, read = tags->plan_read(topic, queue, pages)] {
+    const auto stored = read();
+    if (stored.has_error()) return;  // reading the records reports it, and has the ConsumeQueue rebuilt
+    storage::HashScan scan = storage::scan_tag_hashes(*state->checksums, *stored, options_.tags->hashes(), span);
+    candidates_ = std::move(scan.candidates);
+    wrong_hashes_ = scan.mismatch;
+    used_index_ = true;
+  };
+}
+
+void PartitionScan::report_corruption(const Partition& scanned) {
+  const auto wrong_hashes = std::exchange(wrong_hashes_, std::nullopt);
+  const auto queue_error = std::exchange(queue_error_, {});
+  IndexCatalog::Entry* const entry = wrong_hashes || queue_error ? indexer_.find(scanned) : nullptr;
+  if (entry == nullptr) return;
+  if (wrong_hashes && entry->suspects.empty()) entry->suspects.push_back(*wrong_hashes);
+  if (queue_error && !std::exchange(entry->queues_corrupt, true)) {
+    log(LogLevel::kWarning, "index", "cannot read a tag queue; rebuilding it",
+        {{"topic", scanned.topic().name},
+         {"partition", std::to_string(scanned.place().index)},
+         {"error", queue_error.message()}});
+  }
+}
+
+Result<void> PartitionScan::plan_reads() {
+  TRY(const Partition* const scanned, partition());
+  report_corruption(*scanned);
+  plans_.clear();
+  for (const OffsetSpan& range : candidates_.ranges) {
+    TRY(storage::ReadPlan plan, indexer_.shard().plan_read(*scanned, {range.begin, range.end, kScanReadBytes}));
+    plans_.push_back(std::move(plan));
+  }
+  return protocol::ok();
+}
+
+Result<void> PartitionScan::read_round() {
+  const std::size_t bytes_end = read_bytes_ + kScanRoundBytesMax;
+  const auto read = [&](std::size_t index) { return indexer_.shard().read(plans_[index]); };
+  const auto visit = [&](const protocol::RecordBatch& batch) -> Result<storage::Visit> {
+    if (read_bytes_ >= bytes_end) return storage::Visit::kStop;
+    read_bytes_ += batch.bytes().size();
+    TRY(const storage::Visit verdict, visit_(batch));
+    stopped_ = verdict == storage::Visit::kStop;
+    return verdict;
+  };
+  return storage::visit_candidates(candidates_, read, visit, next_);
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/indexing/indexer.h"
+#include "storage/index/key_lookup.h"
+#include "storage/index/record_tag.h"
+
+namespace braid::broker {
+
+/// Visits the batches of one partition that may hold a key or a tag, using whichever index covers each offset.
+///
+/// A round asks an index for candidates on a worker, plans their reads on the lane, and reads them on a worker.
+class PartitionScan {
+ public:
+  /// What the pointers refer to must outlive the scan. With neither, all batches are visited.
+  struct Options {
+    storage::IndexedId id;
+    storage::OffsetSpan span;
+    protocol::Instant deadline;  // the first round runs regardless
+    const storage::KeyMatches* keys = nullptr;
+    const storage::TagFilter* tags = nullptr;
+    bool uses_queues = true;
+  };
+
+  /// `visit` runs on a worker.
+  PartitionScan(Indexer& indexer, const Options& options, storage::BatchVisitor visit)
+      : indexer_(indexer), options_(options), visit_(std::move(visit)), next_(options.span.begin) {}
+
+  /// Runs until the span ends, the visitor stops or the deadline passes. Fails like LogStore::read. Lane.
+  boost::asio::awaitable<protocol::Result<void>> run();
+
+  /// Everything below was visited or ruled out, also after an error.
+  storage::Offset next() const { return next_; }
+  bool stopped() const { return stopped_; }
+  bool used_index() const { return used_index_; }
+  std::size_t read_bytes() const { return read_bytes_; }
+
+ private:
+  using State = std::shared_ptr<const storage::IndexedPartition>;
+  /// Narrows candidates_ on a worker. Empty if no index needs to be read.
+  using Query = std::function<void()>;
+
+  protocol::Result<const Partition*> partition() const;
+  protocol::Result<Query> plan_query();
+  Query query_queues(const State& state);
+  Query query_hashes(const State& state);
+  void report_corruption(const Partition& scanned);
+  protocol::Result<void> plan_reads();
+  protocol::Result<void> read_round();
+
+  Indexer& indexer_;
+  const Options options_;
+  const storage::BatchVisitor visit_;
+  storage::Offset next_;
+  bool stopped_ = false;
+  bool used_index_ = false;
+  std::size_t read_bytes_ = 0;
+
+  // The current round.
+  storage::Candidates candidates_;
+  std::vector<storage::ReadPlan> plans_;
+  std::optional<storage::Offset> wrong_hashes_;
+  boost::system::error_code queue_error_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,60 @@
+#include "broker/indexing/view_read.h"
+
+#include <boost/asio/co_spawn.hpp>
+#include <exception>
+#include <functional>
+#include <utility>
+
+#include "broker/indexing/limits.h"
+#include "broker/indexing/partition_scan.h"
+#include "broker/indexing/view_batches.h"
+
+namespace braid::broker {
+namespace {
+
+struct ViewQuery {
+  storage::IndexedId id;
+  storage::TagFilter filter;
+  bool uses_queues = true;
+  bool read_committed = false;
+  protocol::Instant deadline;
+};
+
+boost::asio::awaitable<FetchReader::Outcome> read_view(Indexer& indexer, ViewQuery query, storage::ReadRequest request,
+                                                       storage::ReadBudget budget) {
+  FetchReader::Outcome outcome;
+  const bool is_late = !budget.first_batch_exempt && indexer.shard().clock().now() >= query.deadline;
+  if (is_late || budget.exhausted()) co_return outcome;
+
+  ViewBatches batches(query.filter, request, budget);
+  PartitionScan scan(indexer,
+                     {query.id, {request.from, request.end}, query.deadline, nullptr, &query.filter, query.uses_queues},
+                     [&](const protocol::RecordBatch& batch) { return batches.add(batch); });
+  const auto scanned = co_await scan.run();
+  if (!scan.stopped()) batches.skip_to(scan.next(), query.read_committed);
+  outcome.records = batches.take();
+  outcome.has_more = scan.next() < request.end || outcome.records.empty();
+  if (outcome.records.empty()) outcome.error = scanned.error();  // otherwise the next Fetch meets the error
+  co_return outcome;
+}
+
+}  // namespace
+
+FetchReader::FilteredRead view_read(Indexer& indexer, const ViewSettings& view, const Partition& source,
+                                    bool read_committed) {
+  ViewQuery prepared{{source.topic().id, storage::QueueId{source.place().index}},
+                     {source.settings().tag_header, view.tags},
+                     view.uses_queues,
+                     read_committed,
+                     indexer.shard().clock().now() + kScanTimeMax};
+  return [&indexer, query = std::move(prepared)](const storage::ReadRequest& request, storage::ReadBudget budget,
+                                                 std::function<void(FetchReader::Outcome)> done) {
+    boost::asio::co_spawn(indexer.shard().lane().loop(), read_view(indexer, query, request, budget),
+                          [finish = std::move(done)](const std::exception_ptr& thrown, FetchReader::Outcome outcome) {
+                            if (thrown) std::rethrow_exception(thrown);
+                            finish(std::move(outcome));
+                          });
+  };
+}
+
+}  // namespace braid::broker

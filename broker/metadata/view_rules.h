@@ -1,0 +1,28 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/metadata/image.h"
+
+namespace braid::broker {
+
+// The rules that keep tag views consistent with their sources: docs/tags.md. A source cannot be deleted while it has
+// views, so the name in view.source always means the topic that the view was created on.
+
+/// The views of a topic, by name.
+std::vector<MetadataImage::TopicPointer> views_of(const MetadataImage& image, std::string_view source);
+
+/// The topic that view.source names. Null if it is not set or does not exist.
+const TopicImage* view_source(const MetadataImage& image, const OwnConfigs& configs);
+
+/// Why the topic `name`, new or existing, cannot have this configuration. None if it can.
+std::optional<std::string> view_config_error(const MetadataImage& image, std::string_view name,
+                                             const OwnConfigs& configs);
+
+/// Explains that the topic's views prevent `action`. None if it has no views.
+std::optional<std::string> blocked_by_views(const MetadataImage& image, std::string_view name, std::string_view action);
+
+}  // namespace braid::broker

@@ -1,0 +1,146 @@
+#include "storage/index/index_writer.h"
+
+#include <algorithm>
+#include <boost/system/errc.hpp>
+#include <cstddef>
+
+#include "storage/consumequeue/tag_hash.h"
+#include "storage/index/limits.h"
+#include "storage/index/record_tag.h"
+
+namespace braid::storage {
+
+Result<std::vector<std::int64_t>> IndexWriter::add(const Input& input, IndexedPartition& partition) {
+  TRY(auto hashes, extract(input, partition));
+  if (partition.checksums) partition.checksums->append(input.span.begin, hashes);
+  for (TagQueue& queue : partition.queues) {
+    TRY_DO(ensure_directory(kTagQueueDirectory));
+    TRY_DO(queue.append(files_, input.span.begin, hashes, unsynced_));
+  }
+  TRY_DO(add_keys(input.id));
+  if (partition.keys_end) partition.keys_end = std::max(*partition.keys_end, input.span.end);
+  return hashes;
+}
+
+Result<std::vector<std::int64_t>> IndexWriter::extract(const Input& input, const IndexedPartition& partition) {
+  const IndexKeyHasher hash_key(input.topic_name);
+  const Offset keys_begin = partition.keys_end.value_or(input.span.end);
+  std::vector<std::int64_t> hashes(input.span.size());
+  keys_.clear();
+  for (const ByteView bytes : input.batches) {
+    const protocol::RecordBatch batch(bytes);
+    const bool is_control = batch.control();
+    const auto take = [&](const protocol::Record& record, ByteView /*encoded*/) {
+      const Offset offset{record.offset};
+      if (offset < input.span.begin || offset >= input.span.end) return offset < input.span.end;
+      if (!partition.tag_header.empty()) {
+        hashes[static_cast<std::size_t>(offset.value - input.span.begin.value)] =
+            is_control ? kControlTagHash : tag_hash(tag_of(record, partition.tag_header));
+      }
+      if (record.key && !is_control && offset >= keys_begin && offset < RecordAddress::kOffsetEnd)
+        keys_.push_back({hash_key(protocol::as_text(*record.key)), offset, record.timestamp});
+      return true;
+    };
+    TRY_DO(records_.for_each(batch, take));
+  }
+  return hashes;
+}
+
+Result<void> IndexWriter::add_keys(const IndexedId& id) {
+  for (std::span<const Key> rest = keys_; !rest.empty();) {
+    TRY_DO(prepare_index_file());
+    const std::size_t count =
+        std::min(rest.size(), static_cast<std::size_t>(geometry_.entries - active_->next_entry()));
+    for (const Key& key : rest.first(count))
+      active_->add(key.hash, RecordAddress{id.queue, key.offset}.encode(), key.timestamp);
+    infos_.back().next_entry = active_->next_entry();
+    infos_.back().ends[id] = Offset{rest[count - 1].offset.value + 1};
+    rest = rest.subspan(count);
+  }
+  return protocol::ok();
+}
+
+/// Afterwards the active file has space, and an empty buffer.
+Result<void> IndexWriter::prepare_index_file() {
+  if (!active_ && !infos_.empty()) {
+    TRY(active_, IndexFileWriter::open(files_, index_file_path(infos_.back().created_ms), geometry_));
+  }
+  if (active_ && active_->next_entry() < geometry_.entries) return active_->write_entries();
+  if (active_) {
+    TRY_DO(active_->sync());
+  }
+  TRY_DO(ensure_directory(kIndexFileDirectory));
+  const std::int64_t created_ms =
+      std::max(clock_.wall_now().milliseconds, infos_.empty() ? 0 : infos_.back().created_ms + 1);
+  TRY(active_, IndexFileWriter::create(files_, index_file_path(created_ms), geometry_));
+  infos_.push_back({created_ms});
+  return protocol::ok();
+}
+
+Result<void> IndexWriter::ensure_directory(std::string_view directory) {
+  if (directories_.contains(directory)) return protocol::ok();
+  const auto made = files_.make_directory(directory);
+  if (made.has_error() && made.error() != boost::system::errc::file_exists) return made;
+  directories_.insert(directory);
+  return protocol::ok();
+}
+
+Result<void> IndexWriter::commit(IndexCheckpoint& checkpoint) {
+  expire_index_files(checkpoint);
+  checkpoint.files = infos_;
+  Result<void> stored = sync();
+  if (stored.has_value()) stored = store_index_checkpoint(files_, checkpoint);
+  // Also after a failure, because it may be a full disk. The old checkpoint then causes a rebuild at worst.
+  TRY_DO(remove_unlisted(checkpoint));
+  return stored;
+}
+
+void IndexWriter::expire_index_files(const IndexCheckpoint& checkpoint) {
+  for (IndexFileInfo& info : infos_) {
+    std::erase_if(info.ends, [&](const auto& end) {
+      const auto found = checkpoint.partitions.find(end.first);
+      return found == checkpoint.partitions.end() || !found->second->keys_end || found->second->start >= end.second;
+    });
+  }
+  if (!infos_.empty() && infos_.back().ends.empty()) active_.reset();
+  std::erase_if(infos_, [](const IndexFileInfo& info) { return info.ends.empty(); });
+}
+
+Result<void> IndexWriter::sync() {
+  if (active_) {
+    TRY_DO(active_->sync());
+  }
+  // An fsync of a tag queue is not repeated: its entries have checksums, so a loss is detected.
+  const auto paths = std::exchange(unsynced_, {});
+  const auto directories = std::exchange(directories_, {});
+  if (paths.size() > kTagQueueFsyncsMax) return files_.sync_all();
+  for (const std::string& path : paths) {
+    TRY(const auto file, files_.open(path, {.mode = OpenMode::kWrite}));
+    TRY_DO(file->sync());
+  }
+  for (const std::string_view directory : directories) TRY_DO(files_.sync_directory(directory));
+  return protocol::ok();
+}
+
+Result<void> IndexWriter::remove_unlisted(const IndexCheckpoint& checkpoint) {
+  std::set<std::string> listed;
+  for (const IndexFileInfo& info : checkpoint.files) listed.insert(index_file_path(info.created_ms));
+  for (const auto& [id, partition] : checkpoint.partitions) {
+    for (const TagQueue& queue : partition->queues)
+      for (std::size_t i = 0; i < queue.file_ends.size(); ++i) listed.insert(queue.path(i));
+  }
+  for (const std::string_view directory : {kIndexFileDirectory, kTagQueueDirectory}) {
+    const auto entries = files_.list(directory);
+    if (entries.has_error() && is_missing(entries.error())) continue;
+    if (entries.has_error()) return entries.error();
+    for (const DirectoryEntry& entry : *entries) {
+      const std::string path = std::string(directory) + "/" + entry.name;
+      if (entry.kind != FileKind::kFile || listed.contains(path)) continue;
+      TRY_DO(files_.remove_file(path));
+      unsynced_.erase(path);
+    }
+  }
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,153 @@
+#include "storage/inspect/inspect_find.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "protocol/base/printable.h"
+#include "protocol/records/record_scanner.h"
+#include "storage/errors.h"
+#include "storage/index/key_lookup.h"
+#include "storage/inspect/entry_text.h"
+#include "storage/inspect/json_row.h"
+#include "storage/inspect/read_only_files.h"
+#include "storage/inspect/stored_topic.h"
+
+namespace braid::storage {
+namespace {
+
+constexpr std::size_t kFindReadBytes = 1 << 20;
+
+void add_nullable(JsonRow& row, std::string_view name, std::optional<ByteView> bytes) {
+  if (bytes) return row.bytes(name, *bytes);
+  row.null(name);
+}
+
+std::string found_record_json(std::string_view topic, QueueId queue, protocol::Record record) {
+  JsonRow row;
+  row.text("topic", topic);
+  row.number("partition", queue.value);
+  row.number("offset", record.offset);
+  row.number("timestamp", record.timestamp);
+  add_nullable(row, "key", record.key);
+  add_nullable(row, "value", record.value);
+  std::string headers;
+  while (const auto header = record.headers.next()) {
+    JsonRow item;
+    item.bytes("key", header->key);
+    add_nullable(item, "value", header->value);
+    headers += (headers.empty() ? "" : ",") + item.line();
+  }
+  row.member("headers", "[" + headers + "]");
+  return row.line();
+}
+
+std::string found_record_text(QueueId queue, protocol::Record record) {
+  const auto shown = [](std::optional<ByteView> bytes) {
+    return bytes ? protocol::printable(protocol::as_text(*bytes)) : "(null)";
+  };
+  std::string line = "partition=" + number(queue.value) + " offset=" + number(record.offset) +
+                     " time=" + time_text(record.timestamp) + " key=" + shown(record.key);
+  while (const auto header = record.headers.next())
+    line += " header." + shown(header->key) + "=" + shown(header->value);
+  return line + " value=" + shown(record.value);
+}
+
+class KeySearch {
+ public:
+  KeySearch(const FindOptions& options, InspectOutput& out) : options_(options), out_(out) {}
+
+  void use_index(FileSystem& shard, const TopicId& topic) {
+    auto found = look_up(shard, topic);
+    if (found.has_value()) {
+      matches_ = *std::move(found);
+      if (!matches_.indexed()) out_.note("the topic has no key index (see index.enable); scanning all records");
+    } else if (found.error() == make_error_code(StorageErrc::too_large)) {
+      out_.note("the key has too many index entries; scanning all records");
+    } else {
+      out_.note("cannot use the key index (" + found.error().message() + "); scanning all records");
+    }
+  }
+
+  /// Returns false if the output is complete.
+  bool search(const ReadablePartition& partition) {
+    OffsetSpan span = partition.offsets;
+    if (partition.queue == options_.from_partition) span.begin = std::max(span.begin, options_.from_offset);
+    const auto visit = [&](const protocol::RecordBatch& batch) {
+      return print_matches(partition.queue, span.begin, batch);
+    };
+    for (Offset next = span.begin; next < span.end && !complete_;) {
+      const Candidates candidates = matches_.candidates(partition.queue, {next, span.end});
+      const auto read = [&](std::size_t i) {
+        return partition.read({candidates.ranges[i].begin, candidates.ranges[i].end, kFindReadBytes});
+      };
+      const auto visited = visit_candidates(candidates, read, visit, next);
+      const std::string place =
+          options_.topic + "-" + number(partition.queue.value) + " at offset " + number(next.value);
+      if (visited.has_error()) {
+        out_.finding({.what = "cannot read " + place + ": " + visited.error().message() +
+                              "; skipping the rest of the partition"});
+        break;
+      }
+      out_.progress(place + " of " + number(span.end.value));
+    }
+    return !complete_;
+  }
+
+ private:
+  Result<KeyMatches> look_up(FileSystem& shard, const TopicId& topic) const {
+    TRY(const IndexCheckpoint checkpoint, load_index_checkpoint(shard));
+    return look_up_key(shard, checkpoint, {topic, options_.topic, options_.key, options_.since, options_.until});
+  }
+
+  Result<Visit> print_matches(QueueId queue, Offset from, const protocol::RecordBatch& batch) {
+    if (batch.control() || batch.max_timestamp() < options_.since) return Visit::kContinue;
+    const auto take = [&](const protocol::Record& record, ByteView /*encoded*/) {
+      if (!record.key || protocol::as_text(*record.key) != options_.key || record.offset < from.value) return true;
+      if (record.timestamp >= options_.since && record.timestamp <= options_.until) print(queue, record);
+      return !complete_;
+    };
+    TRY_DO(records_.for_each(batch, take));
+    return complete_ ? Visit::kStop : Visit::kContinue;
+  }
+
+  void print(QueueId queue, const protocol::Record& record) {
+    complete_ = out_.summary().rows >= options_.rows_max;
+    if (complete_)
+      return out_.note("more records match; continue with --from " + number(queue.value) + ":" + number(record.offset));
+    out_.row(options_.format == InspectFormat::kJson ? found_record_json(options_.topic, queue, record)
+                                                     : found_record_text(queue, record));
+    complete_ = out_.enough();
+  }
+
+  const FindOptions& options_;
+  InspectOutput& out_;
+  KeyMatches matches_;
+  protocol::RecordScanner records_;
+  bool complete_ = false;
+};
+
+}  // namespace
+
+InspectSummary inspect_find(FileSystem& files, const std::string& path, const FindOptions& options, InspectSink& sink) {
+  InspectOutput out(options.format, sink);
+  const std::string below = path_in(path, "shard-0");
+  ReadOnlyFiles shard(files, files.list(below).has_value() ? below : path);
+  const auto partitions = open_stored_topic(shard, options.topic);
+  if (partitions.has_error()) {
+    out.finding({.what = "not a readable Braid data directory: " + partitions.error().message(), .path = path});
+  } else if (partitions->empty()) {
+    out.finding({.what = "topic '" + options.topic + "' does not exist, or is a view; for a view, search its source"});
+  } else {
+    KeySearch search(options, out);
+    if (!options.scan) search.use_index(shard, partitions->front().topic);
+    for (const ReadablePartition& partition : *partitions)
+      if (partition.queue >= options.from_partition && !search.search(partition)) break;
+    if (out.summary().rows == 0) out.note("no record found");
+  }
+  return out.summary();
+}
+
+}  // namespace braid::storage
