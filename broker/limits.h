@@ -106,7 +106,7 @@ inline constexpr std::size_t kRecycledReplyBytesMax = 16 * 1024;
 /// more. Below it the way there and back costs as much as the work.
 inline constexpr std::size_t kCompressedOnLoopBytesMax = 64 * 1024;
 
-/// The smallest share of the fetch memory that a fetch is offered, and what it queues for when none is left.
+/// The smallest share of the fetch memory that a fetch is offered while any is left.
 inline constexpr std::size_t kFetchShareBytesMin = 64 * 1024;
 
 /// A fetch that waits longer looks so often whether its client is still there: it may ask for weeks, and leave.

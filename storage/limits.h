@@ -111,11 +111,6 @@ inline constexpr std::size_t kRecoveryFindingsMax = 1000;
 /// Units that a read takes from a queue's files at once: some batches' worth, 5 KiB on the stack.
 inline constexpr std::size_t kReadUnits = 256;
 
-/// Entries of a read with at most this between them are read at once: 64 KiB cost less than a second call. One such
-/// read is at most 8 MiB, the memory that it takes besides the result.
-inline constexpr std::int64_t kReadGapBytesMax = 64 * 1024;
-inline constexpr std::int64_t kReadOnceBytesMax = std::int64_t{8} << 20;
-
 /// Readers who take all of the log have the disk fetch this much of it ahead of them at most: the next MiB of each of
 /// 128 partitions and the one behind. It lies in the page cache until they come, and must not take the place of much
 /// else.

@@ -1,7 +1,6 @@
 #include "storage/log_store.h"
 
 namespace braid::storage {
-namespace {
 
 void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget& budget) {
   std::size_t bytes = 0;
@@ -13,8 +12,6 @@ void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget
   read.batches.resize(count);
   read.limited = true;
 }
-
-}  // namespace
 
 ReadResults LogStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
   ReadResults results;

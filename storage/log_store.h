@@ -110,6 +110,9 @@ struct ReadBatches {
 };
 using ReadResults = protocol::RecycledVector<Result<ReadBatches>>;
 
+/// Drops the batches that the budget does not admit, and charges it for the rest.
+void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget& budget);
+
 /// What a step of the writer found to do.
 enum class Step : std::uint8_t { kIdle, kWorked };
 

@@ -14,6 +14,10 @@ inline constexpr std::size_t kFetchRoundSlackBytes = std::size_t{64} << 10;
 /// A fetch that has records but no memory for them queues this long even if its max_wait_ms is shorter.
 inline constexpr std::chrono::milliseconds kFetchMemoryWaitMin{500};
 
+/// The memory that such a fetch queues for. It covers a first batch of the default maximum size, so that a long queue
+/// that is released at once does not overshoot fetch.memory.bytes.
+inline constexpr std::size_t kFetchQueuedShareBytes = std::size_t{1} << 20;
+
 /// Restoring producers reads about this much at a time, shared among at most this many partitions.
 inline constexpr std::size_t kRestoreRoundBytes = std::size_t{8} << 20;
 inline constexpr std::size_t kRestorePartitionsMax = 4096;

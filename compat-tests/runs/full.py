@@ -84,6 +84,7 @@ PARTS = {
     "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
     "maintenance cost": lambda: random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),
     "fsync order": lambda: script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),
+    "read cost": lambda: script("cost of fetch, producer restore and topic deletion", "frames/read_cost_test.py"),
     "kills of a store": lambda: script("kill -9 of a store", "crashes/kill_test.py"),
     "cuts of ext4": lambda: script("power cuts of ext4", "crashes/cut_test.py"),
     "side by side": side_by_side,

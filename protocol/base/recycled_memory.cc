@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "protocol/base/large_block_pool.h"
 #include "protocol/base/limits.h"
 
 namespace braid::protocol {
@@ -44,13 +45,14 @@ class FreeBlocks {
 
   void* take(std::size_t block_class) {
     Block* const block = first_[block_class];
-    if (block == nullptr) return ::operator new(bytes_of(block_class));
+    if (block == nullptr) return LargeBlockPool::shared().take(bytes_of(block_class));
     first_[block_class] = block->next;
     bytes_ -= bytes_of(block_class);
     return block;
   }
   void give(void* memory, std::size_t block_class) noexcept {
-    if (bytes_ + bytes_of(block_class) > kRecycledBytesMax) return ::operator delete(memory);
+    if (bytes_ + bytes_of(block_class) > kRecycledBytesMax)
+      return LargeBlockPool::shared().give(memory, bytes_of(block_class));
     bytes_ += bytes_of(block_class);
     first_[block_class] = ::new (memory) Block{first_[block_class]};
   }
@@ -71,11 +73,12 @@ FreeBlocks& free_blocks() {
 }  // namespace
 
 void* take_recycled(std::size_t bytes) {
-  return bytes > kRecycledBlockBytesMax ? ::operator new(bytes) : free_blocks().take(class_of(bytes));
+  return bytes > kRecycledBlockBytesMax ? LargeBlockPool::shared().take(bytes_of(class_of(bytes)))
+                                        : free_blocks().take(class_of(bytes));
 }
 
 void give_recycled(void* block, std::size_t bytes) noexcept {
-  if (bytes > kRecycledBlockBytesMax) return ::operator delete(block);
+  if (bytes > kRecycledBlockBytesMax) return LargeBlockPool::shared().give(block, bytes_of(class_of(bytes)));
   free_blocks().give(block, class_of(bytes));
 }
 

@@ -87,6 +87,9 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override { return reader_.read(plan); }
+  ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override {
+    return reader_.read_many(plans, budget);
+  }
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override { return progress_.snapshot(); }

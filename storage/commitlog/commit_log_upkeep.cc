@@ -1,5 +1,6 @@
 // What a CommitLogStore gives maintenance to do, and in which order.
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "protocol/base/check.h"
@@ -105,8 +106,8 @@ std::unique_ptr<StoreChore> CommitLogStore::removal_chore() {
   const auto count = static_cast<std::ptrdiff_t>(due.size());
   auto chore = std::make_unique<RemoveQueues>(queues_, std::move(due));
   chore->then([this, count](bool /*disk_full*/) {
-    std::vector<Removal>& removals = state_.removals();
-    removals.erase(removals.begin(), removals.begin() + count);
+    auto& removals = state_.removals();
+    removals.erase(removals.begin(), std::next(removals.begin(), count));
   });
   return chore;
 }

@@ -44,6 +44,11 @@ struct OpenOptions {
   bool read_ahead = true;  // false: the kernel reads only what is asked for, as behind a file that is being written
 };
 
+struct FileRange {
+  std::uint64_t at = 0;
+  std::uint64_t bytes = 0;
+};
+
 /// One open file; closing it syncs nothing. Any thread, also several at once; calls block on the disk, so never on a
 /// loop. A write that overlaps another in time leaves either's bytes in the overlap.
 ///
@@ -75,6 +80,8 @@ class File {
   /// Has this read into the page cache, and does not wait for it: a hint. Fastest where on one File each range follows
   /// the last, and nothing else is read.
   virtual void read_ahead(std::uint64_t at, std::uint64_t bytes) = 0;
+  /// Hints that these scattered ranges are about to be read, so that the disk can work on them in parallel.
+  virtual void prefetch(std::span<const FileRange> /*ranges*/) {}
 
   /// Direct I/O was asked for and given, so alignment is due.
   bool direct() const { return direct_; }

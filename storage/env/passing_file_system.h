@@ -22,6 +22,7 @@ class PassingFile : public File {
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override { return below_->allocate(at, bytes); }
   Result<std::uint64_t> size() override { return below_->size(); }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { below_->read_ahead(at, bytes); }
+  void prefetch(std::span<const FileRange> ranges) override { below_->prefetch(ranges); }
 
  protected:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override { return below_->read(at, into); }

@@ -5,7 +5,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
+#include <initializer_list>
 #include <utility>
 
 #include "protocol/base/check.h"
@@ -17,6 +19,15 @@ namespace {
 Result<std::size_t> count(ssize_t result) {
   if (result < 0) return file_error(errno);
   return static_cast<std::size_t>(result);
+}
+
+/// Whether the page cache holds all of these sample positions. False where the file system cannot tell.
+bool are_cached(int descriptor, std::initializer_list<std::uint64_t> positions) {
+  return std::ranges::all_of(positions, [&](std::uint64_t at) {
+    std::byte sample{};
+    const iovec into{&sample, 1};
+    return ::preadv2(descriptor, &into, 1, static_cast<off_t>(at), RWF_NOWAIT) >= 0;
+  });
 }
 
 }  // namespace
@@ -59,7 +70,16 @@ Result<std::uint64_t> PosixFile::size() {
   return static_cast<std::uint64_t>(status.st_size);
 }
 
+void PosixFile::prefetch(std::span<const FileRange> ranges) {
+  if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
+  for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower
+    static_cast<void>(::posix_fadvise(descriptor_.number(), static_cast<off_t>(range.at),
+                                      static_cast<off_t>(range.bytes), POSIX_FADV_WILLNEED));
+  }
+}
+
 void PosixFile::read_ahead(std::uint64_t at, std::uint64_t bytes) {
+  if (bytes == 0 || are_cached(descriptor_.number(), {at, at + bytes / 3, at + bytes / 2, at + bytes - 1})) return;
   is_fetched_.store(true);
   fetcher_->fetch(descriptor_.number(), at, bytes);
 }

@@ -187,7 +187,8 @@ Result<void> Rebuild::flush(ShardState& state, ConsumeQueueFiles& queues, LogPos
 
 /// Takes away what later entries made useless, and makes the rest durable.
 Result<void> Rebuild::finish_queues(ShardState& state, ConsumeQueueFiles& queues) {
-  RemoveQueues removals(queues, std::exchange(state.removals(), {}));
+  RemoveQueues removals(queues, {state.removals().begin(), state.removals().end()});
+  state.removals().clear();
   removals.run();
   TRY_DO(removals.outcome());
   for (auto& [id, partition] : state.partitions()) {

@@ -173,6 +173,12 @@ TEST_P(ProduceBadRecord, FirstMiddleOrLastIsRefusedWithItsBatch) {
 INSTANTIATE_TEST_SUITE_P(Kinds, ProduceBadRecord, testing::ValuesIn(kBadRecords),
                          [](const auto& each) { return std::string(each.param.name); });
 
+TEST(Produce, CapsMinInSyncReplicasAtTheReplicaCount) {
+  TestNode node(TestNode::Settings{{"min.insync.replicas", "2"}});
+  create_topic(node, "t");
+  EXPECT_EQ(produce(node, batch_of_values({"v"}), {.acks = -1}).error, ErrorCode::kNone);
+}
+
 TEST(Produce, RefusesNullRecords) {
   TestNode node;
   create_topic(node, "t");

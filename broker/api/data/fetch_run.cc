@@ -188,8 +188,8 @@ void FetchRun::wait_for_memory() {
   ByteBudget& budget = node_.fetch_bytes;
   if (waits_for_memory_ || budget.waiting_count() >= kFetchesInLineMax) return;
   waits_for_memory_ = true;
-  budget.wait(kFetchShareBytesMin, 0, node_.shard.lane().loop(), [weak = weak_from_this(), &budget] {
-    ByteShare granted(budget, kFetchShareBytesMin);
+  budget.wait(kFetchQueuedShareBytes, 0, node_.shard.lane().loop(), [weak = weak_from_this(), &budget] {
+    ByteShare granted(budget, kFetchQueuedShareBytes);
     const auto self = weak.lock();
     if (!self) return;
     self->waits_for_memory_ = false;

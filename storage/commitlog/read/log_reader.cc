@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <array>
+#include <limits>
+#include <utility>
 
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/errors.h"
@@ -11,9 +13,14 @@ namespace braid::storage {
 namespace {
 
 /// A lost record has a size of 0: its extent ends a read.
-void add(Extents& extents, LogPosition begin, std::int32_t size_bytes) {
-  if (extents.empty() || extents.back().begin != begin || size_bytes == 0) extents.push_back({begin, size_bytes});
+/// Returns the batch bytes that this adds at least: none for another record of the last batch.
+std::size_t add(Extents& extents, LogPosition begin, std::int32_t size_bytes) {
+  if (!extents.empty() && extents.back().begin == begin && size_bytes != 0) return 0;
+  extents.push_back({begin, size_bytes});
+  return batch_bytes_min(size_bytes);
 }
+
+const PlannedRead& planned_of(const ReadPlan& plan) { return *static_cast<const PlannedRead*>(plan.source.get()); }
 
 }  // namespace
 
@@ -30,8 +37,7 @@ std::shared_ptr<const PlannedRead> plan_of(const ShardPartition& partition, cons
   for (Offset at = std::max(request.from, queue.written_end()); at < end;) {
     const auto found = queue.find(at);
     if (!found || found->run.position.value + found->run.size_bytes > written.value) break;
-    add(planned->extents, found->run.position, found->run.size_bytes);
-    bytes += static_cast<std::size_t>(found->run.size_bytes);
+    bytes += add(planned->extents, found->run.position, found->run.size_bytes);
     if (bytes > request.bytes_max || found->run.size_bytes == 0) break;
     at = found->end;
   }
@@ -39,15 +45,76 @@ std::shared_ptr<const PlannedRead> plan_of(const ShardPartition& partition, cons
 }
 
 Result<ReadBatches> LogReader::read(const ReadPlan& plan) {
-  const auto& planned = *static_cast<const PlannedRead*>(plan.source.get());
+  return std::move(read_many({&plan, 1}, {.bytes_left = std::numeric_limits<std::size_t>::max()}).front());
+}
+
+ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
+  protocol::RecycledVector<Selection> selections;
+  protocol::RecycledVector<BatchCollector> collectors;
+  protocol::RecycledVector<WantedEntry> entries;
+  selections.reserve(plans.size());
+  collectors.reserve(plans.size());  // the entries point to them
+  ReadBudget estimated = budget;     // exact sizes are known only after loading
+  for (const ReadPlan& plan : plans) {
+    const Selection& selection = selections.emplace_back(select(plan, estimated));
+    collectors.emplace_back(*planned_of(plan).identity, selection.from, selection.extents, options_.seed);
+    for (const Extent& extent : selection.extents) entries.push_back({extent, &collectors.back()});
+  }
+
+  if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) fetch_ahead(entries);
+  EntryLoader loader(options_.geometry, options_.opened_at, tail_, log_files_);
+  loader.load(entries);
+  read_bytes_.fetch_add(loader.read_bytes(), std::memory_order_relaxed);
+  asked_bytes_.fetch_add(loader.wanted_bytes(), std::memory_order_relaxed);
+
+  ReadResults results;
+  results.reserve(plans.size());
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    Result<ReadBatches>& result = results.emplace_back(finish(plans[i], selections[i], collectors[i]));
+    if (result.has_value()) apply_budget(*result, plans[i].request.bytes_max, budget);
+  }
+  return results;
+}
+
+LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget) {
+  if (budget.exhausted()) return {.limited = true};
+  const PlannedRead& planned = planned_of(plan);
   const bool may_skip = plan.request.timestamp_min && plan.request.from < planned.files_end;
-  Result<ReadBatches> found = fetch_planned(may_skip ? without_earlier(plan, planned) : plan, planned);
-  // Whatever was found, or not found, is of no partition that there is now.
+  const ReadPlan effective = may_skip ? without_earlier(plan, planned) : plan;
+  auto located = extents_of(effective, planned);
+  if (located.has_error()) return {.error = located.error()};
+
+  Selection selection{.from = effective.request.from, .extents = *std::move(located)};
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (const Extent& extent : selection.extents) {
+    const bool is_lost = extent.size_bytes < kEntryHeaderBytes;
+    if (is_lost && count == 0) return {.error = make_error_code(StorageErrc::corrupt)};
+    if (is_lost) break;
+    if (count > 0 && extent.begin < selection.extents[count - 1].begin) {
+      doubt_unless_trimmed(plan, planned);
+      break;
+    }
+    selection.limited = !budget.take(batch_bytes_min(extent.size_bytes), bytes, plan.request.bytes_max);
+    if (selection.limited) break;
+    bytes += batch_bytes_min(extent.size_bytes);
+    ++count;
+  }
+  selection.extents.resize(count);
+  return selection;
+}
+
+Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& selection, BatchCollector& collector) {
+  const PlannedRead& planned = planned_of(plan);
   if (planned.identity->generation.load() != plan.generation) return make_error_code(StorageErrc::stale_read);
+  if (collector.suspects_queue()) doubt_unless_trimmed(plan, planned);
+  ReadBatches found = collector.take();
+  found.limited = selection.limited;
+  if (!found.batches.empty() || !(selection.error || collector.failed())) return found;
   // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged.
-  if (found.has_error() && plan.request.from.value < planned.identity->start.load())
+  if (plan.request.from.value < planned.identity->start.load())
     return make_error_code(StorageErrc::offset_out_of_range);
-  return found;
+  return selection.error ? selection.error : make_error_code(StorageErrc::corrupt);
 }
 
 ReadPlan LogReader::without_earlier(ReadPlan plan, const PlannedRead& planned) {
@@ -58,64 +125,16 @@ ReadPlan LogReader::without_earlier(ReadPlan plan, const PlannedRead& planned) {
 }
 
 Result<Extents> LogReader::extents_of(const ReadPlan& plan, const PlannedRead& planned) {
+  if (plan.request.from >= planned.files_end) return planned.extents;
   bool files_complete = true;
-  Extents extents;
-  if (plan.request.from < planned.files_end) {
-    TRY(extents, extents_in_files(plan, planned, files_complete));
-  }
+  TRY(Extents extents, extents_in_files(plan, planned, files_complete));
   std::size_t bytes = 0;
-  for (const Extent& extent : extents) bytes += static_cast<std::size_t>(extent.size_bytes);
+  for (const Extent& extent : extents) bytes += batch_bytes_min(extent.size_bytes);
   for (const Extent& extent : planned.extents) {
     if (!files_complete || (!extents.empty() && bytes > plan.request.bytes_max)) break;
-    add(extents, extent.begin, extent.size_bytes);
-    bytes += static_cast<std::size_t>(extent.size_bytes);
+    bytes += add(extents, extent.begin, extent.size_bytes);
   }
   return extents;
-}
-
-Result<ReadBatches> LogReader::fetch_planned(const ReadPlan& plan, const PlannedRead& planned) {
-  // Without anything in the queue's files the plan says it all.
-  Extents with_files;
-  if (plan.request.from < planned.files_end) {
-    TRY(with_files, extents_of(plan, planned));
-  }
-  const std::span<const Extent> extents = plan.request.from < planned.files_end ? with_files : planned.extents;
-  if (!plan.from_memory) fetch_ahead(extents);
-  ReadBatches result;
-  result.batches.reserve(extents.size());
-  std::size_t memory = 0;
-  for (const Extent& extent : extents) memory += static_cast<std::size_t>(extent.size_bytes);
-  result.memory.resize(memory);
-  std::size_t used = 0;
-  std::size_t batch_bytes = 0;
-  std::optional<Offset> next;  // where the batch before ended
-  for (std::size_t i = 0; i < extents.size();) {
-    const MutableBytes into = MutableBytes(result.memory).subspan(used);
-    // What can't be read says nothing, whatever this memory was used for before.
-    std::ranges::fill(into.first(std::min<std::size_t>(into.size(), kEntryHeaderBytes)), std::byte{0});
-    const Fetched fetched = fetch_some(extents.subspan(i), into);
-    const auto group = extents.subspan(i, std::max<std::size_t>(fetched.count, 1));
-    for (const Extent& extent : group) {
-      const auto entry = ByteView(result.memory).subspan(used, static_cast<std::size_t>(extent.size_bytes));
-      const ReadHeader read = read_header(entry, options_.seed, extent.begin);
-      const EntryHeader& header = read.header;
-      if (fetched.count == 0 || !is_due(planned, read, extent, plan.request.from, next) ||
-          !(fetched.known_good || payload_matches(header, entry))) {
-        if (!leads_there(planned, read, extent, next.value_or(plan.request.from))) doubt_unless_trimmed(plan, planned);
-        if (result.batches.empty()) return make_error_code(StorageErrc::corrupt);
-        return result;
-      }
-      const ByteView batch = payload_of(header, entry);
-      // Here the answer ends: a smaller batch behind this one would leave a hole.
-      if (!result.batches.empty() && batch_bytes + batch.size() > plan.request.bytes_max) return result;
-      batch_bytes += batch.size();
-      result.batches.push_back(batch);
-      next = Offset{header.base.value + header.count};
-      used += entry.size();
-    }
-    i += fetched.count;
-  }
-  return result;
 }
 
 Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete) {
@@ -149,8 +168,7 @@ Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedR
       }
       const bool is_new = extents.empty() || extents.back().begin.value != unit.position;
       if (is_new && bytes > plan.request.bytes_max) return extents;
-      if (is_new) bytes += static_cast<std::size_t>(unit.size_bytes);
-      add(extents, LogPosition{unit.position}, unit.size_bytes);
+      bytes += add(extents, LogPosition{unit.position}, unit.size_bytes);
     }
     at.value += static_cast<std::int64_t>(count);
   }
@@ -166,14 +184,14 @@ bool LogReader::is_possible(const QueueUnit& unit) const {
          place >= kSuperblockBytes && unit.size_bytes <= file_bytes - place;
 }
 
-void LogReader::fetch_ahead(std::span<const Extent> extents) {
-  if (extents.empty()) return;
-  Stretch span{extents.front().begin, extents.front().begin};
+void LogReader::fetch_ahead(std::span<const WantedEntry> entries) {
+  if (entries.empty()) return;
+  Stretch span{entries.front().extent.begin, entries.front().extent.begin};
   std::int64_t bytes = 0;
-  for (const Extent& extent : extents) {
-    if (extent.size_bytes == 0) break;
-    span.end.value = extent.begin.value + extent.size_bytes;
-    bytes += extent.size_bytes;
+  for (const WantedEntry& entry : entries) {
+    span.begin = std::min(span.begin, entry.extent.begin);
+    span.end.value = std::max(span.end.value, entry.extent.begin.value + entry.extent.size_bytes);
+    bytes += entry.extent.size_bytes;
   }
   Stretch next;
   {
@@ -189,91 +207,6 @@ void LogReader::fetch_ahead(std::span<const Extent> extents) {
     if (file.has_value()) (*file)->read_ahead(place, static_cast<std::uint64_t>(end.value - next.begin.value));
     next.begin = end;
   }
-}
-
-LogReader::Fetched LogReader::fetch_some(std::span<const Extent> extents, MutableBytes into) {
-  std::size_t count = neighbours(extents);
-  // What can't be read must not take its neighbours with it.
-  while (count > 0) {
-    const auto some = extents.first(count);
-    std::size_t bytes = 0;
-    for (const Extent& extent : some) bytes += static_cast<std::size_t>(extent.size_bytes);
-    if (bytes != 0 && copy_from_tail(some, into.first(bytes)))
-      return {count, some.front().begin >= options_.opened_at};  // the tail begins with what the disk had
-    if (bytes != 0 && read_from_file(some, into.first(bytes)).has_value()) return {count, false};
-    count = count > 1 ? 1 : 0;
-  }
-  return {};
-}
-
-std::size_t LogReader::neighbours(std::span<const Extent> extents) const {
-  std::size_t count = 1;
-  std::int64_t bytes = extents[0].size_bytes;
-  while (count < extents.size()) {
-    const LogPosition end{extents[count - 1].begin.value + extents[count - 1].size_bytes};
-    const Extent& next = extents[count];
-    const std::int64_t gap = next.begin.value - end.value;
-    const bool same_file = options_.geometry.file_of(next.begin) == options_.geometry.file_of(extents[0].begin);
-    bytes += gap + next.size_bytes;
-    if (next.size_bytes == 0 || gap < 0 || gap > kReadGapBytesMax || !same_file || bytes > kReadOnceBytesMax) break;
-    ++count;
-  }
-  return count;
-}
-
-bool LogReader::copy_from_tail(std::span<const Extent> extents, MutableBytes into) const {
-  std::size_t at = 0;
-  for (const Extent& extent : extents) {
-    const auto size = static_cast<std::size_t>(extent.size_bytes);
-    if (!tail_.copy(extent.begin, into.subspan(at, size))) return false;
-    at += size;
-  }
-  return true;
-}
-
-Result<void> LogReader::read_from_file(std::span<const Extent> extents, MutableBytes into) {
-  const LogPosition begin = extents.front().begin;
-  const LogPosition end{extents.back().begin.value + extents.back().size_bytes};
-  TRY(const std::shared_ptr<File> file, log_files_.open_to_read(log_file_path(options_.geometry.file_of(begin))));
-  const auto place = static_cast<std::uint64_t>(options_.geometry.place_in_file(begin));
-  read_bytes_.fetch_add(static_cast<std::uint64_t>(end.value - begin.value), std::memory_order_relaxed);
-  asked_bytes_.fetch_add(into.size(), std::memory_order_relaxed);
-  if (end.value - begin.value == static_cast<std::int64_t>(into.size())) {
-    TRY(const std::size_t read, file->read(place, into));
-    return read == into.size() ? protocol::ok() : Result<void>(make_error_code(StorageErrc::corrupt));
-  }
-  protocol::Bytes region(static_cast<std::size_t>(end.value - begin.value));
-  TRY(const std::size_t read, file->read(place, region));
-  if (read != region.size()) return make_error_code(StorageErrc::corrupt);
-  std::size_t at = 0;
-  for (const Extent& extent : extents) {
-    const auto size = static_cast<std::size_t>(extent.size_bytes);
-    std::ranges::copy(ByteView(region).subspan(static_cast<std::size_t>(extent.begin.value - begin.value), size),
-                      into.subspan(at).begin());
-    at += size;
-  }
-  return protocol::ok();
-}
-
-/// Whether the unit was right though what it leads to is damaged: then a new queue would say the same.
-bool LogReader::leads_there(const PlannedRead& planned, const ReadHeader& read, const Extent& extent,
-                            Offset due) const {
-  if (extent.size_bytes == 0) return true;  // said to be lost
-  const EntryHeader& header = read.header;
-  return read.fault == HeaderFault::kNone && header.size_bytes == extent.size_bytes &&
-         header.topic == planned.identity->topic && header.queue == planned.identity->queue && header.base <= due &&
-         due.value - header.base.value < header.count;
-}
-
-/// A damaged unit may lead to a whole entry, even of this partition: it must be the one that is due.
-bool LogReader::is_due(const PlannedRead& planned, const ReadHeader& read, const Extent& extent, Offset from,
-                       std::optional<Offset> next) const {
-  const EntryHeader& header = read.header;
-  const bool is_next =
-      next ? header.base == *next : header.base <= from && from.value - header.base.value < header.count;
-  return read.fault == HeaderFault::kNone && header.type == EntryType::kBatch &&
-         header.size_bytes == extent.size_bytes && header.topic == planned.identity->topic &&
-         header.queue == planned.identity->queue && is_next;
 }
 
 }  // namespace braid::storage

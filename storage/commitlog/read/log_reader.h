@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <span>
 
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/read/entry_loader.h"
 #include "storage/commitlog/read/read_ahead.h"
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/commitlog/write/tail.h"
@@ -49,6 +49,8 @@ class LogReader {
       : options_(options), tail_(tail), log_files_(log_files), queues_(queues) {}
 
   Result<ReadBatches> read(const ReadPlan& plan);
+  /// Selects the entries of all plans first, then loads them in one pass over the log.
+  ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
 
   /// What was taken from the log's files, and what of it was asked for: entries between neighbours are not.
   struct FileBytes {
@@ -68,6 +70,14 @@ class LogReader {
   bool take_doubts() { return some_doubted_.load(std::memory_order_relaxed) && some_doubted_.exchange(false); }
 
  private:
+  /// The entries to load for one plan.
+  struct Selection {
+    boost::system::error_code error = {};
+    Offset from = {};
+    Extents extents = {};  // at rising positions
+    bool limited = false;
+  };
+
   /// A queue that was trimmed since the plan lost its files rightly.
   void doubt_unless_trimmed(const ReadPlan& plan, const PlannedRead& planned) {
     if (plan.request.from.value >= planned.identity->start.load()) doubt(*planned.identity);
@@ -78,7 +88,8 @@ class LogReader {
   }
   /// The plan from where a record with the time that is looked for may be. Times that can't be read say nothing.
   ReadPlan without_earlier(ReadPlan plan, const PlannedRead& planned);
-  Result<ReadBatches> fetch_planned(const ReadPlan& plan, const PlannedRead& planned);
+  Selection select(const ReadPlan& plan, ReadBudget& budget);
+  Result<ReadBatches> finish(const ReadPlan& plan, const Selection& selection, BatchCollector& collector);
   /// What may be handed out: up to the first that exceeds the limit.
   Result<Extents> extents_of(const ReadPlan& plan, const PlannedRead& planned);
   /// The extents of units in the queue's files, from the request on; `complete` if they reach files_end.
@@ -86,21 +97,7 @@ class LogReader {
   /// An entry can lie there.
   bool is_possible(const QueueUnit& unit) const;
   /// Has the disk fetch what readers will come to next, where they take all of the log.
-  void fetch_ahead(std::span<const Extent> extents);
-  struct Fetched {
-    std::size_t count = 0;
-    bool known_good = false;  // all of them: checked when they came, and in memory since
-  };
-  /// Reads the first extent, and its neighbours if all can be read; none if not even the first can.
-  Fetched fetch_some(std::span<const Extent> extents, MutableBytes into);
-  /// Extents of neighbours are read at once: how many of them, from the first on.
-  std::size_t neighbours(std::span<const Extent> extents) const;
-  bool copy_from_tail(std::span<const Extent> extents, MutableBytes into) const;
-  Result<void> read_from_file(std::span<const Extent> extents, MutableBytes into);
-  bool leads_there(const PlannedRead& planned, const ReadHeader& read, const Extent& extent, Offset due) const;
-  /// Of the payload it says nothing.
-  bool is_due(const PlannedRead& planned, const ReadHeader& read, const Extent& extent, Offset from,
-              std::optional<Offset> next) const;
+  void fetch_ahead(std::span<const WantedEntry> entries);
 
   const Options options_;
   const Tail& tail_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -61,8 +62,8 @@ class ShardState {
   bool may_be_missing(LogPosition file) const {
     return freed_.contains(file) || (file < geometry_.file_of(snapshot_position_) && !kept_.contains(file));
   }
-  std::vector<Removal>& removals() { return removals_; }
-  const std::vector<Removal>& removals() const { return removals_; }
+  std::list<Removal>& removals() { return removals_; }
+  const std::list<Removal>& removals() const { return removals_; }
   std::uint32_t incarnation() const { return incarnation_; }
   std::int64_t append_time() const { return append_time_; }
 
@@ -96,7 +97,7 @@ class ShardState {
   std::set<LogPosition> freed_;
   std::set<LogPosition> kept_;  // files that the newest complete snapshot keeps
   LogPosition snapshot_position_;
-  std::vector<Removal> removals_;
+  std::list<Removal> removals_;
   std::uint32_t incarnation_ = 0;
   std::int64_t append_time_ = 0;
 

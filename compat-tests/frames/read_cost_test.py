@@ -1,0 +1,151 @@
+"""Fetches, the producer restore and topic deletion cost no more than their work, counted in bytes read, system calls and CPU time.
+
+BRAID_FULL=1 multiplies the sizes by ten."""
+
+import contextlib
+import os
+import pathlib
+import struct
+import tempfile
+import unittest
+
+from braid_process import SANITIZED, Broker
+from records_on_the_wire import FETCH, PRODUCE, PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
+from wire import Client, frame, header, text
+
+MIB = 1 << 20
+SCALE = float(os.environ.get("BRAID_SCALE", 10 if os.environ.get("BRAID_FULL") else 0.1 if SANITIZED else 1))
+BATCH = record_batch(value=b"x" * 954)  # 1 KiB
+LONG_MS = 600_000  # a fetch that waits this long fails the test by timeout
+CORRUPT_MESSAGE = 2
+
+
+def io_counter(broker, name):
+    lines = pathlib.Path(f"/proc/{broker.process.pid}/io").read_text().splitlines()
+    return int(dict(line.split(": ") for line in lines)[name])
+
+
+def cpu_seconds(broker):
+    fields = pathlib.Path(f"/proc/{broker.process.pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def interleave(broker, partitions, rounds):
+    """Appends one batch to each partition of "t" in turn."""
+    body = struct.pack(">hhii", -1, 1, 60_000, 1) + text("t") + struct.pack(">i", partitions)
+    body += b"".join(struct.pack(">ii", partition, len(BATCH)) + BATCH for partition in range(partitions))
+    request = frame(header(PRODUCE, PRODUCE_VERSION) + body)
+    window = max(1, 500 // partitions)
+    with Client(broker.port) as client:
+        for done in range(0, rounds, window):
+            count = min(window, rounds - done)
+            client.send(request * count)
+            for _ in range(count):
+                client.receive_frame()
+
+
+def fetch_many_request(partitions, limit=MIB, bytes_min=1, wait_ms=LONG_MS):
+    body = struct.pack(">iiiibi", -1, wait_ms, bytes_min, 50 * MIB, 0, 1) + text("t") + struct.pack(">i", len(partitions))
+    return frame(header(FETCH, 4) + body + b"".join(struct.pack(">iqi", partition, 0, limit) for partition in partitions))
+
+
+def receive_fetch(client):
+    """(error, batch count) of each partition."""
+    response, at, results = client.receive_frame(), 19, []
+    while at < len(response):
+        _, error, _, _, _, size = struct.unpack_from(">ihqqii", response, at)
+        results.append((error, size // len(BATCH)))
+        at += 30 + size
+    return results
+
+
+class ReadCost(unittest.TestCase):
+    def check_interleaved_log(self, partitions, total_bytes):
+        rounds = max(2, int(total_bytes) // len(BATCH) // partitions)
+        idempotent = record_batch(value=b"x" * 954, producer=7, sequence=0)
+        with tempfile.TemporaryDirectory(prefix="braid-") as directory:
+            settings = {"log.dirs": directory, "flush.mode": "async"}
+            with Broker(settings) as broker, Client(broker.port) as client:
+                create_topic(broker.port, "t", partitions)
+                interleave(broker, partitions, rounds)
+                self.assertEqual(produce(client, "t", 1, batch=idempotent).offset, rounds)
+            with Broker(settings) as broker, Client(broker.port) as client:
+                log_bytes, read_bytes = rounds * partitions * (len(BATCH) + 88), io_counter(broker, "rchar")
+                print(f"\n{partitions} partitions: a start after kill -9 reads {read_bytes // MIB} MiB for a log of {log_bytes // MIB} MiB")
+                # One pass recovers the log and one restores producers. Recovery also searches the preallocated blocks.
+                self.assertLess(read_bytes, 2.2 * log_bytes + 192 * MIB)
+                self.assertEqual(produce(client, "t", 1, batch=idempotent).offset, rounds, "the retry is recognised")
+                for stride in (1, 2, 5, partitions):
+                    self.check_fetch(broker, client, range(0, partitions, stride), min(rounds, 44 * 1024 // partitions))
+
+    def check_fetch(self, broker, client, partitions, batches):
+        bytes_before, calls_before = io_counter(broker, "rchar"), io_counter(broker, "syscr")
+        client.send(fetch_many_request(partitions, limit=batches * len(BATCH)))
+        self.assertEqual(receive_fetch(client), [(0, batches)] * len(partitions))
+        read_bytes, calls = io_counter(broker, "rchar") - bytes_before, io_counter(broker, "syscr") - calls_before
+        sent_bytes = batches * len(partitions) * len(BATCH)
+        print(f"a fetch of {len(partitions)} partitions sends {sent_bytes // 1024} KiB and reads {read_bytes // 1024} KiB in {calls} calls")
+        self.assertLessEqual(read_bytes, 2 * sent_bytes)
+        if partitions.step == 1:
+            self.assertLess(calls, sent_bytes // 65536 + len(partitions), "neighbouring entries are read together")
+
+    def test_48_partitions(self):
+        self.check_interleaved_log(48, 220e6 * SCALE)
+
+    def test_2000_partitions(self):
+        self.check_interleaved_log(2000, 22e6 * SCALE)
+
+    def test_deleting_a_partition_costs_the_same_in_a_large_topic(self):
+        def deletion_seconds(topics, partitions):
+            seconds = 0
+            for _ in range(topics):
+                create_topic(broker.port, "t", partitions)
+                before = cpu_seconds(broker)
+                delete_topic(client, "t")
+                seconds += cpu_seconds(broker) - before
+            return seconds
+
+        # A topic has at most 100,000 partitions, so the long version deletes more topics.
+        topics, partitions = max(1, int(SCALE)), int(100_000 * min(SCALE, 1))
+        with Broker() as broker, Client(broker.port) as client:
+            small, large = deletion_seconds(10 * topics, partitions // 10), deletion_seconds(topics, partitions)
+        print(f"\ndeleting {topics * partitions} partitions: {small:.2f} CPU s in small topics, {large:.2f} in large ones")
+        self.assertLess(large, 3 * small + 0.3)
+
+
+class FetchAvailability(unittest.TestCase):
+    def test_min_bytes_near_the_partition_limit_does_not_wait(self):
+        for tail_bytes in (64 * MIB, MIB):
+            with self.subTest(tail_bytes=tail_bytes), Broker({"commitlog.tail.bytes": tail_bytes}) as broker, Client(broker.port) as client:
+                create_topic(broker.port, "t", 1)
+                interleave(broker, 1, 3000)
+                client.send(fetch_many_request([0], bytes_min=1_000_000))
+                self.assertEqual(receive_fetch(client), [(0, 1024)])
+
+    def test_concurrent_consumers_all_get_records(self):
+        with Broker({"commitlog.tail.bytes": MIB, "fetch.memory.bytes": 16 * MIB}) as broker, contextlib.ExitStack() as stack:
+            create_topic(broker.port, "t", 8)
+            interleave(broker, 8, 1024)
+            clients = [stack.enter_context(Client(broker.port)) for _ in range(20)]
+            for client in clients:
+                client.send(fetch_many_request(range(8), wait_ms=0))
+            for client in reversed(clients):
+                self.assertGreater(sum(batches for _, batches in receive_fetch(client)), 0)
+
+    def test_corruption_is_logged_and_spares_other_partitions(self):
+        with tempfile.TemporaryDirectory(prefix="braid-") as directory:
+            with Broker({"log.dirs": directory}) as broker:
+                create_topic(broker.port, "t", 2)
+                interleave(broker, 2, 20)
+                self.assertEqual(broker.stop(), 0)
+            with open(f"{directory}/shard-0/commitlog/{0:020}", "r+b") as log:
+                log.seek(log.read(MIB).index(b"x" * 954))
+                log.write(b"y")
+            with Broker({"log.dirs": directory}) as broker, Client(broker.port) as client:
+                client.send(fetch_many_request([0, 1]))
+                self.assertEqual(receive_fetch(client), [(CORRUPT_MESSAGE, 0), (0, 20)])
+                self.assertRegex(broker.logged("cannot read records")[0], "corrupt.* topic=t partition=0 offset=0")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,43 @@
+#include "protocol/base/large_block_pool.h"
+
+#include <gtest/gtest.h>
+
+#include <thread>
+#include <vector>
+
+namespace braid::protocol::large_block_pool_test {
+namespace {
+
+constexpr std::size_t kMiB = std::size_t{1} << 20;
+
+TEST(LargeBlockPool, ReusesABlockThatAnotherThreadFreed) {
+  LargeBlockPool pool;
+  std::thread([&] { pool.give(pool.take(kMiB), kMiB); }).join();
+  EXPECT_EQ(pool.free_bytes(), kMiB);
+  void* const block = pool.take(kMiB);
+  EXPECT_EQ(pool.free_bytes(), 0U);
+  pool.give(block, kMiB);
+}
+
+TEST(LargeBlockPool, StaysBoundedAndMakesWayForOtherSizes) {
+  LargeBlockPool pool;
+  std::vector<void*> blocks(100);
+  for (void*& block : blocks) block = pool.take(kMiB);
+  for (void* const block : blocks) pool.give(block, kMiB);
+  EXPECT_EQ(pool.free_bytes(), LargeBlockPool::kBytesMax);
+  void* const larger = pool.take(8 * kMiB);
+  EXPECT_EQ(pool.free_bytes(), LargeBlockPool::kBytesMax - 8 * kMiB);
+  pool.give(larger, 8 * kMiB);
+}
+
+TEST(LargeBlockPool, ReleasesOnlyIdleBlocks) {
+  LargeBlockPool pool;
+  pool.give(pool.take(kMiB), kMiB);
+  pool.release_idle(Instant{} + std::chrono::seconds(1));
+  pool.give(pool.take(2 * kMiB), 2 * kMiB);
+  pool.release_idle(Instant{} + LargeBlockPool::kIdleTimeMax);
+  EXPECT_EQ(pool.free_bytes(), 2 * kMiB);
+}
+
+}  // namespace
+}  // namespace braid::protocol::large_block_pool_test

@@ -1,0 +1,120 @@
+#include "storage/commitlog/read/entry_loader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/commitlog/read/limits.h"
+
+namespace braid::storage {
+namespace {
+
+LogPosition position_of(const WantedEntry& entry) { return entry.extent.begin; }
+
+std::int64_t spanned_bytes(std::span<const WantedEntry> entries) {
+  return entries.back().extent.begin.value + entries.back().extent.size_bytes - entries.front().extent.begin.value;
+}
+
+std::span<const WantedEntry> entries_below(std::span<const WantedEntry> sorted, LogPosition end) {
+  return {sorted.begin(), std::ranges::lower_bound(sorted, end, {}, position_of)};
+}
+
+/// The leading entries that are worth reading with one call; at least one.
+std::span<const WantedEntry> mergeable_prefix(std::span<const WantedEntry> entries) {
+  std::int64_t batch_bytes = entries.front().extent.size_bytes - kEntryHeaderBytes;
+  std::size_t count = 1;
+  for (; count < entries.size(); ++count) {
+    const Extent& last = entries[count - 1].extent;
+    const Extent& next = entries[count].extent;
+    const std::int64_t gap = next.begin.value - last.begin.value - last.size_bytes;
+    const std::int64_t bytes = spanned_bytes(entries.first(count + 1));
+    batch_bytes += next.size_bytes - kEntryHeaderBytes;
+    if (std::max(last.size_bytes, next.size_bytes) >= kUnmergedEntryBytesMin || bytes > kMergedBytesMax) break;
+    if (gap < 0 || gap > kMergeGapBytesMax || (gap > 0 && 100 * bytes > kMergedPercentMax * batch_bytes)) break;
+  }
+  return entries.first(count);
+}
+
+}  // namespace
+
+void EntryLoader::load(std::span<WantedEntry> entries) {
+  const LogPosition tail_begin = tail_.begin();
+  Entries rest = entries;
+  if (std::ranges::any_of(entries, [&](const WantedEntry& entry) { return entry.extent.begin < tail_begin; }))
+    std::ranges::sort(entries, {}, position_of);
+  while (!rest.empty() && position_of(rest.front()) < tail_begin) {
+    const Entries in_file = entries_below(rest, std::min(tail_begin, geometry_.next_file(position_of(rest.front()))));
+    load_from_one_file(in_file);
+    rest = rest.subspan(in_file.size());
+  }
+  for (const WantedEntry& entry : rest) load_alone(entry);
+}
+
+void EntryLoader::load_from_one_file(Entries entries) {
+  prefetch_if_sparse(entries);
+  while (!entries.empty()) {
+    const Entries group = mergeable_prefix(entries);
+    // After a failed read each entry is tried alone, so that a bad sector costs only the entries on it.
+    if (group.size() == 1 || !load_merged(group)) {
+      for (const WantedEntry& entry : group) load_alone(entry);
+    }
+    entries = entries.subspan(group.size());
+  }
+}
+
+// The kernel's read-ahead serves dense reads. Sparse ones would each wait for the disk in turn.
+void EntryLoader::prefetch_if_sparse(Entries entries) {
+  std::int64_t bytes = 0;
+  for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
+  if (spanned_bytes(entries) < 2 * bytes) return;
+  protocol::RecycledVector<FileRange> ranges;
+  for (Entries rest = entries; !rest.empty();) {
+    const Entries group = mergeable_prefix(rest);
+    ranges.push_back({static_cast<std::uint64_t>(geometry_.place_in_file(position_of(group.front()))),
+                      static_cast<std::uint64_t>(spanned_bytes(group))});
+    rest = rest.subspan(group.size());
+  }
+  if (File* const file = file_at(position_of(entries.front()))) file->prefetch(ranges);
+}
+
+bool EntryLoader::load_merged(Entries entries) {
+  const LogPosition begin = position_of(entries.front());
+  const auto bytes = static_cast<std::size_t>(spanned_bytes(entries));
+  merged_.reserve(kMergedBytesMax);
+  merged_.resize(std::max(merged_.size(), bytes));
+  if (!read_file(begin, MutableBytes(merged_).first(bytes))) return false;
+  for (const auto& [extent, collector] : entries) {
+    const auto size = static_cast<std::size_t>(extent.size_bytes);
+    collector->add(extent, ByteView(merged_).subspan(static_cast<std::size_t>(extent.begin.value - begin.value), size));
+    wanted_bytes_ += size;
+  }
+  return true;
+}
+
+void EntryLoader::load_alone(const WantedEntry& entry) {
+  using Source = BatchCollector::Source;
+  const LogPosition at = position_of(entry);
+  entry.collector->add_in_place(entry.extent, [&](MutableBytes into) {
+    if (tail_.copy(at, into)) return at >= opened_at_ ? Source::kMemory : Source::kDisk;
+    wanted_bytes_ += into.size();
+    return read_file(at, into) ? Source::kDisk : Source::kUnreadable;
+  });
+}
+
+bool EntryLoader::read_file(LogPosition at, MutableBytes into) {
+  read_bytes_ += into.size();
+  File* const file = file_at(at);
+  if (file == nullptr) return false;
+  const auto read = file->read(static_cast<std::uint64_t>(geometry_.place_in_file(at)), into);
+  return read.has_value() && *read == into.size();
+}
+
+File* EntryLoader::file_at(LogPosition at) {
+  if (file_ == nullptr || file_begin_ != geometry_.file_of(at)) {
+    file_begin_ = geometry_.file_of(at);
+    auto opened = files_.open_to_read(log_file_path(file_begin_));
+    file_ = opened.has_value() ? *std::move(opened) : nullptr;
+  }
+  return file_.get();
+}
+
+}  // namespace braid::storage

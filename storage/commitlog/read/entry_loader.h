@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "protocol/base/recycled_memory.h"
+#include "storage/commitlog/format/log_geometry.h"
+#include "storage/commitlog/read/batch_collector.h"
+#include "storage/commitlog/write/tail.h"
+#include "storage/env/open_files.h"
+
+namespace braid::storage {
+
+struct WantedEntry {
+  Extent extent;
+  BatchCollector* collector = nullptr;
+};
+
+/// Loads the entries of one request, of any number of partitions, in one forward pass over the log. Small entries
+/// that lie close together are read with one call. Used by one thread, for one request; waits for the disk.
+class EntryLoader {
+ public:
+  /// `opened_at` is the log's end when the store was opened: the tail's bytes below it came from disk.
+  EntryLoader(LogGeometry geometry, LogPosition opened_at, const Tail& tail, OpenFiles& files)
+      : geometry_(geometry), opened_at_(opened_at), tail_(tail), files_(files) {}
+
+  /// Hands every entry to its collector, reordering `entries`. One collector's entries must have rising positions.
+  void load(std::span<WantedEntry> entries);
+
+  /// The bytes read from files, and those of them that belong to wanted entries.
+  std::uint64_t read_bytes() const { return read_bytes_; }
+  std::uint64_t wanted_bytes() const { return wanted_bytes_; }
+
+ private:
+  using Entries = std::span<const WantedEntry>;
+
+  void load_from_one_file(Entries entries);
+  void prefetch_if_sparse(Entries entries);
+  bool load_merged(Entries entries);
+  void load_alone(const WantedEntry& entry);
+  bool read_file(LogPosition at, MutableBytes into);
+  /// Null if the file cannot be opened.
+  File* file_at(LogPosition at);
+
+  const LogGeometry geometry_;
+  const LogPosition opened_at_;
+  const Tail& tail_;
+  OpenFiles& files_;
+  std::shared_ptr<File> file_;
+  LogPosition file_begin_;
+  protocol::RecycledBytes merged_;
+  std::uint64_t read_bytes_ = 0;
+  std::uint64_t wanted_bytes_ = 0;
+};
+
+}  // namespace braid::storage

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+
+namespace braid::storage {
+
+/// A merged read spans no gap larger than this: copying more costs more than another system call.
+inline constexpr std::int64_t kMergeGapBytesMax = 8 * 1024;
+
+/// A merged read is at most this large, so that its buffer stays in the CPU cache for the CRC and the copy.
+inline constexpr std::int64_t kMergedBytesMax = 256 * 1024;
+
+/// A read spans a gap only while it stays within this percentage of its batches' bytes. The rest up to twice the bytes
+/// sent is left for ConsumeQueue reads.
+inline constexpr std::int64_t kMergedPercentMax = 175;
+
+/// An entry of this size is read straight into the response: its own system call costs less than a second copy.
+inline constexpr std::int64_t kUnmergedEntryBytesMin = 32 * 1024;
+
+}  // namespace braid::storage
