@@ -25,6 +25,7 @@
 #include "broker/config/environment.h"
 #include "broker/config/settings.h"
 #include "broker/limits.h"
+#include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/system_clock.h"
 
 namespace braid::broker {
@@ -180,6 +181,7 @@ int prepare_and_act(const ServeOptions& options) {
 }  // namespace
 
 int serve(const ServeOptions& options) {
+  LargeBlockPool::install();
   ::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytesMin);  // where it can't be had, more memory is kept
   std::set_new_handler(exit_out_of_memory);
   start_logging(options.log_format, options.log_level, colours_wanted());

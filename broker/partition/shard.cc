@@ -6,9 +6,9 @@
 
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
-#include "protocol/base/large_block_pool.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -322,7 +322,7 @@ void Shard::turn() {
   wake_moved();
   bury();
   if (on_growth_ && progress.written >= growth_position_) growth_position_ = on_growth_();
-  protocol::LargeBlockPool::shared().release_idle(clock_.now());
+  LargeBlockPool::shared().release_idle(clock_.now());
   producer_keeper_.turn(age_now());
 }
 

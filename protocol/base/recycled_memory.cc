@@ -5,7 +5,7 @@
 #include <new>
 #include <utility>
 
-#include "protocol/base/large_block_pool.h"
+#include "protocol/base/block_source.h"
 #include "protocol/base/limits.h"
 
 namespace braid::protocol {
@@ -31,6 +31,9 @@ constexpr std::size_t bytes_of(std::size_t block_class) {
 }
 constexpr std::size_t kClasses = class_of(kRecycledBlockBytesMax) + 1;
 
+constinit BlockSource block_source{[](std::size_t bytes) { return ::operator new(bytes); },
+                                   [](void* block, std::size_t /*bytes*/) noexcept { ::operator delete(block); }};
+
 /// One thread's free blocks, as lists through the blocks themselves.
 class FreeBlocks {
  public:
@@ -45,14 +48,13 @@ class FreeBlocks {
 
   void* take(std::size_t block_class) {
     Block* const block = first_[block_class];
-    if (block == nullptr) return LargeBlockPool::shared().take(bytes_of(block_class));
+    if (block == nullptr) return block_source.take(bytes_of(block_class));
     first_[block_class] = block->next;
     bytes_ -= bytes_of(block_class);
     return block;
   }
   void give(void* memory, std::size_t block_class) noexcept {
-    if (bytes_ + bytes_of(block_class) > kRecycledBytesMax)
-      return LargeBlockPool::shared().give(memory, bytes_of(block_class));
+    if (bytes_ + bytes_of(block_class) > kRecycledBytesMax) return block_source.give(memory, bytes_of(block_class));
     bytes_ += bytes_of(block_class);
     first_[block_class] = ::new (memory) Block{first_[block_class]};
   }
@@ -72,13 +74,15 @@ FreeBlocks& free_blocks() {
 
 }  // namespace
 
+void set_block_source(BlockSource source) { block_source = source; }
+
 void* take_recycled(std::size_t bytes) {
-  return bytes > kRecycledBlockBytesMax ? LargeBlockPool::shared().take(bytes_of(class_of(bytes)))
+  return bytes > kRecycledBlockBytesMax ? block_source.take(bytes_of(class_of(bytes)))
                                         : free_blocks().take(class_of(bytes));
 }
 
 void give_recycled(void* block, std::size_t bytes) noexcept {
-  if (bytes > kRecycledBlockBytesMax) return LargeBlockPool::shared().give(block, bytes_of(class_of(bytes)));
+  if (bytes > kRecycledBlockBytesMax) return block_source.give(block, bytes_of(class_of(bytes)));
   free_blocks().give(block, class_of(bytes));
 }
 

@@ -10,7 +10,7 @@ namespace braid::protocol {
 
 /// Memory that a thread uses again and again: a block that is given back is the next one's of its size, so that what
 /// comes and goes with each request asks the heap for nothing once it has warmed up. Each thread has its own, bounded
-/// by kRecycledBytesMax; what does not fit there goes to the LargeBlockPool. A block may be given back on another
+/// by kRecycledBytesMax; what does not fit there goes to the BlockSource. A block may be given back on another
 /// thread than it was taken on.
 void* take_recycled(std::size_t bytes);
 void give_recycled(void* block, std::size_t bytes) noexcept;

@@ -6,7 +6,6 @@
 #include <thread>
 #include <vector>
 
-#include "protocol/base/large_block_pool.h"
 #include "protocol/base/limits.h"
 #include "protocol/testing/test_allocations.h"
 
@@ -46,10 +45,10 @@ TEST(RecycledMemory, TakesAnEighthMoreThanItIsAskedForAtMost) {
   }
 }
 
-/// How many of twice as many blocks as may be kept are reused when it asks for them again.
+/// How many of twice as many blocks as a thread may keep are its own when it asks for them again.
 std::size_t kept_blocks() {
   std::vector<void*> blocks;
-  const std::size_t count = 2 * (kRecycledBytesMax + LargeBlockPool::kBytesMax) / kRecycledBlockBytesMax;
+  const std::size_t count = 2 * kRecycledBytesMax / kRecycledBlockBytesMax;
   for (std::size_t i = 0; i < count; ++i) blocks.push_back(take_recycled(kRecycledBlockBytesMax));
   const AllocationCount counted;
   for (void* const block : blocks) give_recycled(block, kRecycledBlockBytesMax);
@@ -65,9 +64,7 @@ std::size_t kept_blocks() {
 
 TEST(RecycledMemory, KeepsNoMoreThanItsBound) {
   if (!AllocationCount::available()) GTEST_SKIP() << "a sanitizer owns the allocator";
-  std::thread([] {
-    EXPECT_EQ(kept_blocks(), (kRecycledBytesMax + LargeBlockPool::kBytesMax) / kRecycledBlockBytesMax);
-  }).join();
+  std::thread([] { EXPECT_EQ(kept_blocks(), kRecycledBytesMax / kRecycledBlockBytesMax); }).join();
 }
 
 TEST(RecycledMemory, MayBeGivenBackOnAnotherThread) {

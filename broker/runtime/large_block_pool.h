@@ -7,7 +7,7 @@
 
 #include "protocol/base/clock.h"
 
-namespace braid::protocol {
+namespace braid::broker {
 
 /// Free large blocks, shared by all threads. A fetch response is filled on a worker and freed on a loop, so per-thread
 /// caches never reuse it, and the heap would map and fault in fresh pages for every response.
@@ -22,8 +22,9 @@ class LargeBlockPool {
   static constexpr std::size_t kMismatchedBytesMax = std::size_t{16} << 20;
   static constexpr std::chrono::seconds kIdleTimeMax{5};
 
-  /// The pool behind take_recycled().
   static LargeBlockPool& shared();
+  /// Makes the shared pool the source of recycled memory. Call it before the loops start.
+  static void install();
 
   LargeBlockPool() { free_.reserve(kBytesMax / kBlockBytesMin); }
   ~LargeBlockPool();
@@ -34,14 +35,14 @@ class LargeBlockPool {
   void* take(std::size_t bytes);
   void give(void* memory, std::size_t bytes) noexcept;
   /// Frees the blocks that were unused for kIdleTimeMax. To be called regularly.
-  void release_idle(Instant now);
+  void release_idle(protocol::Instant now);
   std::size_t free_bytes() const;
 
  private:
   struct Block {
     void* memory = nullptr;
     std::size_t bytes = 0;
-    Instant freed_at;
+    protocol::Instant freed_at;
   };
 
   static bool is_pooled(std::size_t bytes) { return bytes >= kBlockBytesMin && bytes <= kBlockBytesMax; }
@@ -51,7 +52,7 @@ class LargeBlockPool {
   // Under the mutex.
   std::vector<Block> free_;  // oldest first
   std::size_t free_bytes_ = 0;
-  Instant now_ = {};  // of the last release_idle()
+  protocol::Instant now_ = {};  // of the last release_idle()
 };
 
-}  // namespace braid::protocol
+}  // namespace braid::broker

@@ -1,11 +1,11 @@
-#include "protocol/base/large_block_pool.h"
+#include "broker/runtime/large_block_pool.h"
 
 #include <gtest/gtest.h>
 
 #include <thread>
 #include <vector>
 
-namespace braid::protocol::large_block_pool_test {
+namespace braid::broker::large_block_pool_test {
 namespace {
 
 constexpr std::size_t kMiB = std::size_t{1} << 20;
@@ -33,11 +33,11 @@ TEST(LargeBlockPool, StaysBoundedAndMakesWayForOtherSizes) {
 TEST(LargeBlockPool, ReleasesOnlyIdleBlocks) {
   LargeBlockPool pool;
   pool.give(pool.take(kMiB), kMiB);
-  pool.release_idle(Instant{} + std::chrono::seconds(1));
+  pool.release_idle(protocol::Instant{} + std::chrono::seconds(1));
   pool.give(pool.take(2 * kMiB), 2 * kMiB);
-  pool.release_idle(Instant{} + LargeBlockPool::kIdleTimeMax);
+  pool.release_idle(protocol::Instant{} + LargeBlockPool::kIdleTimeMax);
   EXPECT_EQ(pool.free_bytes(), 2 * kMiB);
 }
 
 }  // namespace
-}  // namespace braid::protocol::large_block_pool_test
+}  // namespace braid::broker::large_block_pool_test

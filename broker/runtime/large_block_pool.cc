@@ -1,14 +1,21 @@
-#include "protocol/base/large_block_pool.h"
+#include "broker/runtime/large_block_pool.h"
 
 #include <algorithm>
 #include <iterator>
 #include <new>
 
-namespace braid::protocol {
+#include "protocol/base/block_source.h"
+
+namespace braid::broker {
 
 LargeBlockPool& LargeBlockPool::shared() {
   static LargeBlockPool pool;
   return pool;
+}
+
+void LargeBlockPool::install() {
+  protocol::set_block_source({[](std::size_t bytes) { return shared().take(bytes); },
+                              [](void* block, std::size_t bytes) noexcept { shared().give(block, bytes); }});
 }
 
 LargeBlockPool::~LargeBlockPool() {
@@ -39,7 +46,7 @@ void LargeBlockPool::give(void* memory, std::size_t bytes) noexcept {
   free_bytes_ += bytes;
 }
 
-void LargeBlockPool::release_idle(Instant now) {
+void LargeBlockPool::release_idle(protocol::Instant now) {
   const std::lock_guard lock(mutex_);
   now_ = now;
   while (!free_.empty() && now - free_.front().freed_at >= kIdleTimeMax) release_oldest();
@@ -56,4 +63,4 @@ void LargeBlockPool::release_oldest() {
   free_.erase(free_.begin());
 }
 
-}  // namespace braid::protocol
+}  // namespace braid::broker
