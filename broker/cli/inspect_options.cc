@@ -10,7 +10,7 @@ namespace {
 
 using Subject = InspectOptions::Subject;
 
-constexpr const char* kExitCodes = "Exit codes: 0 no damage, 1 damage or a failure, 2 bad usage.";
+constexpr const char* kExitCodes = "Exit codes: 0 no corruption, 1 corruption or failure, 2 invalid usage.";
 
 /// What all of them take.
 CLI::App* add_subject(CLI::App& inspect, InspectOptions& options, Subject subject, const std::string& name,
@@ -20,7 +20,7 @@ CLI::App* add_subject(CLI::App& inspect, InspectOptions& options, Subject subjec
   command
       ->add_option_function<std::string>(
           "-o,--format", [&options](const std::string& format) { options.json = format == "json"; },
-          "json: one object a line, for programs")
+          "output format; json prints one object per line")
       ->check(CLI::IsMember({"text", "json"}))
       ->default_str("text");
   command->callback([&options, subject] { options.subject = subject; });
@@ -30,20 +30,22 @@ CLI::App* add_subject(CLI::App& inspect, InspectOptions& options, Subject subjec
 void add_commit_log(CLI::App& inspect, InspectOptions& options) {
   CLI::App* const command =
       add_subject(inspect, options, Subject::kCommitLog, "commitlog", "list the entries of a commit log", "PATH",
-                  "data directory, shard's directory, folder of log files, or log file");
-  command->add_option("--from", options.from, "first entry: the one at this position, or the next")
+                  "data directory, shard directory, directory of log files, or log file");
+  command->add_option("--from", options.from, "start at the first entry at or after this position")
       ->type_name("POSITION")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
   command->add_option("--to", options.to, "end before this position")
       ->type_name("POSITION")
       ->check(CLI::NonNegativeNumber);
-  command->add_option("--limit", options.limit, "list so many entries")->type_name("N")->check(CLI::NonNegativeNumber);
+  command->add_option("--limit", options.limit, "list at most N entries")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber);
   command->footer(
-      "Entries come in the order of the log. It may be in use, damaged, or without its\n"
-      "identity: where no entry can be read, a line with '!' says file and byte, and\n"
-      "the list goes on at the next valid entry. A torn end is no damage.\n"
-      "\nExamples:\n"
+      "Entries are listed in log order. The log may be in use, be corrupt or lack its\n"
+      "identity file. A line with '!' gives the file and position of unreadable bytes,\n"
+      "and the listing resumes at the next valid entry. A torn tail is not corruption.\n\n"
+      "Examples:\n"
       "  braid inspect commitlog /var/lib/braid --limit 20\n"
       "  braid inspect commitlog /var/lib/braid --from 1073741824 --to 1073750000\n"
       "  braid inspect commitlog broken/00000000001073741824 --format json | jq 'select(.finding)'\n\n" +
@@ -51,23 +53,24 @@ void add_commit_log(CLI::App& inspect, InspectOptions& options) {
 }
 
 void add_consume_queue(CLI::App& inspect, InspectOptions& options) {
-  CLI::App* const command =
-      add_subject(inspect, options, Subject::kConsumeQueue, "consumequeue",
-                  "list the units of a consume queue, Braid's or RocketMQ's", "PATH",
-                  "a data directory (with TOPIC and PARTITION), or one queue's directory or file");
+  CLI::App* const command = add_subject(
+      inspect, options, Subject::kConsumeQueue, "consumequeue", "list the entries of a Braid or RocketMQ ConsumeQueue",
+      "PATH", "a data directory (with TOPIC and PARTITION), or one queue's directory or file");
   CLI::Option* const topic = command->add_option("TOPIC", options.topic, "the topic's name");
   topic->needs(
       command->add_option("PARTITION", options.partition, "the partition's number")->check(CLI::NonNegativeNumber));
-  command->add_option("--from", options.from, "first unit")
+  command->add_option("--from", options.from, "start at this entry")
       ->type_name("INDEX")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
-  command->add_option("--limit", options.limit, "list so many units")->type_name("N")->check(CLI::NonNegativeNumber);
+  command->add_option("--limit", options.limit, "list at most N entries")
+      ->type_name("N")
+      ->check(CLI::NonNegativeNumber);
   command->footer(
-      "Unit i says where the entry lies that holds the record with offset i. A file may\n"
-      "hold units beyond the queue's end, left from before a cut, and lacks those that\n"
-      "are still in memory or in the checkpoint; TOPIC PARTITION lists the whole queue.\n"
-      "\nExamples:\n"
+      "Queue entry i locates the batch that holds offset i. After a truncation, a file\n"
+      "may hold stale entries beyond the end of the queue. It lacks the entries that\n"
+      "are still in memory or in the checkpoint; TOPIC PARTITION lists the whole queue.\n\n"
+      "Examples:\n"
       "  braid inspect consumequeue /var/lib/braid orders 0\n"
       "  braid inspect consumequeue ~/store/consumequeue/TopicTest/0/00000000000000000000 --format json\n\n" +
       std::string(kExitCodes));
@@ -75,12 +78,10 @@ void add_consume_queue(CLI::App& inspect, InspectOptions& options) {
 
 void add_checkpoint(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kCheckpoint, "checkpoint",
-              "show both checkpoints, which one counts, and what it says", "DIR",
-              "a data directory, or a shard's directory")
+              "show both checkpoints and the contents of the current one", "DIR", "data directory or shard directory")
       ->footer(
-          "Partitions with their offsets and leader epochs, and what of each log file\n"
-          "belongs to which of them.\n"
-          "\nExample:\n"
+          "Lists each partition's offsets and leader epochs, and its share of each log file.\n\n"
+          "Example:\n"
           "  braid inspect checkpoint /var/lib/braid\n\n" +
           std::string(kExitCodes));
 }
@@ -88,15 +89,15 @@ void add_checkpoint(CLI::App& inspect, InspectOptions& options) {
 void add_where(CLI::App& inspect, InspectOptions& options) {
   CLI::App* const command =
       add_subject(inspect, options, Subject::kWhere, "where", "follow an offset to its bytes, field by field", "DIR",
-                  "a data directory, or a shard's directory");
+                  "data directory or shard directory");
   command->add_option("TOPIC", options.topic, "the topic's name")->required();
   command->add_option("PARTITION", options.partition, "the partition's number")
       ->required()
       ->check(CLI::NonNegativeNumber);
-  command->add_option("OFFSET", options.offset, "of the record")->required()->check(CLI::NonNegativeNumber);
+  command->add_option("OFFSET", options.offset, "the record's offset")->required()->check(CLI::NonNegativeNumber);
   command->footer(
-      "Partition, unit of the queue, entry of the log, batch, record: each with file and byte.\n"
-      "\nExample:\n"
+      "Shows the partition, queue entry, log entry, batch and record, with file positions.\n\n"
+      "Example:\n"
       "  braid inspect where /var/lib/braid orders 0 1234\n\n" +
       std::string(kExitCodes));
 }
@@ -157,25 +158,25 @@ void add_index(CLI::App& inspect, InspectOptions& options) {
 }
 
 void add_verify(CLI::App& inspect, InspectOptions& options) {
-  add_subject(inspect, options, Subject::kVerify, "verify", "check every byte that has a check, and every unit", "DIR",
-              "data directory, shard's directory, folder of log files, or log file")
+  add_subject(inspect, options, Subject::kVerify, "verify", "verify all checksums and ConsumeQueue entries", "DIR",
+              "data directory, shard directory, directory of log files, or log file")
       ->footer(
-          "Identity, superblocks, entries with their CRCs, both checkpoints, and each unit\n"
-          "of each queue against its entry. Works beside a running broker.\n"
-          "\nExample:\n"
+          "Checks the identity file, superblocks, log entries and both checkpoints, and\n"
+          "compares every queue entry with the log. The broker may be running.\n\n"
+          "Example:\n"
           "  braid inspect verify /var/lib/braid --format json\n\n" +
           std::string(kExitCodes));
 }
 
 void add_rebuild(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kRebuild, "rebuild",
-              "build what is derived from the log anew; the broker must be stopped", "DIR",
-              "a data directory, or a shard's directory")
+              "rebuild all derived files from the log; the broker must be stopped", "DIR",
+              "data directory or shard directory")
       ->footer(
-          "The only one of these commands that writes. It opens the store, which cuts a\n"
-          "torn end as every start does, removes what is derived from the log, and builds\n"
-          "it again. If it is killed, the next start or rebuild does the rest.\n"
-          "\nExample:\n"
+          "This is the only inspect command that writes. It truncates a torn tail, as startup\n"
+          "does, then deletes the derived files and rebuilds them. If it is interrupted, the\n"
+          "next startup or rebuild finishes the work.\n\n"
+          "Example:\n"
           "  braid inspect rebuild /var/lib/braid\n\n" +
           std::string(kExitCodes));
 }
@@ -183,7 +184,7 @@ void add_rebuild(CLI::App& inspect, InspectOptions& options) {
 }  // namespace
 
 CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
-  CLI::App* const inspect = app.add_subcommand("inspect", "look into the files of a data directory");
+  CLI::App* const inspect = app.add_subcommand("inspect", "examine the files of a data directory");
   inspect->require_subcommand(1);
   add_commit_log(*inspect, options);
   add_consume_queue(*inspect, options);
@@ -194,8 +195,8 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);
   inspect->footer(
-      "All but rebuild only read, take no lock, and work on a directory that is in use or\n"
-      "damaged. What was found goes to standard output, remarks and progress to standard\n"
+      "All commands except rebuild are read-only, take no lock and work on a live or corrupt\n"
+      "directory. Results go to standard output; notes and progress go to standard\n"
       "error. `braid inspect COMMAND --help` has examples.\n\n" +
       std::string(kExitCodes));
   return inspect;
