@@ -9,13 +9,11 @@
 
 namespace braid::broker {
 
-/// Shared values in the order of a key that each of them has. A copy is cheap, and so is a change of one: copies share
-/// the pieces in which the values are, and a change replaces one piece. Of 10,000 values that is two microseconds.
+/// Shared values sorted by key, in a copy-on-write B+ tree. A copy shares every node, and a change copies only the
+/// nodes on one path, so publishing a new image after each change costs O(log n).
 ///
-///     pieces ──► [a … f] [g … m] [n … z]
-///
-/// Order has a Key, key(value) and less(key, key). Who shares an index with other threads keeps that copy until the
-/// next one is shared: a piece that nobody else has is changed in place.
+/// Order has a Key, key(value) and less(key, key). Unshared nodes are changed in place, so whoever publishes an index
+/// to other threads must keep that copy until it publishes the next one.
 template <class Value, class Order>
 class SharedIndex {
  public:
@@ -23,9 +21,19 @@ class SharedIndex {
   using Key = typename Order::Key;
 
  private:
-  static constexpr std::size_t kPieceMax = 128;  // the square root of many topics
-  using Piece = std::vector<Pointer>;            // never empty
-  using Pieces = std::vector<std::shared_ptr<Piece>>;
+  static constexpr std::size_t kFanOutMax = 32;
+
+  /// A leaf has values and any other node has children. Empty nodes are removed; small ones are not merged.
+  struct TreeNode {
+    std::vector<Pointer> values;
+    std::vector<std::shared_ptr<TreeNode>> children;
+    const Value* first = nullptr;  // the smallest value in this subtree
+
+    bool is_leaf() const { return children.empty(); }
+    std::size_t width() const { return values.size() + children.size(); }
+    void update_first() { first = is_leaf() ? values.front().get() : children.front()->first; }
+  };
+  using NodePointer = std::shared_ptr<TreeNode>;
 
  public:
   class Iterator {
@@ -37,15 +45,11 @@ class SharedIndex {
     using reference = const Pointer&;
 
     Iterator() = default;
-    Iterator(const Pieces& pieces, std::size_t piece, std::size_t place)
-        : pieces_(&pieces), piece_(piece), place_(place) {}
-    reference operator*() const { return (*(*pieces_)[piece_])[place_]; }
+    Iterator(const TreeNode* root, const TreeNode* leaf, std::size_t place) : root_(root), leaf_(leaf), place_(place) {}
+    reference operator*() const { return leaf_->values[place_]; }
     pointer operator->() const { return &**this; }
     Iterator& operator++() {
-      if (++place_ == (*pieces_)[piece_]->size()) {
-        ++piece_;
-        place_ = 0;
-      }
+      if (++place_ == leaf_->values.size()) *this = next_leaf(root_, *leaf_);
       return *this;
     }
     Iterator operator++(int) {
@@ -56,20 +60,21 @@ class SharedIndex {
     bool operator==(const Iterator& other) const = default;
 
    private:
-    const Pieces* pieces_ = nullptr;
-    std::size_t piece_ = 0;
+    const TreeNode* root_ = nullptr;
+    const TreeNode* leaf_ = nullptr;
     std::size_t place_ = 0;
   };
 
-  Iterator begin() const { return {pieces_, 0, 0}; }
-  Iterator end() const { return {pieces_, pieces_.size(), 0}; }
+  Iterator begin() const { return root_ == nullptr ? end() : from(Order::key(*root_->first)); }
+  Iterator end() const { return {}; }
   std::size_t size() const { return size_; }
   /// The first value whose key is not below this one.
   Iterator from(Key key) const {
-    if (pieces_.empty()) return end();
-    const std::size_t piece = piece_of(key);
-    const std::size_t place = place_in(*pieces_[piece], key);
-    return place == pieces_[piece]->size() ? Iterator(pieces_, piece + 1, 0) : Iterator(pieces_, piece, place);
+    if (root_ == nullptr) return end();
+    const TreeNode* node = root_.get();
+    while (!node->is_leaf()) node = node->children[child_for(*node, key)].get();
+    const std::size_t place = place_in(*node, key);
+    return place == node->values.size() ? next_leaf(root_.get(), *node) : Iterator(root_.get(), node, place);
   }
 
   /// Null when there is none.
@@ -81,57 +86,100 @@ class SharedIndex {
 
   /// In the place of the one that has its key, if there is one.
   void put(Pointer value) {
-    const Key key = Order::key(*value);
-    if (pieces_.empty()) pieces_.push_back(std::make_shared<Piece>());
-    const std::size_t at = piece_of(key);
-    Piece& piece = own(at);
-    const std::size_t place = place_in(piece, key);
-    if (place < piece.size() && !Order::less(key, Order::key(*piece[place]))) {
-      piece[place] = std::move(value);
-      return;
-    }
-    piece.insert(piece.begin() + static_cast<std::ptrdiff_t>(place), std::move(value));
-    ++size_;
-    if (piece.size() > kPieceMax) split(at);
+    if (root_ == nullptr) root_ = std::make_shared<TreeNode>();
+    NodePointer sibling = put_below(own(root_), std::move(value));
+    if (sibling == nullptr) return;
+    auto parent = std::make_shared<TreeNode>();
+    parent->children = {root_, std::move(sibling)};
+    parent->update_first();
+    root_ = std::move(parent);
   }
 
   void erase(Key key) {
     if (find(key) == nullptr) return;
-    const std::size_t at = piece_of(key);
-    Piece& piece = own(at);
-    piece.erase(piece.begin() + static_cast<std::ptrdiff_t>(place_in(piece, key)));
-    --size_;
-    if (piece.empty()) pieces_.erase(pieces_.begin() + static_cast<std::ptrdiff_t>(at));
+    erase_below(own(root_), key);
+    if (--size_ == 0) root_ = nullptr;
   }
 
  private:
-  /// Where the key is if it is anywhere: the last piece that does not begin behind it.
-  std::size_t piece_of(Key key) const {
-    const auto behind = std::upper_bound(pieces_.begin(), pieces_.end(), key, [](Key sought, const auto& piece) {
-      return !piece->empty() && Order::less(sought, Order::key(*piece->front()));
-    });
-    return behind == pieces_.begin() ? 0 : static_cast<std::size_t>(behind - pieces_.begin()) - 1;
-  }
-  static std::size_t place_in(const Piece& piece, Key key) {
-    const auto found = std::lower_bound(piece.begin(), piece.end(), key, [](const Pointer& each, Key sought) {
-      return Order::less(Order::key(*each), sought);
-    });
-    return static_cast<std::size_t>(found - piece.begin());
-  }
-  /// Others that have the piece keep it as it is.
-  Piece& own(std::size_t at) {
-    if (pieces_[at].use_count() > 1) pieces_[at] = std::make_shared<Piece>(*pieces_[at]);
-    return *pieces_[at];
-  }
-  void split(std::size_t at) {
-    Piece& piece = *pieces_[at];
-    const auto middle = piece.begin() + static_cast<std::ptrdiff_t>(piece.size() / 2);
-    auto behind = std::make_shared<Piece>(middle, piece.end());
-    piece.erase(middle, piece.end());
-    pieces_.insert(pieces_.begin() + static_cast<std::ptrdiff_t>(at) + 1, std::move(behind));
+  /// The last child that does not begin after `key`, or else the first child.
+  static std::size_t child_for(const TreeNode& node, Key key) {
+    const auto after = std::upper_bound(
+        node.children.begin() + 1, node.children.end(), key,
+        [](Key sought, const NodePointer& child) { return Order::less(sought, Order::key(*child->first)); });
+    return static_cast<std::size_t>(after - node.children.begin()) - 1;
   }
 
-  Pieces pieces_;
+  static std::size_t place_in(const TreeNode& leaf, Key key) {
+    const auto found =
+        std::lower_bound(leaf.values.begin(), leaf.values.end(), key,
+                         [](const Pointer& each, Key sought) { return Order::less(Order::key(*each), sought); });
+    return static_cast<std::size_t>(found - leaf.values.begin());
+  }
+
+  /// Shared leaves cannot link to their neighbours, so this searches from the root.
+  static Iterator next_leaf(const TreeNode* root, const TreeNode& leaf) {
+    const TreeNode* next = nullptr;
+    for (const TreeNode* node = root; !node->is_leaf();) {
+      const std::size_t child = child_for(*node, Order::key(*leaf.first));
+      if (child + 1 < node->children.size()) next = node->children[child + 1].get();
+      node = node->children[child].get();
+    }
+    if (next == nullptr) return {};
+    while (!next->is_leaf()) next = next->children.front().get();
+    return {root, next, 0};
+  }
+
+  static TreeNode& own(NodePointer& node) {
+    if (node.use_count() > 1) node = std::make_shared<TreeNode>(*node);
+    return *node;
+  }
+
+  /// Returns the new right sibling if `node` had to split.
+  NodePointer put_below(TreeNode& node, Pointer value) {
+    const Key key = Order::key(*value);
+    if (node.is_leaf()) {
+      const auto at = node.values.begin() + static_cast<std::ptrdiff_t>(place_in(node, key));
+      if (at != node.values.end() && !Order::less(key, Order::key(**at))) {
+        *at = std::move(value);
+      } else {
+        node.values.insert(at, std::move(value));
+        ++size_;
+      }
+    } else {
+      const auto at = node.children.begin() + static_cast<std::ptrdiff_t>(child_for(node, key));
+      if (NodePointer split = put_below(own(*at), std::move(value))) node.children.insert(at + 1, std::move(split));
+    }
+    node.update_first();
+    if (node.width() <= kFanOutMax) return nullptr;
+    auto sibling = std::make_shared<TreeNode>();
+    sibling->values = take_upper_half(node.values);
+    sibling->children = take_upper_half(node.children);
+    sibling->update_first();
+    return sibling;
+  }
+
+  /// The key must be in the subtree.
+  static void erase_below(TreeNode& node, Key key) {
+    if (node.is_leaf()) {
+      node.values.erase(node.values.begin() + static_cast<std::ptrdiff_t>(place_in(node, key)));
+    } else {
+      const auto at = node.children.begin() + static_cast<std::ptrdiff_t>(child_for(node, key));
+      erase_below(own(*at), key);
+      if ((*at)->width() == 0) node.children.erase(at);
+    }
+    if (node.width() > 0) node.update_first();
+  }
+
+  template <class Item>
+  static std::vector<Item> take_upper_half(std::vector<Item>& items) {
+    const auto middle = items.begin() + std::ssize(items) / 2;
+    std::vector<Item> upper(middle, items.end());
+    items.erase(middle, items.end());
+    return upper;
+  }
+
+  NodePointer root_;  // null when empty
   std::size_t size_ = 0;
 };
 

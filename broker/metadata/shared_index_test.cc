@@ -68,5 +68,27 @@ TEST(SharedIndex, IsAMapOfWhichCopiesStayAsTheyWere) {
   }
 }
 
+struct ByNumber {
+  using Key = int;
+  static Key key(int number) { return number; }
+  static bool less(Key a, Key b) { return a < b; }
+};
+
+TEST(SharedIndex, ADeepTreeCanBeEmptiedWithoutChangingItsCopy) {
+  constexpr int kCount = 40'000;  // four levels
+  constexpr int kStride = 7919;   // coprime to kCount, so it visits every number
+  SharedIndex<int, ByNumber> index;
+  for (int i = 0; i < kCount; ++i) index.put(std::make_shared<const int>(i * kStride % kCount));
+  const auto copy = index;
+  for (int i = 0; i < kCount; ++i) {
+    ASSERT_EQ(**index.from(i - 1), i);
+    index.erase(i);
+  }
+  EXPECT_TRUE(index.begin() == index.end());
+  int expected = 0;
+  for (const auto& number : copy) ASSERT_EQ(*number, expected++);
+  EXPECT_EQ(expected, kCount);
+}
+
 }  // namespace
 }  // namespace braid::broker::shared_index_test
