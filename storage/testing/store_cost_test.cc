@@ -140,11 +140,13 @@ TEST_P(StoreCost, ACheckpointDoesNotGrowWithTheSlicesOfSealedFiles) {
   const Bytes batch = make_batch({.body_bytes = 3});
   while (store_->progress().synced.value < log_files * kFileBytes && !HasFailure()) append(batch);
   files_.checkpoints = {};
+  append(batch);  // so that closing writes a checkpoint even if one was just taken
   ASSERT_TRUE(store_->close().has_value());
   EXPECT_EQ(files_.maps.writes, log_files);
   EXPECT_GE(files_.maps.bytes, (log_files - 1) * kPartitions * 56);
   std::int64_t run_bytes = 0;  // bounded by queue write-out
   for (const auto& [id, partition] : store_->state().partitions()) run_bytes += 32 * partition.queue.run_count();
+  EXPECT_GT(files_.checkpoints.largest_bytes, run_bytes);
   EXPECT_LE(files_.checkpoints.largest_bytes - run_bytes, 150 * kPartitions + 16 * log_files);
   print_count(static_cast<std::uint64_t>(files_.checkpoints.largest_bytes), "bytes in the last checkpoint");
 }
