@@ -127,8 +127,8 @@ Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config
         for (auto& loop : made) loop = std::make_unique<Loop>();
         return made;
       }()),
-      admission(settings.limits,
-                raise_descriptor_limit() - kDescriptorsPerLoop * static_cast<std::int64_t>(loops.size())),
+      admission(settings.limits, raise_descriptor_limit() - segment_descriptors_max(settings.storage) -
+                                     kDescriptorsPerLoop * static_cast<std::int64_t>(loops.size())),
       drain_timer(loops.front()->context()),
       signals(loops.front()->context(), [this](int times) { asked_to_stop(times); }) {}
 

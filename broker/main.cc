@@ -8,6 +8,7 @@ int main(int argument_count, char** arguments) {
   const auto command = braid::broker::parse_command_line(argument_count, arguments);
   if (command.serve) return braid::broker::serve(*command.serve);
   if (command.inspect) return braid::broker::inspect(*command.inspect);
+  if (command.convert) return braid::broker::convert(*command.convert);
   if (command.health) return braid::broker::health(*command.health);
   return command.exit_code;
 }

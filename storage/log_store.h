@@ -14,6 +14,7 @@
 #include "protocol/base/result.h"
 #include "storage/read_budget.h"
 #include "storage/reservation.h"
+#include "storage/segment_policy.h"
 #include "storage/types.h"
 
 /// What the broker sees of a shard's storage, whatever the layout on disk. docs/storage.md tells the story; the rules
@@ -56,6 +57,7 @@ struct Batch {
   std::span<const std::int64_t> tag_hashes;  // one an offset, or empty: no tags
   Durability durability = Durability::kSynced;
   protocol::WallTime now;
+  SegmentPolicy segments = {};  // used by the partition layout
 };
 
 /// The records [base, end) are acknowledged when progress() has reached `end_position`.

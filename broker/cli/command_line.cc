@@ -109,6 +109,8 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const health_command = add_health_command(app, health_options);
   InspectOptions inspect_options;
   const CLI::App* const inspect = add_inspect_command(app, inspect_options);
+  ConvertOptions convert_options;
+  const CLI::App* const convert_command = add_convert_command(app, convert_options);
   CLI::App* const show_version = app.add_subcommand("version", "print version and commit");
 
   try {
@@ -125,6 +127,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   }
   if (show_version->parsed()) return {.exit_code = print(version_text() + "\n")};
   if (health_command->parsed()) return {.health = health_options};
+  if (convert_command->parsed()) return {.convert = convert_options};
   if (inspect->parsed()) return {.inspect = inspect_options};
   if (!take_variables(*serve, texts) || !take_texts(*serve, texts, options)) return {.exit_code = kExitUsage};
   return {.serve = options};

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cli/convert.h"
 #include "broker/cli/health.h"
 #include "broker/cli/inspect_options.h"
 #include "broker/logging/log.h"
@@ -27,6 +28,7 @@ struct CommandLine {
   std::optional<ServeOptions> serve = std::nullopt;
   std::optional<InspectOptions> inspect = std::nullopt;
   std::optional<HealthOptions> health = std::nullopt;
+  std::optional<ConvertOptions> convert = std::nullopt;
   int exit_code = 0;
 };
 

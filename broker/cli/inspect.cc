@@ -19,6 +19,7 @@
 #include "storage/inspect/inspect_commit_log.h"
 #include "storage/inspect/inspect_consume_queue.h"
 #include "storage/inspect/inspect_index.h"
+#include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/inspect_where.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/rebuild_shard.h"
@@ -101,8 +102,26 @@ Reach reach_of(const fs::path& path) {
   return {.root = root, .path = relative == "." ? std::string() : relative};
 }
 
+storage::InspectSummary look_at_partitions(const InspectOptions& options, storage::FileSystem& files,
+                                           const std::string& shard, storage::InspectOutput out) {
+  if (options.subject == Subject::kVerify) {
+    verify_partitions(files, shard, out);
+  } else if (options.subject == Subject::kWhere) {
+    locate_in_partitions(
+        files, shard,
+        {out.format(), options.topic, storage::QueueId{options.partition}, storage::Offset{options.offset}}, out);
+  } else {
+    out.finding(
+        {.what = "this command needs the commitlog layout, but the directory has the partition layout", .path = shard});
+  }
+  return out.summary();
+}
+
 storage::InspectSummary look(const InspectOptions& options, storage::FileSystem& files, const std::string& path,
                              storage::InspectFormat format, storage::InspectSink& sink) {
+  const bool depends_on_layout = options.subject != Subject::kFind && options.subject != Subject::kIndex;
+  if (const auto shard = find_partition_shard(files, path); shard && depends_on_layout)
+    return look_at_partitions(options, files, *shard, {format, sink});
   switch (options.subject) {
     case Subject::kCommitLog:
       return inspect_commit_log(files, path,
@@ -155,6 +174,10 @@ storage::InspectSummary rebuild(storage::FileSystem& files, const Reach& reach, 
   if (switched.has_error() && !storage::is_missing(switched.error())) {
     out.finding(
         {.what = "cannot switch to the owner of the directory: " + switched.error().message(), .path = place->shard});
+    return out.summary();
+  }
+  if (find_partition_shard(**shard, "")) {
+    rebuild_partitions(**shard, out);
     return out.summary();
   }
   return rebuild_shard(**shard, {}, format, SystemClock().wall_now(), sink);

@@ -92,8 +92,7 @@ StorageSettings storage_settings(const Config& config, ConfigProblems& problems)
   storage.flush_bytes = config.integer("flush.bytes");
   if (storage.file_bytes % kBlockBytes != 0)
     problems.add(problem_with(config, "commitlog.file.bytes", "must be a multiple of 4096"));
-  if (config.text("storage.layout") != "commitlog")
-    problems.add(problem_with(config, "storage.layout", "is not available yet: only commitlog is"));
+  storage.layout = storage::layout_named(config.text("storage.layout"));
   return storage;
 }
 

@@ -11,6 +11,7 @@
 
 #include "broker/config/config.h"
 #include "broker/config/listeners.h"
+#include "storage/layout_kind.h"
 
 namespace braid::broker {
 
@@ -39,6 +40,7 @@ struct StorageSettings {
   std::int64_t tail_bytes = 0;
   std::chrono::milliseconds flush_interval{};
   std::int64_t flush_bytes = 0;
+  storage::Layout layout = storage::Layout::kCommitLog;
 };
 
 /// Where monitoring is served. Immutable.

@@ -145,7 +145,7 @@ void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
 
 asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
   snapshot->log = node.shard.log_figures();
-  snapshot->growing.syncs_us = snapshot->log.groups.synced_us;
+  snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);
   co_await add_topics(node, snapshot);
   co_await add_all_groups(node, snapshot);

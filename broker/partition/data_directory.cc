@@ -1,24 +1,26 @@
 #include "broker/partition/data_directory.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <utility>
 #include <vector>
 
+#include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/disk_errors.h"
+#include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"
-#include "storage/commitlog/commit_log_store.h"
 #include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
+#include "storage/layout/conversion.h"
 #include "storage/memory_store.h"
 
 namespace braid::broker {
 namespace {
 
-using storage::CommitLogStore;
 using storage::StorageErrc;
 
 class MemoryDirectory final : public DataDirectory {
@@ -34,28 +36,24 @@ class MemoryDirectory final : public DataDirectory {
 
 class ShardDirectory final : public DataDirectory {
  public:
-  ShardDirectory(std::unique_ptr<storage::FileSystem> files, std::unique_ptr<CommitLogStore> store)
-      : files_(std::move(files)), store_(std::move(store)) {}
+  ShardDirectory(std::unique_ptr<storage::FileSystem> root, storage::OpenedStore opened, storage::OpenReport report)
+      : files_(std::move(root)), opened_(std::move(opened)), report_(std::move(report)) {}
 
-  storage::LogStore& store() override { return *store_; }
+  storage::LogStore& store() override { return opened_.store(); }
   storage::FileSystem* files() override { return files_.get(); }
-  storage::QueueTags* queue_tags() override { return &store_->queue_tags(); }
-  storage::LogFootprint footprint() const override { return store_->footprint(); }
-  std::vector<std::string> findings() const override {
-    std::vector<std::string> lines;
-    for (const storage::RecoveryFinding& finding : store_->report().findings)
-      lines.push_back(std::string(name_of(finding.kind)) + ": " + finding.path + " at " +
-                      std::to_string(finding.position.value) + ", " + std::to_string(finding.bytes) + " bytes");
-    return lines;
-  }
+  storage::QueueTags* queue_tags() override { return opened_.commit_log ? &opened_.commit_log->queue_tags() : nullptr; }
+  storage::PartitionStore* partition_store() override { return opened_.partition.get(); }
+  storage::LogFootprint footprint() const override { return opened_.footprint(); }
+  std::vector<std::string> findings() const override { return report_.findings; }
   std::string close() override {
-    const auto closed = store_->close();
+    const auto closed = opened_.close();
     return closed.has_error() ? closed.error().message() : std::string{};
   }
 
  private:
   const std::unique_ptr<storage::FileSystem> files_;
-  const std::unique_ptr<CommitLogStore> store_;
+  const storage::OpenedStore opened_;
+  const storage::OpenReport report_;
 };
 
 storage::CommitLogOptions options_from(const StorageSettings& settings) {
@@ -71,8 +69,10 @@ storage::CommitLogOptions options_from(const StorageSettings& settings) {
   return options;
 }
 
-std::string explanation(const boost::system::error_code& error, const std::string& directory) {
-  std::string what = "the data directory " + directory + " can't be opened: " + error.message();
+std::string explanation(const boost::system::error_code& error, const std::string& cause,
+                        const std::string& directory) {
+  std::string what = "the data directory " + directory + " can't be opened: " + cause;
+  if (cause != error.message()) return what;
   if (error == make_error_code(StorageErrc::in_use)) return what + "; is another broker running on it?";
   if (error == make_error_code(StorageErrc::foreign))
     return what + "; set log.dirs to a directory of this broker's, or to an empty one";
@@ -80,6 +80,23 @@ std::string explanation(const boost::system::error_code& error, const std::strin
 }
 
 }  // namespace
+
+std::int64_t segment_descriptors_max(const StorageSettings& settings) {
+  if (settings.layout != storage::Layout::kPartition) return 0;
+  return std::clamp<std::int64_t>((raise_descriptor_limit() - kReservedDescriptors) / 2, 1, storage::kOpenSegmentsMax);
+}
+
+storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock) {
+  storage::StoreOptions options{
+      .layout = settings.layout, .commit_log = options_from(settings), .now = clock.wall_now()};
+  options.partition = {.new_store = options.commit_log.new_store,
+                       .buffer_bytes = static_cast<std::size_t>(settings.tail_bytes),
+                       .recent_bytes = static_cast<std::size_t>(settings.tail_bytes),
+                       .bounds = options.commit_log.bounds,
+                       .open_files_max = static_cast<std::size_t>(segment_descriptors_max(settings)),
+                       .clock = &clock};
+  return options;
+}
 
 std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const StorageSettings& settings,
                                                                               const protocol::Clock& clock) {
@@ -89,21 +106,23 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   if (std::filesystem::exists(settings.log_dir + "/meta.properties", looked))
     return "the data directory " + settings.log_dir +
            " is an Apache Kafka broker's: it holds a meta.properties; set log.dirs to another one";
+  if (std::filesystem::exists(settings.log_dir + "/" + storage::kConvertingDirectory, looked))
+    return "the data directory " + settings.log_dir +
+           " holds an unfinished conversion; delete it and run `braid convert` again";
   std::error_code made;
   std::filesystem::create_directories(shard, made);
   if (made) return "the data directory " + shard + " can't be made: " + made.message();
   if (std::string problem = storage::find_inaccessible_path(shard); !problem.empty()) return problem;
   auto files = storage::open_posix_file_system(shard);
-  if (files.has_error()) return explanation(files.error(), shard);
+  if (files.has_error()) return explanation(files.error(), files.error().message(), shard);
   *files = log_disk_errors(std::move(*files), shard, clock);
-  auto store = CommitLogStore::open(**files, options_from(settings), clock.wall_now());
-  if (store.has_error()) return explanation(store.error(), shard);
-  if (const storage::RecoveryReport& report = (*store)->report(); report.end > report.scanned_from) {
+  storage::OpenReport report;
+  auto opened = storage::open_store(**files, store_options(settings, clock), report);
+  if (opened.has_error()) return explanation(opened.error(), report.error, shard);
+  if (report.scanned_bytes > 0)
     log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",
-        {{"from_position", std::to_string(report.scanned_from.value)},
-         {"end_position", std::to_string(report.end.value)}});
-  }
-  return std::make_unique<ShardDirectory>(*std::move(files), *std::move(store));
+        {{"bytes", std::to_string(report.scanned_bytes)}});
+  return std::make_unique<ShardDirectory>(*std::move(files), *std::move(opened), std::move(report));
 }
 
 }  // namespace braid::broker

@@ -9,6 +9,7 @@
 #include "protocol/base/clock.h"
 #include "storage/env/file_system.h"
 #include "storage/index/queue_tags.h"
+#include "storage/layout/open_store.h"
 #include "storage/log_footprint.h"
 #include "storage/log_store.h"
 
@@ -23,6 +24,8 @@ class DataDirectory {
   virtual storage::FileSystem* files() { return nullptr; }
   /// Null if the layout has no ConsumeQueues.
   virtual storage::QueueTags* queue_tags() { return nullptr; }
+  /// The same store if it has the partition layout, otherwise null.
+  virtual storage::PartitionStore* partition_store() { return nullptr; }
   /// The lane's.
   virtual storage::LogFootprint footprint() const = 0;
   /// What an operator should know of the opening, one line each.
@@ -30,6 +33,11 @@ class DataDirectory {
   /// The clean stop. No other thread is in the store. The text says what went wrong; empty: nothing.
   virtual std::string close() = 0;
 };
+
+/// How many of the process's file descriptors the partition layout may keep open. Connections get the rest.
+std::int64_t segment_descriptors_max(const StorageSettings& settings);
+/// The options for opening a store, with fresh ids in case it is created. The clock must outlive the store.
+storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock);
 
 /// Opens what settings.log_dir holds, or makes it; waits for the disk. The text says why that can't be done.
 std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const StorageSettings& settings,

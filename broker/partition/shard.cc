@@ -184,7 +184,8 @@ storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, 
                                                     .epoch = partition.leader_epoch(),
                                                     .tag_hashes = tag_hashes,
                                                     .durability = settings.durability,
-                                                    .now = now},
+                                                    .now = now,
+                                                    .segments = settings.segments},
                                                    reservation);
   queue_of(settings.durability)
       .push({.position = appended.end_position,

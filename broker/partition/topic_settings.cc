@@ -115,6 +115,11 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   settings->indexes_keys = parse_boolean(values.text("index.enable")).value_or(false);
   settings->view = view_settings(values);
   settings->in_sync_replicas_min = static_cast<std::int32_t>(values.integer("min.insync.replicas"));
+  settings->segments = {.bytes = values.own_integer("internal.segment.bytes").value_or(values.integer("segment.bytes")),
+                        .roll_ms = values.integer("segment.ms"),
+                        .jitter_ms = values.integer("segment.jitter.ms"),
+                        .index_bytes = values.integer("segment.index.bytes"),
+                        .index_interval_bytes = values.integer("index.interval.bytes")};
   settings->flush = flush_settings(values, broker);
   settings->durability = storage::durability_of(settings->flush);
   settings->deletes = values.list_holds("cleanup.policy", "delete");

@@ -28,6 +28,7 @@ struct TopicSettings {
   bool indexes_keys = false;
   std::optional<ViewSettings> view;
   std::int32_t in_sync_replicas_min = 1;
+  storage::SegmentPolicy segments;
   storage::FlushSettings flush;
   storage::Durability durability = storage::Durability::kSynced;  // what the high watermark waits for
   bool deletes = true;                                            // cleanup.policy holds delete

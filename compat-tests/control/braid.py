@@ -17,8 +17,9 @@ class Braid:
     def settings(nodes):
         if len(nodes) != 1:
             raise servers.CannotStart("Braid runs on one node")
+        layout = {"storage.layout": os.environ["BRAID_LAYOUT"]} if "BRAID_LAYOUT" in os.environ else {}
         for node in nodes:
-            yield {"node.id": node.id, "listeners": f"PLAINTEXT://127.0.0.1:{node.port}", "log.dirs": node.folder / "data"}
+            yield {"node.id": node.id, "listeners": f"PLAINTEXT://127.0.0.1:{node.port}", "log.dirs": node.folder / "data", **layout}
 
     @staticmethod
     def format(node):

@@ -8,13 +8,14 @@ import subprocess
 import tempfile
 import unittest
 
-from braid_process import PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
+from braid_process import LAYOUT, PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
 from disk_test import BATCH, MIB, STORAGE_ERROR, fill, until_refused
 from faults import Faults
 from records_on_the_wire import create_topic, delete_topic, fetch, produce, record_batch
 from wire import Client
 
 NOBODY = 65534
+commit_log_only = unittest.skipIf(LAYOUT == "partition", "concerns the files of the commitlog layout")
 
 
 class DataDirectory(unittest.TestCase):
@@ -93,6 +94,7 @@ class DataDirectory(unittest.TestCase):
                 faults.end("over-quota")
                 eventually(lambda: produce(client, "t", 0).offset == 3, "produce to resume")
 
+    @commit_log_only
     def test_a_moved_log_refuses_the_start_and_a_link_to_it_works(self):
         self.populate()
         for name in ("commitlog", "consumequeue", "checkpoint"):
@@ -110,6 +112,7 @@ class DataDirectory(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done.stdout)
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    @commit_log_only
     def test_a_rebuild_by_root_keeps_the_owner_and_a_start_checks_permissions(self):
         self.populate(200)
         subprocess.run(["chown", "-R", f"{NOBODY}:{NOBODY}", self.root], check=True)
@@ -123,6 +126,7 @@ class DataDirectory(unittest.TestCase):
         self.assertEqual(refused.returncode, 1)
         self.assertIn(f"access to {queue}, which belongs to uid 0", refused.stderr)
 
+    @commit_log_only
     def test_inspect_lists_a_queue_from_its_file_the_checkpoint_and_the_log(self):
         self.populate(200, record_batch(2))
         self.assertEqual(run("inspect", "rebuild", self.data).returncode, 0)

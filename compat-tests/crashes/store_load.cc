@@ -5,6 +5,8 @@
 // store_load DIRECTORY load SEED sync|async|early|unsynced  lines "acked PARTITION END" until it is killed
 // store_load DIRECTORY check  lines "found PARTITION START END", then "whole"; exit 1 and why
 //
+// BRAID_LAYOUT=partition selects the partition layout.
+//
 // Two controls that a judge must notice: early acknowledges what is only appended, unsynced never syncs the log.
 #include <algorithm>
 #include <cstdint>
@@ -18,9 +20,9 @@
 
 #include "compat-tests/crashes/unsynced_file_system.h"
 #include "protocol/records/record_batch.h"
-#include "storage/commitlog/commit_log_store.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/env/split_mix.h"
+#include "storage/layout/open_store.h"
 #include "storage/store_threads.h"
 #include "storage/testing/test_batch.h"
 #include "storage/testing/test_clock.h"
@@ -72,7 +74,7 @@ Bytes batch_at(std::int32_t partition, std::int64_t base) {
 
 class Load {
  public:
-  Load(CommitLogStore& store, std::uint64_t seed, const std::string& mode)
+  Load(LogStore& store, std::uint64_t seed, const std::string& mode)
       : store_(store),
         random_(seed),
         durability_(mode == "sync" || mode == "unsynced" ? Durability::kSynced : Durability::kWritten),
@@ -111,10 +113,14 @@ class Load {
       auto room = store_.reserve(store_.entry_bytes(batch.size()), Purpose::kProduce);
       if (room.has_error()) return false;
       const auto tags = tags_of_test_batch(batch);
-      const Appended appended = store_.append(
-          *found,
-          {.bytes = batch, .epoch = epoch, .tag_hashes = tags, .durability = durability_, .now = clock_.wall_now()},
-          *room);
+      const Appended appended = store_.append(*found,
+                                              {.bytes = batch,
+                                               .epoch = epoch,
+                                               .tag_hashes = tags,
+                                               .durability = durability_,
+                                               .now = clock_.wall_now(),
+                                               .segments = {.bytes = 256 << 10}},
+                                              *room);
       pending_.push_back({number, appended});
     }
     return true;
@@ -138,7 +144,7 @@ class Load {
     Appended appended;
   };
 
-  CommitLogStore& store_;
+  LogStore& store_;
   SplitMix random_;
   const Durability durability_;
   const bool early_;
@@ -149,7 +155,7 @@ class Load {
 };
 
 /// "" if every batch from the start to the end is the one that belongs there.
-std::string judge(CommitLogStore& store, std::int32_t number) {
+std::string judge(LogStore& store, std::int32_t number) {
   const auto id = store.find(kTopic, QueueId{number});
   if (!id) return "";
   const PartitionView view = store.view(*id);
@@ -179,10 +185,16 @@ int run(const std::string& directory, const std::string& what, std::uint64_t see
   if (root.has_error()) return std::fprintf(stderr, "%s\n", root.error().message().c_str()), 1;
   std::unique_ptr<FileSystem> files = *std::move(root);
   if (mode == "unsynced") files = std::make_unique<UnsyncedFileSystem>(std::move(files));
-  auto opened = CommitLogStore::open(*files, options(mode == "unsynced"), TestClock().wall_now());
-  if (opened.has_error()) return std::fprintf(stderr, "open: %s\n", opened.error().message().c_str()), 1;
-  CommitLogStore& store = **opened;
-  for (const RecoveryFinding& finding : store.report().findings) {
+  const char* const layout = std::getenv("BRAID_LAYOUT");
+  const CommitLogOptions commit_log = options(mode == "unsynced");
+  const PartitionOptions partitions{.buffer_bytes = 1 << 20, .recent_bytes = 1 << 20, .bounds = commit_log.bounds};
+  OpenReport report;
+  const auto opened = open_store(
+      *files, {layout_named(layout != nullptr ? layout : ""), commit_log, partitions, TestClock().wall_now()}, report);
+  if (opened.has_error()) return std::fprintf(stderr, "open: %s\n", report.error.c_str()), 1;
+  LogStore& store = opened->store();
+  const RecoveryReport recovery = opened->commit_log ? opened->commit_log->report() : RecoveryReport();
+  for (const RecoveryFinding& finding : recovery.findings) {
     std::printf("finding %s %s %lld\n", name_of(finding.kind), finding.path.c_str(),
                 static_cast<long long>(finding.position.value));
     // What was just being written.

@@ -16,7 +16,8 @@ class UnsyncedFileSystem final : public PassingFileSystem {
       : PassingFileSystem(*below), below_(std::move(below)) {}
 
   Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override {
-    if (!path.starts_with("commitlog/") || options.mode != OpenMode::kWrite) return below_->open(path, options);
+    const bool is_log = path.starts_with("commitlog/") || path.ends_with(".log");
+    if (!is_log || options.mode != OpenMode::kWrite) return below_->open(path, options);
     options.direct = false;
     TRY(std::unique_ptr<File> file, PassingFileSystem::open(path, options));
     return std::unique_ptr<File>(std::make_unique<UnsyncedFile>(std::move(file)));

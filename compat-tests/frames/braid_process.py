@@ -12,6 +12,7 @@ import time
 
 PROGRAM = os.environ.get("BRAID_PROGRAM", "build/release/braid")
 LOOPS = os.environ.get("BRAID_LOOPS", "1")
+LAYOUT = os.environ.get("BRAID_LAYOUT")  # None: the broker's default
 # Sanitizers multiply memory and time: figures are then not compared.
 SANITIZED = bool(os.environ.get("BRAID_SANITIZED"))
 PATIENCE_SECONDS = 60  # for what must happen; never waited out when it does
@@ -53,7 +54,7 @@ class Broker:
     def __init__(self, overrides=None, arguments=(), descriptors_max=None, environment=None):
         self.directory = tempfile.TemporaryDirectory(prefix="braid-")
         settings = {"listeners": "PLAINTEXT://127.0.0.1:0", "loop.threads": LOOPS, "log.dirs": self.directory.name,
-                    "http.listener": "", **(overrides or {})}
+                    "http.listener": "", "storage.layout": LAYOUT, **(overrides or {})}
         command = [PROGRAM, "serve", *arguments]
         for key, value in settings.items():
             if value is None:

@@ -1,11 +1,12 @@
 """What was answered before a kill -9 is so after it: topics and records that are gone stay gone, and nobody's producer id is given again."""
 
+import pathlib
 import shutil
 import struct
 import tempfile
 import unittest
 
-from braid_process import Broker, eventually
+from braid_process import LAYOUT, Broker, eventually
 from group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
 from records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
 from wire import Client, frame, header, text
@@ -88,8 +89,13 @@ class AfterAKill(unittest.TestCase):
             self.assertEqual(produce(client, "t", 0, batch=retried).offset, 1000)
             self.assertEqual(delete_records(client, "t", 7), 7)
             before = fetch(client, "t", 0, offset=7)
-        for derived in ("consumequeue", "checkpoint"):
-            shutil.rmtree(f"{self.directory.name}/shard-0/{derived}")
+        if LAYOUT == "partition":
+            for path in pathlib.Path(self.directory.name).glob("shard-0/*-*/*"):
+                if path.suffix != ".log":
+                    path.unlink()
+        else:
+            for derived in ("consumequeue", "checkpoint"):
+                shutil.rmtree(f"{self.directory.name}/shard-0/{derived}")
         with Broker({"log.dirs": self.directory.name}) as broker, GroupClient(broker.port) as client:
             self.assertEqual(fetch(client, "t", 0, offset=7), before)
             self.assertEqual(first_offset(client, "t"), 7)

@@ -33,11 +33,11 @@ def random_test(name, program, tests):
     return [step(name, str(RELEASE / program), f"--gtest_filter={tests}", summary=seed_and_counts, BRAID_FULL="1")]
 
 
-def script(name, path, loops="1"):
+def script(name, path, loops="1", layout="commitlog"):
     """The long version of a test that starts processes. What it keeps of a failure stays in build/logs."""
     return [step(name, sys.executable, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
                  summary=lambda text: "; ".join([last_line(text), *[f"seed {seed}" for seed in re.findall(r"^BRAID_SEED=(.*)", text, re.MULTILINE)]]),
-                 BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
+                 BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_LAYOUT=layout, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
                  BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/frames/libfaulty_machine.so"),
                  BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"), PYTHONPATH=str(ROOT / "compat-tests/frames"))]
 
@@ -87,6 +87,10 @@ PARTS = {
     "read cost": lambda: script("cost of fetch, producer restore and topic deletion", "frames/read_cost_test.py"),
     "kills of a store": lambda: script("kill -9 of a store", "crashes/kill_test.py"),
     "cuts of ext4": lambda: script("power cuts of ext4", "crashes/cut_test.py"),
+    "partition layout power loss": lambda: random_test("partition layout: power loss at every call", "storage/layout_test", "PartitionCrash*"),
+    "partition layout kills": lambda: script("partition layout: kill -9 of the broker", "history/history_test.py", layout="partition"),
+    "partition layout ext4": lambda: script("partition layout: power cuts of ext4", "crashes/cut_test.py", layout="partition"),
+    "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
     "side by side": side_by_side,
     "suite librdkafka": lambda: suite("librdkafka"),
     "suite franz-go": lambda: suite("franz-go"),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The clients' own suites against Braid, or against Apache Kafka itself: `run.py [--on braid|kafka] [--tests PATTERN] [--everyday] [SUITE…]`.
+"""The clients' own suites against Braid, or against Apache Kafka itself: `run.py [--on braid|kafka] [--layout L] [--tests PATTERN] [--everyday] [SUITE…]`.
 
 A suite that ran whole leaves build/compat/BROKER/SUITE.json. When all suites did so on Braid within a day, docs/compatibility.md is written. On Kafka,
 kafka_4_4.tsv takes what each test came to. Ends with 1 if Braid does worse than Kafka in a test that is not listed, or if a listed one passes; with 77
@@ -101,6 +101,11 @@ def one(suite, test, broker, logs, suffix=""):
     return suite.result(test, broker, log)
 
 
+def is_published(asked: argparse.Namespace) -> bool:
+    """docs/compatibility.md shows whole suites on the default layout."""
+    return bool(asked.tests == "*" and not asked.everyday and asked.layout == "commitlog")
+
+
 def run(name, asked):
     """Results of one suite. Raises fetched.NotRun."""
     suite = SUITES[name]()
@@ -115,7 +120,7 @@ def run(name, asked):
     for result in run_suite(suite, BROKERS[asked.on], tests):
         results.append(result)
         say(f"{name}: {len(results)} {result.test} {result.outcome} {result.seconds} s {result.detail}")
-    if asked.tests == "*" and not asked.everyday:
+    if is_published(asked):
         whole_run.save(asked.on, whole_run.WholeRun(name, suite.version, whole_run.revision(), int(time.time()), results, outside))
     return results
 
@@ -134,9 +139,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("suites", nargs="*", metavar="SUITE", help=f"of {', '.join(SUITES)} (default: all)")
     parser.add_argument("--on", choices=BROKERS, default="braid")
+    parser.add_argument("--layout", choices=("commitlog", "partition"), default="commitlog", help="Braid's storage.layout")
     parser.add_argument("--tests", default="*", help="a pattern of names, as in a shell")
     parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test` runs")
     asked = parser.parse_args()
+    os.environ["BRAID_LAYOUT"] = asked.layout
     unknown = set(asked.suites) - set(SUITES)
     if unknown:
         parser.error(f"no such suite: {', '.join(sorted(unknown))}")
@@ -149,7 +156,7 @@ def main():
             say(f"{name}: not run: {reason}")
     if asked.on == "kafka":
         scope.keep_of_kafka(results)
-    elif asked.tests == "*" and not asked.everyday:
+    elif is_published(asked):
         write_page()
     judged = judging.judge(results)
     for line in page.summary(judged, not_run):

@@ -33,7 +33,7 @@ ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "coordinator", "api", "api/data",
                "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
-                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "inspect"],
+                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout", "inspect"],
 }
 # What a box must not reach for in the outside world: protocol/ has no files, sockets or logging; storage has no sockets or logging.
 OUTSIDE = {

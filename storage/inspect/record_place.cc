@@ -119,14 +119,14 @@ void tell_entry_header(const EntryPlace& place, InspectOutput& out) {
 }
 
 void tell_batch_header(const EntryPlace& place, InspectOutput& out) {
-  constexpr auto kHeader = static_cast<std::size_t>(kEntryHeaderBytes);
-  if (place.entry.size() < kHeader + protocol::kBatchHeaderBytes) return;
+  const auto header = static_cast<std::size_t>(place.header_bytes);
+  if (place.entry.size() < header + protocol::kBatchHeaderBytes) return;
   // Behind it lies padding, which its CRC does not know.
-  const ByteView rest = place.entry.subspan(kHeader);
+  const ByteView rest = place.entry.subspan(header);
   const std::int64_t said = protocol::RecordBatch(rest).batch_length() + std::int64_t{protocol::kBatchPrefixBytes};
   const bool is_possible = said >= std::int64_t{protocol::kBatchHeaderBytes} && said <= std::ssize(rest);
   const ByteView batch = is_possible ? rest.first(static_cast<std::size_t>(said)) : rest;
-  const std::int64_t at = place.at + kEntryHeaderBytes;
+  const std::int64_t at = place.at + place.header_bytes;
   const std::vector<ByteField> fields = batch_header_fields(batch);
   if (out.format() == InspectFormat::kJson) {
     JsonRow row;
@@ -142,7 +142,7 @@ void tell_batch_header(const EntryPlace& place, InspectOutput& out) {
 }
 
 void tell_record(const EntryPlace& place, ByteView payload, Offset offset, InspectOutput& out) {
-  const std::int64_t batch_at = place.at + kEntryHeaderBytes;
+  const std::int64_t batch_at = place.at + place.header_bytes;
   const auto fault = [&](const std::string& what) { out.finding({.what = what, .path = place.path, .at = batch_at}); };
   const protocol::RecordBatch batch(payload);
   protocol::Decompressor decompressor;

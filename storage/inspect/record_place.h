@@ -14,6 +14,7 @@ struct EntryPlace {
   ByteView entry;  // as far as it can be read; at least a header
   std::string path;
   std::int64_t at = 0;
+  std::int64_t header_bytes = kEntryHeaderBytes;  // before the batch; 0 in a segment
 };
 
 void tell_entry_header(const EntryPlace& place, InspectOutput& out);

@@ -86,9 +86,14 @@ std::string RandomOperations::append(LogStore& store) {
   if (room.has_error() && room.error() == make_error_code(StorageErrc::not_yet)) return "";
   if (room.has_error()) return "reserve: " + room.error().message();
   const Offset base = partition->end;
-  const Appended appended = store.append(
-      id_of(store, *partition),
-      {.bytes = batch, .epoch = epoch, .tag_hashes = tags, .durability = Durability::kWritten, .now = {clock_}}, *room);
+  const Appended appended = store.append(id_of(store, *partition),
+                                         {.bytes = batch,
+                                          .epoch = epoch,
+                                          .tag_hashes = tags,
+                                          .durability = Durability::kWritten,
+                                          .now = {clock_},
+                                          .segments = {.bytes = 2000, .index_interval_bytes = 300}},
+                                         *room);
   model_.append(*partition, epoch, batch);
   return appended.base == base && appended.end == partition->end ? "" : "append gave other offsets";
 }

@@ -6,6 +6,8 @@
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/memory_store.h"
+#include "storage/partition/partition_store.h"
+#include "storage/testing/small_partition_store.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/store_subject.h"
 
@@ -48,11 +50,35 @@ class CommitLogSubject final : public StoreSubject {
   std::unique_ptr<CommitLogStore> store_;
 };
 
+class PartitionSubject final : public StoreSubject {
+ public:
+  PartitionSubject() { open(); }
+  LogStore& store() override { return *store_; }
+  bool reopen() override {
+    protocol::check(store_->close().has_value(), "closing works");
+    open();
+    return true;
+  }
+
+ private:
+  void open() {
+    store_.reset();
+    PartitionReport report;
+    store_ = PartitionStore::open(files_, small_partition_options(), report).value();
+    protocol::check(report.repairs.empty() && report.discarded.empty() && report.scanned_bytes == 0,
+                    "a clean shutdown leaves nothing to recover");
+  }
+
+  MemoryFileSystem files_;
+  std::unique_ptr<PartitionStore> store_;
+};
+
 }  // namespace
 
 std::vector<StoreKind> store_kinds() {
   return {{"memory", [] { return std::make_unique<MemorySubject>(); }},
-          {"commitlog", [] { return std::make_unique<CommitLogSubject>(); }}};
+          {"commitlog", [] { return std::make_unique<CommitLogSubject>(); }},
+          {"partition", [] { return std::make_unique<PartitionSubject>(); }}};
 }
 
 }  // namespace braid::storage

@@ -15,7 +15,6 @@ using protocol::Bytes;
 
 constexpr const char* kPath = "identity";
 constexpr std::uint32_t kMagic = 0x42524944;  // "BRID"
-constexpr std::uint32_t kLayoutLast = 1;
 constexpr std::size_t kSlotBytes = 4096;
 constexpr std::size_t kCoveredFrom = 8;
 constexpr std::size_t kCoveredEnd = 80;
@@ -43,7 +42,7 @@ Bytes encode_slot(const Identity& identity, std::uint64_t sequence) {
 }
 
 /// A slot as it was found; nullopt: damaged.
-Result<std::optional<StoredIdentity>> decode_slot(ByteView slot) {
+Result<std::optional<StoredIdentity>> decode_slot(ByteView slot, std::uint32_t layout) {
   protocol::Reader in(slot);
   if (slot.size() < kCoveredEnd || in.u32() != kMagic || in.u32() != slot_crc(slot))
     return std::optional<StoredIdentity>();
@@ -58,7 +57,7 @@ Result<std::optional<StoredIdentity>> decode_slot(ByteView slot) {
   found.identity.has_log = in.u32() != 0;
   found.identity.file_bytes = in.i64();
   found.identity.unsynced_bytes_max = in.i64();
-  if (found.identity.layout == 0 || found.identity.layout > kLayoutLast) return make_error_code(StorageErrc::foreign);
+  if (found.identity.layout != layout) return make_error_code(StorageErrc::foreign);
   return std::optional(found);
 }
 
@@ -67,25 +66,26 @@ Result<void> write_slot(File& file, std::size_t slot, const StoredIdentity& stor
   return file.sync();
 }
 
-Result<std::optional<StoredIdentity>> read_slot(File& file, std::size_t slot) {
+Result<std::optional<StoredIdentity>> read_slot(File& file, std::size_t slot, std::uint32_t layout) {
   Bytes bytes(kSlotBytes);
   const auto read = file.read(slot * kSlotBytes, bytes);
-  return decode_slot(ByteView(bytes).first(read.has_value() ? *read : 0));  // what can't be read is as good as damaged
+  return decode_slot(ByteView(bytes).first(read.has_value() ? *read : 0),
+                     layout);  // what can't be read is as good as damaged
 }
 
-Result<std::array<std::optional<StoredIdentity>, 2>> read_slots(File& file) {
+Result<std::array<std::optional<StoredIdentity>, 2>> read_slots(File& file, std::uint32_t layout) {
   std::array<std::optional<StoredIdentity>, 2> slots;
   for (std::size_t i = 0; i < slots.size(); ++i) {
-    TRY(slots[i], read_slot(file, i));
+    TRY(slots[i], read_slot(file, i, layout));
   }
   return slots;
 }
 
 }  // namespace
 
-Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& files) {
+Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& files, std::uint32_t layout) {
   TRY(const std::unique_ptr<File> file, files.open(kPath, {.mode = OpenMode::kRead}));
-  return read_slots(*file);
+  return read_slots(*file, layout);
 }
 
 Result<std::optional<StoredIdentity>> load_identity(FileSystem& files) {
@@ -93,7 +93,7 @@ Result<std::optional<StoredIdentity>> load_identity(FileSystem& files) {
   if (opened.has_error() && is_missing(opened.error())) return std::optional<StoredIdentity>();
   if (opened.has_error()) return opened.error();
   File& file = **opened;
-  TRY(const auto slots, read_slots(file));
+  TRY(const auto slots, read_slots(file, kCommitLogLayoutId));
   if (!slots[0] && !slots[1]) return make_error_code(StorageErrc::no_identity);
   const std::size_t newest = !slots[0] || (slots[1] && slots[1]->sequence > slots[0]->sequence) ? 1 : 0;
   StoredIdentity found = *slots[newest];

@@ -15,9 +15,13 @@ namespace braid::storage {
 inline constexpr std::uint32_t kFormatVersion = 2;
 constexpr bool is_readable_format(std::uint32_t version) { return version >= 1 && version <= kFormatVersion; }
 
+/// The values of Identity::layout.
+inline constexpr std::uint32_t kCommitLogLayoutId = 1;
+inline constexpr std::uint32_t kPartitionLayoutId = 2;
+
 /// Who a store is: what nothing else could say again. docs/formats/commit_log.md. A value.
 struct Identity {
-  std::uint32_t layout = 1;  // 1: commitlog
+  std::uint32_t layout = kCommitLogLayoutId;
   protocol::Uuid store;
   protocol::Uuid cluster;
   std::uint32_t seed = 0;               // of the entries' header CRC
@@ -39,8 +43,10 @@ struct StoredIdentity {
 /// foreign for a version or layout that we don't know. Writes a damaged slot again.
 Result<std::optional<StoredIdentity>> load_identity(FileSystem& files);
 
-/// Both slots as they are, nullopt for a damaged one; nothing is written. Errors: the file can't be read; foreign.
-Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& files);
+/// Both slots as they are, nullopt for a damaged one; nothing is written. Errors: the file can't be read; foreign, also
+/// for a layout other than `layout`.
+Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& files,
+                                                                   std::uint32_t layout = kCommitLogLayoutId);
 
 /// One slot, sync, the other slot, sync; makes the file. After a cut in between one of both is found.
 Result<void> store_identity(FileSystem& files, const Identity& identity, std::uint64_t sequence);

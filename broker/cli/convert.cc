@@ -1,0 +1,256 @@
+#include "broker/cli/convert.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <atomic>
+#include <boost/system/errc.hpp>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <exception>
+#include <filesystem>
+#include <iostream>
+
+#include "broker/cli/exit_code.h"
+#include "broker/cli/output.h"
+#include "broker/metadata/metadata_topic.h"
+#include "broker/metadata/state.h"
+#include "broker/partition/data_directory.h"
+#include "broker/runtime/system_clock.h"
+#include "protocol/base/printable.h"
+#include "protocol/records/record_iterator.h"
+#include "storage/env/posix_file_system.h"
+#include "storage/inspect/json_row.h"
+#include "storage/layout/conversion.h"
+#include "storage/layout/overlay_file_system.h"
+#include "storage/store_lock.h"
+
+namespace braid::broker {
+namespace {
+
+namespace fs = std::filesystem;
+using protocol::Result;
+
+constexpr std::chrono::seconds kConvertProgressPeriod{2};
+std::atomic<bool> conversion_interrupted{false};
+
+void report_conversion(std::string_view line) { std::cerr << "braid convert: " << protocol::printable(line) << "\n"; }
+
+/// Each topic's segment.bytes and related settings, from the store's metadata log.
+Result<std::map<storage::TopicId, storage::SegmentPolicy>> load_segment_policies(storage::LogStore& store) {
+  MetadataState state{Config()};
+  for (const storage::PartitionId partition : store.partitions()) {
+    const storage::PartitionView view = store.view(partition);
+    if (view.name != kMetadataTopic) continue;
+    for (storage::Offset next = view.start; next < view.end;) {
+      TRY(const storage::ReadBatches read, storage::OfflineStore(store).read(partition, next, 1));
+      const protocol::RecordBatch batch(read.batches.front());
+      protocol::RecordIterator records(batch, batch.body());
+      while (true) {
+        TRY(const std::optional<protocol::Record> record, records.next());
+        if (!record) break;
+        TRY_DO(state.replay(record->value.value_or(protocol::ByteView{})));
+      }
+      next = storage::Offset{batch.next_offset()};
+    }
+  }
+  state.settle();
+  std::map<storage::TopicId, storage::SegmentPolicy> policies;
+  const std::shared_ptr<const MetadataImage> image = state.image();
+  for (const auto& topic : image->by_id) policies.emplace(topic->id, topic->settings->segments);
+  return policies;
+}
+
+/// One run of the command. Functions that return a string return the problem, or nothing. Path operations throw.
+class ConvertCommand {
+ public:
+  explicit ConvertCommand(const ConvertOptions& options)
+      : from_(fs::weakly_canonical(fs::absolute(options.from)) / ""),
+        to_(fs::weakly_canonical(fs::absolute(options.to)) / ""),
+        layout_(storage::layout_named(options.layout)),
+        file_bytes_(options.commit_log_file_bytes) {}
+  /// Deletes an unfinished target. If that fails, what remains still refuses to serve.
+  ~ConvertCommand() {
+    std::error_code ignored;
+    if (unfinished_) fs::remove_all(to_ / storage::kConvertingDirectory, ignored);
+    if (unfinished_ && created_target_) fs::remove(to_, ignored);
+  }
+  ConvertCommand(const ConvertCommand&) = delete;
+  ConvertCommand& operator=(const ConvertCommand&) = delete;
+
+  std::string check_target() const {
+    if (to_.string().starts_with(from_.string())) return "--to must be outside of --from";
+    if (!fs::exists(to_.parent_path())) return {};
+    if (!fs::is_directory(to_)) return to_.string() + " is not a directory";
+    if (fs::exists(to_ / storage::kConvertingDirectory))
+      return to_.string() + " holds an unfinished conversion; delete it and try again";
+    const auto is_content = [](const fs::directory_entry& entry) { return entry.path().filename() != "lost+found"; };
+    return std::any_of(fs::directory_iterator(to_), fs::directory_iterator(), is_content)
+               ? to_.string() + " is not empty"
+               : "";
+  }
+
+  std::string run() {
+    const auto source_files = storage::open_posix_file_system(from_ / "shard-0");
+    if (source_files.has_error() && !storage::is_missing(source_files.error()))
+      return "cannot open " + from_.string() + ": " + source_files.error().message();
+    const auto layout = source_files.has_value() ? storage::detect_layout(**source_files) : std::nullopt;
+    if (!layout) return from_.string() + " is not a Braid data directory";
+    if (layout == layout_) return from_.string() + " already has the " + name_of(layout_) + " layout";
+    // Taking the lock would create a missing lock file, which no running broker lacks.
+    Result<std::unique_ptr<storage::FileLock>> lock = std::unique_ptr<storage::FileLock>();
+    if (fs::exists(from_ / "shard-0/lock")) lock = storage::lock_store(**source_files);
+    if (lock.has_error() && lock.error() != boost::system::errc::read_only_file_system)
+      return "cannot lock " + from_.string() + ": " + lock.error().message() + "; the broker must be stopped";
+
+    storage::OverlayFileSystem overlay(**source_files);
+    storage::OpenReport report;
+    const auto source = storage::open_store(overlay, options_for(*layout), report);
+    if (source.has_error()) return "cannot open " + from_.string() + ": " + report.error;
+    for (const std::string& finding : report.findings) report_conversion("recovering the source in memory: " + finding);
+    return write_target(source->store(), overlay);
+  }
+
+  std::string summary(bool json) const {
+    if (!json)
+      return "Converted and verified " + std::to_string(counts_.partitions) + " partitions (" +
+             std::to_string(counts_.bytes + counts_.file_bytes) +
+             " bytes).\nStart the broker with log.dirs=" + protocol::printable(to_.parent_path().string()) +
+             " and storage.layout=" + name_of(layout_) + ".\n";
+    storage::JsonRow row;
+    row.text("directory", to_.parent_path().string());
+    row.text("layout", name_of(layout_));
+    row.number("partitions", counts_.partitions);
+    row.number("batches", counts_.batches);
+    row.number("bytes", counts_.bytes);
+    row.number("copied_file_bytes", counts_.file_bytes);
+    return row.line() + "\n";
+  }
+
+ private:
+  storage::StoreOptions options_for(storage::Layout layout) const {
+    const Config defaults;
+    StorageSettings settings;
+    settings.layout = layout;
+    settings.file_bytes = file_bytes_;
+    settings.tail_bytes = defaults.integer("commitlog.tail.bytes");
+    settings.flush_interval = std::chrono::milliseconds(defaults.integer("flush.interval.ms"));
+    settings.flush_bytes = defaults.integer("flush.bytes");
+    return store_options(settings, clock_);
+  }
+
+  bool show_progress(std::string_view phase, std::int64_t done, std::int64_t total) {
+    if (const protocol::Instant now = clock_.now(); now - reported_at_ >= kConvertProgressPeriod) {
+      reported_at_ = now;
+      report_conversion(std::string(phase) + ": " + std::to_string(done >> 20) + " of " + std::to_string(total >> 20) +
+                        " MiB");
+    }
+    return !conversion_interrupted;
+  }
+
+  std::string write_target(storage::LogStore& source, storage::FileSystem& source_files) {
+    const auto policies = load_segment_policies(source);
+    if (policies.has_error())
+      return "cannot read the topic metadata of " + from_.string() + ": " + policies.error().message();
+    const storage::Conversion::Options options{
+        .target = options_for(layout_),
+        .policies = *policies,
+        .progress = [this](std::string_view phase, std::int64_t done, std::int64_t total) {
+          return show_progress(phase, done, total);
+        }};
+    for (const int number : {SIGINT, SIGTERM})
+      static_cast<void>(std::signal(number, [](int) { conversion_interrupted = true; }));
+
+    const fs::path staging = to_ / storage::kConvertingDirectory;
+    created_target_ = fs::create_directories(to_.parent_path());
+    unfinished_ = fs::create_directory(staging);
+    if (!unfinished_) return "another conversion is writing to " + to_.string();
+    const auto target_files = storage::open_posix_file_system(staging);
+    if (target_files.has_error()) return "cannot open " + staging.string() + ": " + target_files.error().message();
+    storage::Conversion conversion(source, source_files, **target_files, options);
+    Result<void> done = conversion.copy();
+    if (done.has_value()) done = conversion.verify();
+    if (done.has_error()) return conversion.context() + ": " + done.error().message();
+    counts_ = conversion.counts();
+
+    if (done = copy_owner(staging); done.has_error())
+      return "cannot give the target the owner of the source: " + done.error().message();
+    fs::rename(staging, to_ / "shard-0");
+    unfinished_ = false;
+    done = (*target_files)->sync_all();
+    return done.has_error() ? "cannot fsync " + to_.string() + ": " + done.error().message() : "";
+  }
+
+  /// Files that root creates would be unusable for the broker's user.
+  Result<void> copy_owner(const fs::path& staging) const {
+    if (::geteuid() != 0) return protocol::ok();
+    struct stat owner{};
+    if (::stat((from_ / "shard-0").c_str(), &owner) != 0) return storage::file_error(errno);
+    std::vector<fs::path> paths(fs::recursive_directory_iterator(staging), {});
+    paths.insert(paths.begin(), staging);
+    if (created_target_) paths.insert(paths.begin(), to_.parent_path());
+    // Directories last, so that their new owner cannot swap a path that is still to be changed.
+    std::ranges::reverse(paths);
+    for (const fs::path& path : paths)
+      if (::lchown(path.c_str(), owner.st_uid, owner.st_gid) != 0) return storage::file_error(errno);
+    return protocol::ok();
+  }
+
+  const fs::path from_;  // both end in a slash
+  const fs::path to_;
+  const storage::Layout layout_;
+  const std::int64_t file_bytes_;
+  const SystemClock clock_;
+  protocol::Instant reported_at_ = clock_.now();
+  storage::ConversionCounts counts_;
+  bool created_target_ = false;
+  bool unfinished_ = false;
+};
+
+}  // namespace
+
+CLI::App* add_convert_command(CLI::App& app, ConvertOptions& options) {
+  CLI::App* const command =
+      app.add_subcommand("convert", "copy a stopped broker's data directory into the other layout");
+  command->add_option("--from", options.from, "the data directory to read; it is not modified")
+      ->type_name("DIR")
+      ->required();
+  command->add_option("--to", options.to, "the new data directory; it must be missing or empty")
+      ->type_name("DIR")
+      ->required();
+  command->add_option("--layout", options.layout, "storage.layout of the new directory")
+      ->check(CLI::IsMember({"commitlog", "partition"}))
+      ->required();
+  command
+      ->add_option("--commitlog-file-bytes", options.commit_log_file_bytes, "commitlog.file.bytes of the new directory")
+      ->check(CLI::Range(std::int64_t{1} << 20, std::int64_t{1} << 40))
+      ->capture_default_str();
+  command->add_option("-o,--format", options.format, "output format")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->capture_default_str();
+  command->footer("Exit codes: 0 converted and verified, 1 failed or interrupted, 2 bad usage.");
+  return command;
+}
+
+int convert(const ConvertOptions& options) {
+  const auto fail = [](std::string_view problem, int exit_code) {
+    report_conversion(problem);
+    return exit_code;
+  };
+  if (options.from.empty() || options.to.empty()) return fail("--from and --to must not be empty", kExitUsage);
+  if (options.commit_log_file_bytes % storage::kBlockBytes != 0)
+    return fail("--commitlog-file-bytes must be a multiple of 4096", kExitUsage);
+  try {
+    ConvertCommand command(options);
+    if (const std::string problem = command.check_target(); !problem.empty()) return fail(problem, kExitUsage);
+    if (const std::string problem = command.run(); !problem.empty()) return fail(problem, kExitFailure);
+    return print(command.summary(options.format == "json"));
+  } catch (const std::exception& failure) {
+    return fail(failure.what(), kExitFailure);
+  }
+}
+
+}  // namespace braid::broker

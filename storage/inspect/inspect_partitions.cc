@@ -1,0 +1,175 @@
+#include "storage/inspect/inspect_partitions.h"
+
+#include <algorithm>
+#include <functional>
+
+#include "protocol/base/printable.h"
+#include "storage/inspect/json_row.h"
+#include "storage/inspect/read_only_files.h"
+#include "storage/inspect/record_place.h"
+#include "storage/layout/open_store.h"
+#include "storage/layout/overlay_file_system.h"
+
+namespace braid::storage {
+namespace {
+
+/// A running broker may create or delete files between the reads of the catalog and of a directory.
+constexpr int kOpenAttempts = 3;
+
+void report_files(const std::vector<FileFinding>& findings, const std::string& shard, InspectOutput& out) {
+  for (const FileFinding& finding : findings) out.finding({.what = finding.text, .path = path_in(shard, finding.path)});
+}
+
+void report_open_error(const boost::system::error_code& error, const PartitionReport& report, const std::string& shard,
+                       InspectOutput& out) {
+  if (report.errors.empty()) out.finding({.what = error.message(), .path = shard});
+  report_files(report.errors, shard, out);
+}
+
+/// Calls `use` with the store as a broker would recover it, or reports why it cannot be opened.
+void with_recovered_store(FileSystem& files, const std::string& shard, InspectOutput& out,
+                          const std::function<void(PartitionStore&, const PartitionReport&)>& use) {
+  ReadOnlyFiles shard_files(files, shard);
+  for (int attempt = 1; attempt <= kOpenAttempts; ++attempt) {
+    OverlayFileSystem overlay(shard_files);
+    PartitionReport report;
+    const auto store = PartitionStore::open(overlay, {.io_threads = 0}, report);
+    if (store.has_value()) return use(**store, report);
+    if (attempt == kOpenAttempts) report_open_error(store.error(), report, shard, out);
+  }
+}
+
+void report_totals(const std::string& verb, const PartitionStore& store, InspectOutput& out) {
+  const std::vector<PartitionId> partitions = store.partitions();
+  std::size_t segments = 0;
+  for (const PartitionId partition : partitions) segments += store.segment_files(partition)->size();
+  const std::uint64_t findings = out.summary().findings;
+  if (out.format() == InspectFormat::kText)
+    return out.row(verb + " " + std::to_string(partitions.size()) + " partitions, " + std::to_string(segments) +
+                   " segments (" + std::to_string(store.footprint().bytes) +
+                   " bytes): " + (findings == 0 ? "no" : std::to_string(findings)) + " findings");
+  JsonRow row;
+  row.number("partitions", partitions.size());
+  row.number("log_files", segments);
+  row.number("bytes", store.footprint().bytes);
+  row.number("findings", findings);
+  out.row(row.line());
+}
+
+/// Whether a running broker has dropped the segment since the inspection began.
+bool was_dropped(FileSystem& shard_files, const Segment& segment) {
+  OverlayFileSystem overlay(shard_files);
+  const auto entries = Catalog(overlay, 0).load();
+  const auto needs_it = [&](const CatalogEntry& entry) {
+    return !entry.removed && segment.log_path().starts_with(entry.directory + "/") &&
+           entry.spec.start < segment.info().end;
+  };
+  return entries.has_value() && std::ranges::none_of(*entries, needs_it);
+}
+
+void report_partition(const PartitionView& view, const std::string& label, InspectOutput& out) {
+  if (out.format() == InspectFormat::kText)
+    return out.row("partition: " + label + ", topic id " + protocol::to_text(view.topic) + ", log start " +
+                   std::to_string(view.start.value) + ", next offset " + std::to_string(view.end.value));
+  JsonRow row;
+  row.text("step", "partition");
+  row.text("topic", view.name);
+  row.text("topic_id", protocol::to_text(view.topic));
+  row.number("partition", view.queue.value);
+  row.number("start", view.start.value);
+  row.number("end", view.end.value);
+  out.row(row.line());
+}
+
+void report_segment(const SegmentInfo& info, const std::string& path, InspectOutput& out) {
+  if (out.format() == InspectFormat::kText)
+    return out.row("segment: " + path + ", offsets " + std::to_string(info.base.value) + " to " +
+                   std::to_string(info.end.value - 1) + ", " + std::to_string(info.bytes) + " bytes, " +
+                   std::to_string(info.offset_entries) + " index entries");
+  JsonRow row;
+  row.text("step", "segment");
+  row.text("file", path);
+  row.number("base", info.base.value);
+  row.number("end", info.end.value);
+  row.number("bytes", info.bytes);
+  row.number("index_entries", info.offset_entries);
+  out.row(row.line());
+}
+
+}  // namespace
+
+std::optional<std::string> find_partition_shard(FileSystem& files, std::string_view path) {
+  for (const std::string& shard : {path_in(path, "shard-0"), std::string(path)}) {
+    ReadOnlyFiles shard_files(files, shard);
+    if (const std::optional<Layout> layout = detect_layout(shard_files))
+      return layout == Layout::kPartition ? std::optional(shard) : std::nullopt;
+  }
+  return std::nullopt;
+}
+
+void verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out) {
+  ReadOnlyFiles shard_files(files, shard);
+  with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& report) {
+    report_files(report.repairs, shard, out);
+    for (const FileFinding& tail : report.discarded)
+      out.note(path_in(shard, tail.path) + ": " + tail.text +
+               "; this is a write in progress, or a torn one that the next start discards");
+    for (const PartitionId partition : store.partitions()) {
+      const std::shared_ptr<const SegmentList> segments = store.segment_files(partition);
+      for (const auto& segment : *segments) {
+        if (out.enough()) return;
+        out.progress(path_in(shard, segment->log_path()));
+        const std::vector<FileFinding> findings = segment->verify();
+        if (!findings.empty() && !was_dropped(shard_files, *segment)) report_files(findings, shard, out);
+      }
+    }
+    report_totals("checked", store, out);
+  });
+}
+
+void locate_in_segments(const SegmentList& segments, const std::string& shard, Offset offset, InspectOutput& out) {
+  for (const auto& segment : segments) {
+    const auto located = segment->locate(offset);
+    if (located.has_value() && !*located) continue;
+    const std::string path = path_in(shard, segment->log_path());
+    report_segment(segment->info(), path, out);
+    if (located.has_error()) return out.finding({.what = located.error().message(), .path = path});
+    protocol::RecycledBytes batch;
+    const auto read = segment->read({offset, (*located)->batch.end, 1}, batch);
+    if (read.has_error())
+      return out.finding({.what = read.error().message(), .path = path, .at = (*located)->position});
+    const EntryPlace place{.entry = batch, .path = path, .at = (*located)->position, .header_bytes = 0};
+    tell_batch_header(place, out);
+    return tell_record(place, batch, offset, out);
+  }
+  out.finding({.what = "no segment holds offset " + std::to_string(offset.value)});
+}
+
+void locate_in_partitions(FileSystem& files, const std::string& shard, const WhereInspection& options,
+                          InspectOutput& out) {
+  const std::string label = protocol::printable(options.topic) + "-" + std::to_string(options.partition.value);
+  const std::string offset = std::to_string(options.offset.value);
+  with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& /*report*/) {
+    for (const PartitionId partition : store.partitions()) {
+      const PartitionView view = store.view(partition);
+      if (view.name != options.topic || view.queue != options.partition) continue;
+      report_partition(view, label, out);
+      if (options.offset < view.start) return out.finding({.what = "offset " + offset + " is below the log start"});
+      if (options.offset >= view.end) return out.finding({.what = "offset " + offset + " is not written yet"});
+      return locate_in_segments(*store.segment_files(partition), shard, options.offset, out);
+    }
+    out.finding({.what = "the catalog has no partition " + label});
+  });
+}
+
+void rebuild_partitions(FileSystem& files, InspectOutput& out) {
+  out.note("reading all segments to rebuild their indexes");
+  PartitionReport report;
+  const auto store = PartitionStore::open(files, {.rebuild = true}, report);
+  if (store.has_error()) return report_open_error(store.error(), report, "", out);
+  for (const FileFinding& finding : report.discarded) out.note(finding.path + ": " + finding.text);
+  if (const auto closed = (*store)->close(); closed.has_error()) out.finding({.what = closed.error().message()});
+  report_totals("reindexed", **store, out);
+}
+
+}  // namespace braid::storage

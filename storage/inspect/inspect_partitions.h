@@ -1,0 +1,28 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/env/file_system.h"
+#include "storage/inspect/inspect.h"
+#include "storage/inspect/inspect_where.h"
+#include "storage/segment/segment.h"
+
+/// The inspect commands for the partition layout.
+namespace braid::storage {
+
+/// The shard's directory, if `path` is a data directory or a shard of the partition layout.
+std::optional<std::string> find_partition_shard(FileSystem& files, std::string_view path);
+
+/// Checks the catalog, every batch and every index entry. Never writes.
+void verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out);
+/// Follows an offset to its segment, batch and record. Never writes.
+void locate_in_partitions(FileSystem& files, const std::string& shard, const WhereInspection& options,
+                          InspectOutput& out);
+/// The last steps of that, for any segments. Their paths are shown below `shard`.
+void locate_in_segments(const SegmentList& segments, const std::string& shard, Offset offset, InspectOutput& out);
+/// Rebuilds all indexes of the shard in the root of `files`, which must not be in use.
+void rebuild_partitions(FileSystem& files, InspectOutput& out);
+
+}  // namespace braid::storage

@@ -1,0 +1,210 @@
+#include "storage/partition/catalog.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "protocol/base/crc32c.h"
+#include "storage/commitlog/format/identity.h"
+#include "storage/errors.h"
+#include "storage/limits.h"
+
+namespace braid::storage {
+namespace {
+
+using protocol::Reader;
+using protocol::Writer;
+
+constexpr const char* kNewCatalogPath = "catalog.tmp";
+constexpr std::uint32_t kCommitMagic = 0x42524354;  // "BRCT"
+constexpr std::size_t kCommitCrcEnd = 8;
+constexpr std::size_t kCommitHeaderBytes = 32;
+constexpr std::size_t kEntryFixedBytes = 61;
+constexpr std::size_t kEpochStartBytes = 12;
+
+void write_sized(Writer& out, ByteView bytes) {
+  out.u32(static_cast<std::uint32_t>(bytes.size()));
+  out.bytes(bytes);
+}
+
+ByteView read_sized(Reader& in) { return in.bytes(in.u32()); }
+
+Bytes encode_entry(const CatalogEntry& entry) {
+  Bytes bytes(kEntryFixedBytes + entry.directory.size() + entry.spec.name.size() + entry.kept.bytes.size() +
+              entry.epochs.starts().size() * kEpochStartBytes + entry.segments.size() * kSegmentInfoBytes);
+  Writer out(bytes);
+  write_sized(out, protocol::as_bytes(entry.directory));
+  out.boolean(entry.removed);
+  out.uuid(entry.spec.topic);
+  write_sized(out, protocol::as_bytes(entry.spec.name));
+  out.i32(entry.spec.queue.value);
+  out.u32(entry.spec.indexing);
+  out.i64(entry.spec.start.value);
+  out.i64(entry.kept.as_of.value);
+  write_sized(out, entry.kept.bytes);
+  out.u32(static_cast<std::uint32_t>(entry.epochs.starts().size()));
+  for (const EpochStart& epoch : entry.epochs.starts()) {
+    out.i32(epoch.epoch.value);
+    out.i64(epoch.start.value);
+  }
+  out.u32(static_cast<std::uint32_t>(entry.segments.size()));
+  for (const SegmentInfo& segment : entry.segments) write_segment_info(out, segment);
+  return bytes;
+}
+
+CatalogEntry decode_entry(Reader& in) {
+  CatalogEntry entry;
+  entry.directory = protocol::as_text(read_sized(in));
+  entry.removed = in.boolean();
+  entry.spec.topic = in.uuid();
+  entry.spec.name = protocol::as_text(read_sized(in));
+  entry.spec.queue = QueueId{in.i32()};
+  entry.spec.indexing = in.u32();
+  entry.spec.start = Offset{in.i64()};
+  entry.kept.as_of = Offset{in.i64()};
+  const ByteView kept = read_sized(in);
+  entry.kept.bytes.assign(kept.begin(), kept.end());
+  for (std::uint32_t count = in.u32(); count > 0 && in.ok(); --count) {
+    const EpochStart epoch{LeaderEpoch{in.i32()}, Offset{in.i64()}};
+    if (epoch.epoch < entry.epochs.last()) in.fail();
+    if (in.ok()) entry.epochs.begin(epoch.epoch, epoch.start);
+  }
+  for (std::uint32_t count = in.u32(); count > 0 && in.ok(); --count) entry.segments.push_back(read_segment_info(in));
+  if (entry.directory.empty() || entry.spec.queue.value < 0 || entry.spec.start.value < 0 ||
+      entry.end() < entry.spec.start)
+    in.fail();
+  return entry;
+}
+
+struct Commit {
+  std::uint32_t version = 0;
+  std::uint32_t run_state = 0;
+  std::uint64_t sequence = 0;
+  ByteView entries;
+};
+
+/// The commit at the front of `bytes`, if it is complete and passes its CRC.
+std::optional<Commit> decode_commit(ByteView bytes) {
+  Reader in(bytes);
+  if (in.u32() != kCommitMagic) return std::nullopt;
+  const std::uint32_t crc = in.u32();
+  const Commit commit{.version = in.u32(), .run_state = in.u32(), .sequence = in.u64(), .entries = in.bytes(in.u64())};
+  if (!in.ok() || crc != protocol::crc32c(bytes.first(bytes.size() - in.remaining()).subspan(kCommitCrcEnd)))
+    return std::nullopt;
+  return commit;
+}
+
+/// A commit is written only after the previous one is durable, so a later one proves that a bad one is not just torn.
+bool holds_commit_after(ByteView bytes, std::uint64_t sequence) {
+  for (; !bytes.empty(); bytes = bytes.subspan(1))
+    if (const auto commit = decode_commit(bytes); commit && commit->sequence > sequence) return true;
+  return false;
+}
+
+/// Makes `bytes` the durable end of the file, starting at `at`.
+Result<void> replace_end(FileSystem& files, const char* path, std::uint64_t at, ByteView bytes) {
+  TRY(const std::unique_ptr<File> file, files.open(path, {.mode = at == 0 ? OpenMode::kCreate : OpenMode::kWrite}));
+  TRY(const std::uint64_t size, file->size());
+  if (size > at) TRY_DO(file->truncate(at));
+  TRY_DO(file->write(at, bytes));
+  return file->sync();
+}
+
+}  // namespace
+
+Result<std::vector<CatalogEntry>> Catalog::load() {
+  TRY(const std::unique_ptr<File> file, files_.open(kCatalogPath, {.mode = OpenMode::kWrite}));
+  TRY_DO(file->sync());  // a killed process may have left its last commit in the page cache
+  TRY(const std::uint64_t size, file->size());
+  if (size > kCheckpointBytesMax) return make_error_code(StorageErrc::corrupt);
+  Bytes bytes(size);
+  TRY_DO(file->read(0, bytes));
+
+  std::map<std::string, CatalogEntry> newest;
+  while (const std::optional<Commit> next = decode_commit(ByteView(bytes).subspan(file_bytes_))) {
+    if (file_bytes_ > 0 && next->sequence != sequence_ + 1) break;
+    if (!is_readable_format(next->version) || next->run_state > static_cast<std::uint32_t>(RunState::kAsyncWrites))
+      return make_error_code(StorageErrc::foreign);
+    for (Reader in(next->entries); in.remaining() > 0;) {
+      CatalogEntry entry = decode_entry(in);
+      if (!in.ok()) return make_error_code(StorageErrc::corrupt);
+      CatalogEntry& slot = newest[entry.directory];
+      slot = std::move(entry);
+    }
+    sequence_ = next->sequence;
+    run_state_ = static_cast<RunState>(next->run_state);
+    file_bytes_ += kCommitHeaderBytes + next->entries.size();
+  }
+  if (file_bytes_ == 0 || holds_commit_after(ByteView(bytes).subspan(file_bytes_), sequence_))
+    return make_error_code(StorageErrc::corrupt);
+
+  std::vector<CatalogEntry> entries;
+  entries.reserve(newest.size());
+  for (auto& [directory, entry] : newest) {
+    remember(entry, encode_entry(entry));
+    entries.push_back(std::move(entry));
+  }
+  return entries;
+}
+
+void Catalog::remember(const CatalogEntry& entry, Bytes encoded) {
+  if (const auto old = live_.extract(entry.directory)) live_bytes_ -= old.mapped().size();
+  if (entry.removed) return;
+  live_bytes_ += encoded.size();
+  live_.emplace(entry.directory, std::move(encoded));
+}
+
+Bytes Catalog::encode_commit(std::span<const ByteView> entries) const {
+  std::size_t size = 0;
+  for (const ByteView entry : entries) size += entry.size();
+  Bytes bytes(kCommitHeaderBytes + size);
+  Writer out(MutableBytes(bytes).subspan(kCommitCrcEnd));
+  out.u32(kFormatVersion);
+  out.u32(static_cast<std::uint32_t>(run_state_));
+  out.u64(sequence_ + 1);
+  out.u64(size);
+  for (const ByteView entry : entries) out.bytes(entry);
+  Writer front(bytes);
+  front.u32(kCommitMagic);
+  front.u32(protocol::crc32c(ByteView(bytes).subspan(kCommitCrcEnd)));
+  return bytes;
+}
+
+Result<void> Catalog::commit(std::span<const CatalogEntry> entries) {
+  std::vector<Bytes> encoded;
+  encoded.reserve(entries.size());
+  for (const CatalogEntry& entry : entries) encoded.push_back(encode_entry(entry));
+  const Bytes bytes = encode_commit(std::vector<ByteView>(encoded.begin(), encoded.end()));
+  TRY_DO(replace_end(files_, kCatalogPath, file_bytes_, bytes));
+  file_bytes_ += bytes.size();
+  ++sequence_;
+  for (std::size_t i = 0; i < entries.size(); ++i) remember(entries[i], std::move(encoded[i]));
+  return protocol::ok();
+}
+
+Result<void> Catalog::set_run_state(RunState state) {
+  const RunState before = std::exchange(run_state_, state);
+  const Result<void> committed = commit({});
+  if (committed.has_error()) run_state_ = before;
+  return committed;
+}
+
+Result<void> Catalog::rewrite() {
+  std::vector<ByteView> entries;
+  entries.reserve(live_.size());
+  for (const auto& [directory, entry] : live_) entries.emplace_back(entry);
+  const Bytes bytes = encode_commit(entries);
+  TRY_DO(replace_end(files_, kNewCatalogPath, 0, bytes));
+  TRY_DO(files_.rename(kNewCatalogPath, kCatalogPath));
+  file_bytes_ = bytes.size();
+  ++sequence_;
+  return files_.sync_directory("");
+}
+
+Result<void> Catalog::compact() {
+  if (file_bytes_ <= 2 * live_bytes_ + slack_bytes_) return protocol::ok();
+  const Result<void> rewritten = rewrite();
+  return is_disk_full(rewritten) ? remove_tree(files_, kNewCatalogPath) : rewritten;
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,153 @@
+#include "storage/partition/catalog_writer.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "storage/partition/limits.h"
+#include "storage/partition/partition_directory.h"
+
+namespace braid::storage {
+
+Result<void> CatalogWriter::apply(std::span<const PartitionChange> changes, bool create_files) {
+  const std::lock_guard commit_lock(commit_mutex_);
+  applying_ = true;
+  const bool sync_separately = changes.size() <= separate_syncs_max_;
+  TRY_DO(pool_.run(changes.size(), [&](std::size_t i) { return prepare(changes[i], create_files, sync_separately); }));
+  Logs logs;
+  logs.reserve(changes.size());
+  for (const PartitionChange& change : changes) logs.push_back(change.log);
+  TRY_DO(commit(logs));
+  for (const PartitionChange& change : changes) TRY_DO(complete(change));
+  if (std::ranges::count(changes, PartitionChange::Kind::kRemove, &PartitionChange::kind) > 0)
+    TRY_DO(files_.sync_directory(""));
+  applying_ = false;
+  return catalog_.compact();
+}
+
+Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_files, bool sync_separately) {
+  PartitionLog& log = *change.log;
+  switch (change.kind) {
+    case PartitionChange::Kind::kCreate:
+      if (create_files) TRY_DO(log.create_files());
+      return sync_separately ? log.sync_directory() : protocol::ok();
+    case PartitionChange::Kind::kTruncate:
+      return log.begin_truncation(change.offset);
+    case PartitionChange::Kind::kRemove:
+      log.mark_removed();
+      break;
+    case PartitionChange::Kind::kStartEpoch:
+      log.start_epoch(change.epoch, change.offset);
+      break;
+    case PartitionChange::Kind::kTrim:
+      log.trim(change.offset);
+      break;
+  }
+  return protocol::ok();
+}
+
+Result<void> CatalogWriter::complete(const PartitionChange& change) {
+  if (change.kind == PartitionChange::Kind::kCreate) return protocol::ok();
+  if (change.kind == PartitionChange::Kind::kRemove) return retire_directory(change.log);
+  if (change.kind == PartitionChange::Kind::kTruncate) TRY_DO(change.log->finish_truncation());
+  for (auto& segment : change.log->take_dropped()) {
+    const std::lock_guard lock(mutex_);
+    obsolete_.push_back({change.log->directory(), std::move(segment)});
+  }
+  return change.log->write_epochs();
+}
+
+/// Frees the directory's name at once and leaves the slow deletion to maintenance.
+Result<void> CatalogWriter::retire_directory(const std::shared_ptr<PartitionLog>& log) {
+  const SegmentList closing = log->take_dropped();
+  const std::string name = std::to_string(++retired_).append(kDeletedSuffix);
+  const Result<void> renamed = files_.rename(log->directory(), name);
+  if (renamed.has_error() && !is_missing(renamed.error()) && !is_disk_full(renamed)) return renamed.error();
+  if (is_disk_full(renamed)) TRY_DO(remove_tree(files_, log->directory()));
+  const std::lock_guard lock(mutex_);
+  changed_.erase(log);
+  obsolete_.remove_if([&](const Obsolete& each) { return each.directory == log->directory(); });
+  retired_directories_.push_back(name);
+  return protocol::ok();
+}
+
+Result<void> CatalogWriter::commit(const Logs& logs) {
+  std::vector<CatalogEntry> entries;
+  entries.reserve(logs.size());
+  SegmentList segments;
+  for (const auto& log : logs) {
+    entries.push_back(log->snapshot());
+    const std::shared_ptr<const SegmentList> list = log->segments();
+    segments.insert(segments.end(), list->begin(), list->end());
+  }
+  TRY_DO(sync(segments, logs.size()));
+  return catalog_.commit(entries);
+}
+
+/// Makes the segments durable with their indexes.
+Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partition_count) {
+  if (partition_count <= separate_syncs_max_ || segments.empty())
+    return pool_.run(segments.size(), [&](std::size_t i) { return segments[i]->sync(); }, kCheckpointThreads);
+  std::vector<std::uint64_t> versions(segments.size());
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    TRY(versions[i], segments[i]->flush());
+  }
+  TRY_DO(files_.sync_all());
+  for (std::size_t i = 0; i < segments.size(); ++i) segments[i]->mark_synced(versions[i]);
+  return protocol::ok();
+}
+
+Result<void> CatalogWriter::set_run_state(RunState state) {
+  TRY_DO(checkpoint());  // the epochs that recovery started may still be missing from the catalog
+  const std::lock_guard commit_lock(commit_mutex_);
+  return catalog_.set_run_state(state);
+}
+
+void CatalogWriter::mark_changed(const std::shared_ptr<PartitionLog>& log) {
+  const std::lock_guard lock(mutex_);
+  changed_.insert(log);
+}
+
+std::size_t CatalogWriter::changed_count() const {
+  const std::lock_guard lock(mutex_);
+  return changed_.size();
+}
+
+Result<void> CatalogWriter::checkpoint() {
+  const std::lock_guard commit_lock(commit_mutex_);
+  if (applying_) return file_error(ENOSPC);
+  std::unique_lock lock(mutex_);
+  Logs logs(changed_.begin(), changed_.end());
+  changed_.clear();
+  lock.unlock();
+  if (logs.empty()) return protocol::ok();
+  std::ranges::sort(logs, {}, &PartitionLog::directory);  // the same operations cause the same system calls
+  const Result<void> committed = commit(logs);
+  if (committed.has_value()) return catalog_.compact();
+  for (const auto& log : logs) mark_changed(log);
+  return committed;
+}
+
+bool CatalogWriter::has_obsolete() const {
+  const std::lock_guard lock(mutex_);
+  return !retired_directories_.empty() || std::ranges::any_of(obsolete_, &Obsolete::is_unused);
+}
+
+Result<void> CatalogWriter::delete_obsolete() {
+  // Both lists change only under commit_mutex_, so this function can read them without mutex_.
+  const std::lock_guard commit_lock(commit_mutex_);
+  for (std::size_t count = 0; count < kDeletionsAtOnceMax; ++count) {
+    if (const auto unused = std::ranges::find_if(obsolete_, &Obsolete::is_unused); unused != obsolete_.end()) {
+      TRY_DO(unused->segment->remove());
+      const std::lock_guard lock(mutex_);
+      obsolete_.erase(unused);
+    } else if (!retired_directories_.empty()) {
+      TRY_DO(remove_tree(files_, retired_directories_.back()));
+      const std::lock_guard lock(mutex_);
+      retired_directories_.pop_back();
+    }
+  }
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,54 @@
+#include "storage/partition/metered_file_system.h"
+
+#include <chrono>
+#include <utility>
+
+#include "storage/errors.h"
+
+namespace braid::storage {
+
+class MeteredFileSystem::MeteredFile final : public PassingFile {
+ public:
+  MeteredFile(std::unique_ptr<File> file, MeteredFileSystem& meter) : PassingFile(std::move(file)), meter_(meter) {}
+
+  Result<void> sync() override {
+    return meter_.measure([this] { return PassingFile::sync(); });
+  }
+
+ private:
+  Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {
+    TRY(const std::size_t count, PassingFile::read_some(at, into));
+    meter_.read_bytes_ += count;
+    return count;
+  }
+
+  MeteredFileSystem& meter_;
+};
+
+Result<std::unique_ptr<File>> MeteredFileSystem::open(std::string_view path, OpenOptions options) {
+  TRY(std::unique_ptr<File> file, PassingFileSystem::open(path, options));
+  return std::make_unique<MeteredFile>(std::move(file), *this);
+}
+
+Result<void> MeteredFileSystem::sync_directory(std::string_view directory) {
+  return measure([&] { return PassingFileSystem::sync_directory(directory); });
+}
+
+Result<void> MeteredFileSystem::sync_all() {
+  const std::lock_guard lock(sync_all_mutex_);
+  return measure([this] { return PassingFileSystem::sync_all(); });
+}
+
+Result<void> MeteredFileSystem::measure(const std::function<Result<void>()>& sync) {
+  const auto now = [this] { return clock_ != nullptr ? clock_->now() : protocol::Instant{}; };
+  const protocol::Instant began = now();
+  const Result<void> synced = sync();
+  const auto took = std::chrono::duration_cast<std::chrono::microseconds>(now() - began);
+  const std::lock_guard lock(mutex_);
+  syncs_us_.count(static_cast<std::uint64_t>(took.count()));
+  if (synced.has_error()) sync_failed_ = true;
+  if (synced.has_error() && !is_disk_full(synced)) return synced.error();
+  return sync_failed_ ? make_error_code(StorageErrc::failed) : protocol::ok();
+}
+
+}  // namespace braid::storage

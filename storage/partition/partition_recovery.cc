@@ -1,0 +1,230 @@
+#include "storage/partition/partition_recovery.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "storage/errors.h"
+#include "storage/partition/partition_directory.h"
+
+namespace braid::storage {
+namespace {
+
+Result<void> refuse(PartitionReport& report, std::string path, std::string text,
+                    StorageErrc code = StorageErrc::no_log) {
+  report.errors.push_back({std::move(path), std::move(text)});
+  return make_error_code(code);
+}
+
+/// Brings one partition directory in line with its catalog entry, and adopts the batches written since.
+class DirectoryRecovery {
+ public:
+  DirectoryRecovery(FileCache& cache, CatalogEntry entry, bool rebuild, PartitionReport& report)
+      : cache_(cache), files_(cache.file_system()), entry_(std::move(entry)), rebuild_(rebuild), report_(report) {}
+
+  Result<RecoveredPartition> run(bool start_new_epoch) {
+    TRY_DO(list_files());
+    TRY_DO(recover_segments());
+    TRY_DO(delete_leftovers());
+    if (start_new_epoch) {
+      entry_.epochs.begin(LeaderEpoch{std::max(entry_.epochs.last().value, 0) + 1}, end());
+      changed_ = true;
+    }
+    if (!segments_.empty()) {
+      const auto updated = update_text_file(files_, entry_.directory + kPartitionMetadataName,
+                                            partition_metadata_text(entry_.spec.topic));
+      if (!is_disk_full(updated)) TRY_DO(updated);
+    }
+    auto log = std::make_shared<PartitionLog>(cache_, std::move(entry_), std::move(segments_));
+    TRY_DO(log->write_epochs());
+    return RecoveredPartition{std::move(log), changed_};
+  }
+
+ private:
+  Offset end() const { return segments_.empty() ? entry_.spec.start : segments_.back()->info().end; }
+  std::string stem(Offset base) const { return segment_stem(entry_.directory, base); }
+
+  Result<void> list_files() {
+    const auto names = files_.list(entry_.directory);
+    if (names.has_error() && !is_missing(names.error())) return names.error();
+    if (names.has_error())
+      return entry_.segments.empty() ? protocol::ok()
+                                     : refuse(report_, entry_.directory, "the partition directory is missing");
+    if (names->empty() && rebuild_ && !entry_.segments.empty()) {
+      report_.discarded.push_back({entry_.directory, "the directory is empty; the partition now starts at offset " +
+                                                         std::to_string(entry_.end().value)});
+      entry_.spec.start = entry_.end();
+      entry_.epochs.trim(entry_.spec.start);
+      entry_.segments.clear();
+      changed_ = true;
+    }
+    if (!entry_.segments.empty() && belongs_to_other_topic(files_, entry_.directory, entry_.spec.topic))
+      return refuse(report_, entry_.directory + kPartitionMetadataName, "the topic id differs from the catalog",
+                    StorageErrc::foreign);
+    for (const DirectoryEntry& file : *names) {
+      const std::optional<Offset> base = segment_base_of(file.name);
+      if (base) unused_.insert(*base);
+      if (base && file.name.ends_with(kLogSuffix)) logs_.insert(*base);
+    }
+    return protocol::ok();
+  }
+
+  Result<void> recover_segments() {
+    for (const SegmentInfo& known : entry_.segments) TRY_DO(recover_segment(known, &known == &entry_.segments.back()));
+    // Segments rolled since the checkpoint count as long as each starts where the previous one ends.
+    while (logs_.contains(end()) && unused_.contains(end())) {
+      if (!segments_.empty()) segments_.back()->seal();
+      TRY_DO(recover_segment({.base = end(), .end = end()}, true));
+      changed_ = true;
+    }
+    return protocol::ok();
+  }
+
+  Result<void> recover_segment(const SegmentInfo& known, bool may_have_grown) {
+    const auto segment = std::make_shared<Segment>(cache_, stem(known.base), known);
+    const std::string& path = segment->log_path();
+    if (!logs_.contains(known.base)) return refuse(report_, path, "the segment is missing");
+    std::function<void(const BatchSummary&)> adopt;
+    if (may_have_grown) {
+      adopt = [this](const BatchSummary& batch) {
+        if (batch.epoch > entry_.epochs.last()) entry_.epochs.begin(batch.epoch, batch.base);
+        report_.scanned_bytes += batch.bytes;
+      };
+    }
+    const Result<SegmentRecovery> result = segment->recover(adopt);
+    if (result.has_error() && result.error() == make_error_code(StorageErrc::corrupt))
+      return refuse(report_, path,
+                    "the segment is shorter than the " + std::to_string(known.bytes) + " bytes that were fsynced");
+    TRY_DO(result);
+    if (rebuild_) TRY_DO(segment->reindex());
+    if (result->reindexed && known.bytes > 0)
+      report_.repairs.push_back({path, "an index of the segment is missing or incomplete"});
+    if (result->truncated_bytes > 0)
+      report_.discarded.push_back({path, std::to_string(result->truncated_bytes) + " bytes from offset " +
+                                             std::to_string(segment->info().end.value) + " on are not valid batches"});
+    changed_ = changed_ || rebuild_ || result->reindexed || result->truncated_bytes > 0 || segment->info() != known;
+    unused_.erase(known.base);
+    segments_.push_back(segment);
+    return protocol::ok();
+  }
+
+  /// Deletes segments that were trimmed or truncated away, or that follow an incomplete one.
+  Result<void> delete_leftovers() {
+    for (const Offset base : unused_) {
+      Segment leftover(cache_, stem(base), {.base = base, .end = base});
+      if (base > end() && logs_.contains(base))
+        report_.discarded.push_back(
+            {leftover.log_path(), "the segment starts beyond the log end offset " + std::to_string(end().value)});
+      TRY_DO(leftover.remove());
+      changed_ = true;
+    }
+    return protocol::ok();
+  }
+
+  FileCache& cache_;
+  FileSystem& files_;
+  CatalogEntry entry_;
+  const bool rebuild_;
+  PartitionReport& report_;
+  std::set<Offset> logs_;    // base offsets of the .log files
+  std::set<Offset> unused_;  // base offsets of all segment files that are not in segments_
+  SegmentList segments_;
+  bool changed_ = false;
+};
+
+/// The catalog is created before the identity, so an identity without a catalog means that data was lost.
+Result<std::vector<CatalogEntry>> open_catalog(FileSystem& files, const std::vector<DirectoryEntry>& root,
+                                               Catalog& catalog, const PartitionOptions& options,
+                                               PartitionReport& report) {
+  const auto slots = read_identity(files, kPartitionLayoutId);
+  if (slots.has_error() && !is_missing(slots.error())) return slots.error();
+  Result<std::vector<CatalogEntry>> entries = catalog.load();
+  if (entries.has_error() && is_missing(entries.error())) {
+    if (slots.has_value() || std::ranges::any_of(root, is_partition_directory))
+      return refuse(report, kCatalogPath, "the file is missing").error();
+    TRY_DO(catalog.rewrite());
+    entries = std::vector<CatalogEntry>();
+  }
+  if (entries.has_error()) {
+    report.errors.push_back({kCatalogPath, entries.error().message()});
+  } else if (slots.has_error() || (!(*slots)[0] && !(*slots)[1])) {
+    if (!entries->empty()) report.repairs.push_back({"identity", "the file is missing or corrupt"});
+    Identity identity = options.new_store;
+    identity.layout = kPartitionLayoutId;
+    TRY_DO(store_identity(files, identity, 1));
+  }
+  return entries;
+}
+
+/// Records are appended only after the catalog lists their partition. An unlisted directory is therefore either an
+/// interrupted creation, or data that must not be deleted.
+Result<void> require_no_data(FileSystem& files, const std::string& directory, PartitionReport& report) {
+  TRY(const std::vector<DirectoryEntry> names, files.list(directory));
+  for (const DirectoryEntry& entry : names) {
+    const std::string path = directory + "/" + entry.name;
+    if (path.ends_with(kPartitionMetadataName) || path.ends_with(kEpochCheckpointName)) continue;
+    const auto file = files.open(path, {});
+    const Result<std::uint64_t> size = file.has_value() ? (*file)->size() : file.error();
+    if (size.has_error() || *size > 0)
+      return refuse(report, directory, "the directory holds data but is not in the catalog; move it elsewhere",
+                    StorageErrc::foreign);
+  }
+  return protocol::ok();
+}
+
+Result<void> delete_unlisted(FileSystem& files, const std::vector<DirectoryEntry>& root,
+                             const std::vector<CatalogEntry>& entries, PartitionReport& report) {
+  std::map<std::string_view, const CatalogEntry*> listed;
+  for (const CatalogEntry& entry : entries) listed.emplace(entry.directory, &entry);
+  for (const DirectoryEntry& directory : root) {
+    if (is_partition_directory(directory)) {
+      const auto found = listed.find(directory.name);
+      if (found != listed.end() && !found->second->removed) continue;
+      if (found == listed.end() || belongs_to_other_topic(files, directory.name, found->second->spec.topic))
+        TRY_DO(require_no_data(files, directory.name, report));
+    } else if (!is_deleted_directory(directory)) {
+      continue;
+    }
+    TRY_DO(remove_tree(files, directory.name));
+  }
+  return files.sync_directory("");
+}
+
+void merge(const PartitionReport& part, PartitionReport& whole) {
+  for (const auto list : {&PartitionReport::errors, &PartitionReport::repairs, &PartitionReport::discarded})
+    (whole.*list).insert((whole.*list).end(), (part.*list).begin(), (part.*list).end());
+  whole.scanned_bytes += part.scanned_bytes;
+}
+
+}  // namespace
+
+Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Catalog& catalog, IoPool& pool,
+                                                           const PartitionOptions& options, PartitionReport& report) {
+  FileSystem& files = cache.file_system();
+  TRY(const std::vector<DirectoryEntry> root, files.list(""));
+  TRY(std::vector<CatalogEntry> entries, open_catalog(files, root, catalog, options, report));
+  TRY_DO(delete_unlisted(files, root, entries, report));
+  std::erase_if(entries, [](const CatalogEntry& entry) { return entry.removed; });
+
+  std::vector<RecoveredPartition> partitions(entries.size());
+  std::vector<PartitionReport> reports(entries.size());
+  const Result<void> recovered = pool.run(entries.size(), [&](std::size_t i) -> Result<void> {
+    // Records that consumers saw may be lost without a trace. A new leader epoch lets them detect it.
+    auto partition = DirectoryRecovery(cache, entries[i], options.rebuild, reports[i])
+                         .run(catalog.run_state() == RunState::kAsyncWrites);
+    if (partition.has_error() && reports[i].errors.empty())
+      reports[i].errors.push_back({entries[i].directory, partition.error().message()});
+    TRY(partitions[i], std::move(partition));
+    return protocol::ok();
+  });
+  for (const PartitionReport& part : reports) merge(part, report);
+  TRY_DO(recovered);
+  // After a kill, any file may differ between the page cache and the disk, also by a truncation or deletion.
+  if (catalog.run_state() != RunState::kClosed || std::ranges::any_of(partitions, &RecoveredPartition::changed))
+    TRY_DO(files.sync_all());
+  return partitions;
+}
+
+}  // namespace braid::storage

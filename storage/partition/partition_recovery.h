@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "storage/partition/catalog.h"
+#include "storage/partition/io_pool.h"
+#include "storage/partition/partition_log.h"
+#include "storage/partition/partition_options.h"
+
+namespace braid::storage {
+
+/// What opening a partition store found.
+struct PartitionReport {
+  std::vector<FileFinding> errors;     // why the store cannot be opened
+  std::vector<FileFinding> repairs;    // derived files that were rebuilt
+  std::vector<FileFinding> discarded;  // incomplete writes beyond a recovery point
+  std::int64_t scanned_bytes = 0;      // valid batches beyond the recovery points
+};
+
+struct RecoveredPartition {
+  std::shared_ptr<PartitionLog> log;
+  bool changed = false;  // it differs from its catalog entry
+};
+
+/// Loads or creates the catalog and recovers all partitions in parallel. Everything they hold is durable afterwards.
+/// Needs no free disk space. Fails with no_log if data that was once durable is missing.
+Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Catalog& catalog, IoPool& pool,
+                                                           const PartitionOptions& options, PartitionReport& report);
+
+}  // namespace braid::storage

@@ -1,0 +1,236 @@
+// The operations of a PartitionStore on its partitions.
+#include "storage/partition/partition_store.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "protocol/base/check.h"
+#include "storage/errors.h"
+#include "storage/partition/partition_directory.h"
+
+namespace braid::storage {
+namespace {
+
+ReadBatches copy_batches(std::span<const BufferedBatch> batches) {
+  std::size_t size = 0;
+  for (const BufferedBatch& batch : batches) size += batch.size;
+  ReadBatches result;
+  result.memory.resize(size);
+  result.batches.reserve(batches.size());
+  std::byte* next = result.memory.data();
+  for (const BufferedBatch& batch : batches) {
+    std::memcpy(next, batch.data.get(), batch.size);
+    result.batches.emplace_back(next, batch.size);
+    next += batch.size;
+  }
+  return result;
+}
+
+/// The base offset of the batch that holds `offset`, or `offset` itself at the log end.
+Result<Offset> batch_base(const SegmentList& segments, Offset offset) {
+  for (const auto& segment : segments) {
+    TRY(const std::optional<LocatedBatch> located, segment->locate(offset));
+    if (located) return located->batch.base;
+  }
+  return offset;
+}
+
+}  // namespace
+
+/// Either batches in memory or segments to read.
+struct PartitionStore::Read {
+  std::shared_ptr<const PartitionLog> log;
+  protocol::RecycledVector<BufferedBatch> recent;
+  std::shared_ptr<const SegmentList> files;
+};
+
+PartitionId PartitionStore::add(std::shared_ptr<PartitionLog> log) {
+  const CatalogEntry entry = log->snapshot();
+  const PartitionId id{next_id_++};
+  ids_.emplace(std::pair(entry.spec.topic, entry.spec.queue), id);
+  directories_.insert(entry.directory);
+  partitions_.emplace(
+      id, Partition{std::move(log), entry.spec, StartOffset(entry.spec.start), entry.end(), entry.epochs, entry.kept});
+  return id;
+}
+
+Result<PartitionStore::Partition*> PartitionStore::lookup(PartitionId partition) {
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return make_error_code(StorageErrc::unknown_partition);
+  return &found->second;
+}
+
+const PartitionStore::Partition& PartitionStore::existing(PartitionId partition) const {
+  const auto found = partitions_.find(partition);
+  protocol::check(found != partitions_.end(), "the partition exists");
+  return found->second;
+}
+
+Result<LogPosition> PartitionStore::submit(PartitionChange change) {
+  TRY(Reservation reservation, reserve(entry_bytes(0), Purpose::kEssential));
+  reservation.spend(entry_bytes(0));
+  return queue_.change(std::move(change));
+}
+
+Result<Created> PartitionStore::create(const PartitionSpec& spec) {
+  if (find(spec.topic, spec.queue)) return make_error_code(StorageErrc::partition_exists);
+  // After a crash, a re-created topic can appear before its predecessor has been removed.
+  const bool name_taken = directories_.contains(partition_directory_name(spec, false));
+  CatalogEntry entry{
+      .directory = partition_directory_name(spec, name_taken), .spec = spec, .kept = {.as_of = spec.start}};
+  const auto log = std::make_shared<PartitionLog>(cache_, std::move(entry));
+  TRY(const LogPosition position, submit({.kind = PartitionChange::Kind::kCreate, .log = log}));
+  return Created{add(log), position};
+}
+
+Result<LogPosition> PartitionStore::remove(PartitionId partition) {
+  TRY(const Partition* const found, lookup(partition));
+  ++found->log->generation;  // before the writer can touch the files
+  TRY(const LogPosition position, submit({.kind = PartitionChange::Kind::kRemove, .log = found->log}));
+  ids_.erase({found->spec.topic, found->spec.queue});
+  directories_.erase(found->log->directory());
+  recent_.forget(partition);
+  partitions_.erase(partition);
+  return position;
+}
+
+std::optional<PartitionId> PartitionStore::find(const TopicId& topic, QueueId queue) const {
+  const auto found = ids_.find({topic, queue});
+  return found == ids_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<PartitionId> PartitionStore::partitions() const {
+  std::vector<PartitionId> all;
+  all.reserve(ids_.size());
+  for (const auto& [key, id] : ids_) all.push_back(id);
+  return all;
+}
+
+PartitionView PartitionStore::view(PartitionId partition) const {
+  const Partition& found = existing(partition);
+  return {.topic = found.spec.topic,
+          .name = found.spec.name,
+          .queue = found.spec.queue,
+          .indexing = found.spec.indexing,
+          .start = found.start.shown(progress().synced),
+          .end = found.end,
+          .size_bytes = found.log->size_bytes,
+          .epochs = found.epochs.starts(),
+          .kept_as_of = found.kept.as_of,
+          .kept_state = found.kept.bytes};
+}
+
+std::shared_ptr<const SegmentList> PartitionStore::segment_files(PartitionId partition) const {
+  return existing(partition).log->segments();
+}
+
+std::vector<SegmentInfo> PartitionStore::segments(PartitionId partition) const {
+  const std::shared_ptr<const SegmentList> list = segment_files(partition);
+  std::vector<SegmentInfo> infos(list->size());
+  std::ranges::transform(*list, infos.begin(), &Segment::info);
+  return infos;
+}
+
+Result<Reservation> PartitionStore::reserve(std::size_t bytes, Purpose purpose) {
+  const Progress state = progress();
+  if (state.failed) return make_error_code(StorageErrc::failed);
+  if (bytes > static_cast<std::size_t>(file_bytes())) return make_error_code(StorageErrc::too_large);
+  if (state.waits_for_space || (purpose == Purpose::kProduce && space_reserve_.is_released()))
+    return make_error_code(StorageErrc::disk_full);
+  return budget_.reserve(bytes, purpose);
+}
+
+Appended PartitionStore::append(PartitionId partition, const Batch& batch, Reservation& reservation) {
+  const Result<Partition*> found = lookup(partition);
+  protocol::check(found.has_value(), "the partition exists");
+  Partition& to = **found;
+  const std::size_t bytes = entry_bytes(batch.bytes.size());
+  reservation.spend(bytes);
+  recent_.evict(progress().written);
+  const BufferedBatch copy = recent_.copy(batch, to.end);
+  to.epochs.begin(batch.epoch, copy.base);
+  to.end = copy.end;
+  to.log->size_bytes += static_cast<std::int64_t>(copy.size);
+  const LogPosition position = queue_.append(to.log, to.slot, copy.bytes(), batch);
+  recent_.add(partition, copy, position);
+  return {copy.base, copy.end, LogPosition{position.value - static_cast<std::int64_t>(bytes)}, position};
+}
+
+Result<LogPosition> PartitionStore::start_epoch(PartitionId partition, LeaderEpoch epoch) {
+  TRY(Partition* const found, lookup(partition));
+  TRY(const LogPosition position, submit({PartitionChange::Kind::kStartEpoch, found->log, found->end, epoch}));
+  found->epochs.begin(epoch, found->end);
+  return position;
+}
+
+Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end) {
+  TRY(Partition* const found, lookup(partition));
+  if (end < found->start.decided() || end > found->end) return make_error_code(StorageErrc::offset_out_of_range);
+  TRY_DO(writer_.drain());
+  TRY(const Offset base, batch_base(*found->log->segments(), end));
+  end = std::max(base, found->start.decided());
+  ++found->log->generation;  // before the writer can touch the files
+  TRY(const LogPosition position, submit({PartitionChange::Kind::kTruncate, found->log, end}));
+  recent_.forget(partition);
+  found->end = end;
+  found->epochs.truncate(end);
+  if (found->kept.as_of > end) found->kept = {.as_of = found->start.decided()};
+  // New reads must not find the old batches. On a full disk the change stays queued, and nothing more is reserved.
+  const Result<void> done = writer_.drain();
+  if (done.has_error() && progress().failed) return done.error();
+  return position;
+}
+
+Result<LogPosition> PartitionStore::trim(PartitionId partition, Offset start) {
+  TRY(Partition* const found, lookup(partition));
+  if (start > found->end) return make_error_code(StorageErrc::offset_out_of_range);
+  if (start <= found->start.decided()) return LogPosition{0};
+  TRY(const LogPosition position, submit({PartitionChange::Kind::kTrim, found->log, start}));
+  found->start.move(start, position, progress().synced);
+  found->epochs.trim(start);
+  return position;
+}
+
+void PartitionStore::keep_state(PartitionId partition, Offset as_of, ByteView state) {
+  const Result<Partition*> found = lookup(partition);
+  protocol::check(found.has_value() && as_of <= (*found)->end, "kept state describes existing records");
+  Partition& of = **found;
+  of.kept = {as_of, Bytes(state.begin(), state.end())};
+  queue_.keep(of.log, of.slot, of.kept);
+}
+
+Result<ReadPlan> PartitionStore::plan_read(PartitionId partition, const ReadRequest& request) {
+  TRY(const Partition* const found, lookup(partition));
+  if (request.from < found->start.decided() || request.from > found->end)
+    return make_error_code(StorageErrc::offset_out_of_range);
+  ReadRequest visible = request;
+  visible.end = std::min({request.end, found->end, found->log->end()});
+  auto source = std::allocate_shared<Read>(protocol::RecyclingAllocator<Read>());
+  source->log = found->log;
+  if (visible.from < visible.end) {
+    if (!visible.timestamp_min) source->recent = recent_.find(partition, visible);
+    if (source->recent.empty()) source->files = found->log->segments();
+  }
+  const bool from_memory = source->files == nullptr;
+  return ReadPlan{partition, visible, found->log->generation, from_memory, std::move(source)};
+}
+
+Result<ReadBatches> PartitionStore::read(const ReadPlan& plan) {
+  const Read& source = *static_cast<const Read*>(plan.source.get());
+  Result<ReadBatches> result =
+      source.files == nullptr ? copy_batches(source.recent) : read_segments(*source.files, plan.request);
+  if (source.log->generation != plan.generation) return make_error_code(StorageErrc::stale_read);
+  if (source.files != nullptr && result.has_value()) served_bytes_ += result->memory.size();
+  return result;
+}
+
+/// Finds the segment. A read with ReadRequest::timestamp_min continues with its time index.
+Offset PartitionStore::find_time(PartitionId partition, std::int64_t timestamp) const {
+  const Partition& found = existing(partition);
+  Offset first = found.log->end();
+  for (const SegmentInfo& segment : segments(partition))
+    if (segment.timestamp_max >= timestamp) first = std::min(first, segment.base);
+  return std::clamp(first, found.start.decided(), found.end);
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,132 @@
+// Opening, maintaining and closing a PartitionStore.
+#include <algorithm>
+#include <functional>
+
+#include "storage/errors.h"
+#include "storage/partition/partition_store.h"
+#include "storage/store_lock.h"
+
+namespace braid::storage {
+namespace {
+
+class MaintenanceTask final : public StoreChore {
+ public:
+  explicit MaintenanceTask(std::function<Result<void>()> body) : body_(std::move(body)) {}
+
+ private:
+  Result<void> work() override { return body_(); }
+
+  const std::function<Result<void>()> body_;
+};
+
+/// For work whose only purpose is to shorten the next recovery.
+Result<void> unless_disk_full(const Result<void>& result) { return is_disk_full(result) ? protocol::ok() : result; }
+
+}  // namespace
+
+PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& options, std::unique_ptr<FileLock> lock)
+    : options_(options),
+      lock_(std::move(lock)),
+      files_(files, options.clock),
+      cache_(files_, options.open_files_max),
+      pool_(options.io_threads),
+      catalog_(files_, options.catalog_slack_bytes),
+      catalog_writer_(files_, catalog_, pool_, options.separate_syncs_max),
+      budget_(files_, options.buffer_bytes),
+      space_reserve_(files_),
+      writer_({options_, files_, pool_, queue_, budget_, space_reserve_, catalog_writer_}),
+      recent_(options.recent_bytes) {}
+
+Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, const PartitionOptions& options,
+                                                             PartitionReport& report) {
+  TRY(std::unique_ptr<FileLock> lock, lock_store(files));
+  std::unique_ptr<PartitionStore> store(new PartitionStore(files, options, std::move(lock)));
+  TRY(const auto recovered, recover_partitions(store->cache_, store->catalog_, store->pool_, options, report));
+  for (const RecoveredPartition& partition : recovered) {
+    store->add(partition.log);
+    if (partition.changed) store->catalog_writer_.mark_changed(partition.log);
+  }
+  TRY_DO(unless_disk_full(store->catalog_writer_.checkpoint()));
+  TRY_DO(store->budget_.measure());
+  store->recovery_read_bytes_ = store->files_.read_bytes();
+  store->recovered_bytes_ = store->size_bytes();
+  return store;
+}
+
+Result<void> PartitionStore::close() {
+  request_sync();
+  const Result<void> drained = writer_.drain();
+  if (drained.has_error()) return progress().failed ? drained : protocol::ok();  // what is left was never acknowledged
+  while (catalog_writer_.has_obsolete()) TRY_DO(catalog_writer_.delete_obsolete());
+  return unless_disk_full(catalog_writer_.set_run_state(RunState::kClosed));
+}
+
+std::int64_t PartitionStore::size_bytes() const {
+  std::int64_t bytes = 0;
+  for (const auto& [id, partition] : partitions_) bytes += partition.log->size_bytes;
+  return bytes;
+}
+
+LogFootprint PartitionStore::footprint() const {
+  return {.bytes = size_bytes(),
+          .checkpoint = checkpointed_,
+          .read_bytes = files_.read_bytes() - recovery_read_bytes_,
+          .asked_bytes = served_bytes_,
+          .fsyncs_us = files_.syncs_us()};
+}
+
+std::unique_ptr<Chore> PartitionStore::next_chore(protocol::Instant now) {
+  if (task_running_ || progress().failed) return nullptr;
+  std::unique_ptr<Chore> task = choose_task(now);
+  task_running_ = task != nullptr;
+  return task;
+}
+
+std::unique_ptr<StoreChore> PartitionStore::choose_task(protocol::Instant now) {
+  if (auto task = checkpoint_task(now)) return task;
+  // SpaceReserve takes a quarter of the size it is given.
+  const std::int64_t used_bytes = 4 * options_.reserve_bytes_min + recovered_bytes_ + progress().written.value;
+  if (auto task = space_reserve_.next_chore(std::min(used_bytes, 4 * budget_.headroom_bytes()), now)) return task;
+  if (now < space_check_at_ && (deletion_blocked_ || !catalog_writer_.has_obsolete())) return nullptr;
+  space_check_at_ = now + kSpaceCheckInterval;
+  auto task = std::make_unique<MaintenanceTask>([this]() -> Result<void> {
+    TRY_DO(catalog_writer_.delete_obsolete());
+    return budget_.measure();
+  });
+  task->then([this](bool disk_full) { deletion_blocked_ = disk_full; });
+  return task;
+}
+
+std::unique_ptr<StoreChore> PartitionStore::checkpoint_task(protocol::Instant now) {
+  const LogPosition written = progress().written;
+  const auto changed = static_cast<std::int64_t>(catalog_writer_.changed_count());
+  if (changed == 0 || now < checkpoint_retry_at_) return nullptr;
+  if (!checkpoint_at_) checkpoint_at_ = now + kRecoveryPointInterval;
+  // Only a segment that the catalog lists is known to be missing if it disappears.
+  if (writer_.take_rolled()) checkpoint_at_ = std::min(*checkpoint_at_, now + kRollCheckpointDelay);
+  const std::int64_t interval_bytes = std::max(kCheckpointIntervalBytes, changed * kCheckpointBytesPerPartition);
+  if (now < *checkpoint_at_ && written.value - checkpointed_.value < interval_bytes) return nullptr;
+  checkpoint_at_.reset();
+  auto task = std::make_unique<MaintenanceTask>([this] { return catalog_writer_.checkpoint(); });
+  task->then([this, written, now](bool disk_full) {
+    if (disk_full) {
+      checkpoint_retry_at_ = now + kRecoveryPointInterval;
+    } else {
+      checkpointed_ = written;
+    }
+  });
+  return task;
+}
+
+Result<void> PartitionStore::finish(std::unique_ptr<Chore> chore) {
+  task_running_ = false;
+  const auto& task = static_cast<const StoreChore&>(*chore);
+  if (task.outcome().has_error() && !task.found_disk_full()) {
+    writer_.fail();
+    return task.outcome();
+  }
+  task.settle();
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,151 @@
+#include "storage/partition/partition_writer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+#include "storage/errors.h"
+
+namespace braid::storage {
+
+Progress PartitionWriter::progress() const {
+  const LogPosition synced{synced_.load()};  // first, so that it is not above the written position
+  return {.written = LogPosition{written_.load()},
+          .synced = synced,
+          .failed = failed_,
+          .waits_for_space = waits_for_space_};
+}
+
+bool PartitionWriter::wants_write_out() const { return !waits_for_space_ && (sync_wanted_ || !parts_.queue.empty()); }
+
+std::optional<protocol::Instant> PartitionWriter::next_write_out() const {
+  const std::lock_guard lock(write_mutex_);
+  return waits_for_space_ ? retry_at_ : sync_at_;
+}
+
+Result<void> PartitionWriter::fail_on_error(const Result<void>& result) {
+  if (result.has_error()) failed_ = true;
+  return result;
+}
+
+Result<Step> PartitionWriter::write_out(protocol::Instant now) {
+  const std::lock_guard lock(write_mutex_);
+  const std::int64_t synced_before = synced_;
+  TRY_DO(fail_on_error(write_queued()));
+  retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
+  TRY_DO(sync_if_due(now));
+  return std::exchange(has_news_, false) || synced_ != synced_before ? Step::kWorked : Step::kIdle;
+}
+
+Result<void> PartitionWriter::drain() {
+  const std::lock_guard lock(write_mutex_);
+  TRY_DO(fail_on_error(write_queued()));
+  return waits_for_space_ ? make_error_code(StorageErrc::disk_full) : protocol::ok();
+}
+
+Result<void> PartitionWriter::write_queued() {
+  if (failed_) return make_error_code(StorageErrc::failed);
+  // Before the queue is taken, so that the sync covers everything appended before the request.
+  bool must_sync = sync_wanted_.exchange(false) || waits_for_space_;
+  groups_.splice(groups_.end(), parts_.queue.take());
+  for (; !groups_.empty(); groups_.pop_front()) {
+    Result<void> written = write_group(groups_.front());
+    if (is_disk_full(written)) {
+      TRY_DO(parts_.reserve.release());
+      written = write_group(groups_.front());
+    }
+    if (is_disk_full(written)) break;
+    TRY_DO(written);
+    must_sync = must_sync || groups_.front().has_sync_writes || !groups_.front().changes.empty();
+    has_news_ = true;
+  }
+  const bool waits = !groups_.empty();
+  if (waits_for_space_.exchange(waits) != waits) has_news_ = true;
+  return must_sync || waits ? sync(SyncReason::kAcknowledgement) : protocol::ok();
+}
+
+Result<void> PartitionWriter::write_group(WriteGroup& group) {
+  if (const RunState state = group.has_async_writes ? RunState::kAsyncWrites : RunState::kSyncWrites;
+      state > run_state_) {
+    TRY_DO(parts_.catalog.set_run_state(state));
+    run_state_ = state;
+  }
+  const std::int64_t bytes = group.end.value - written_;
+  const std::size_t threads =
+      static_cast<std::size_t>(bytes) / kBytesPerWriteThread + group.writes.size() / kPartitionsPerWriteThread;
+  TRY_DO(
+      parts_.pool.run(group.writes.size(), [&](std::size_t i) { return write_partition(group.writes[i]); }, threads));
+  if (!group.changes.empty()) {
+    // A change may depend on earlier records of any partition, as a removal does on its metadata record.
+    TRY_DO(sync(SyncReason::kAcknowledgement));
+    const bool has_space =
+        !parts_.reserve.is_released() && parts_.budget.has_space(std::ssize(group.changes) * kEmptyPartitionBytes);
+    TRY_DO(parts_.catalog.apply(group.changes, has_space));
+    TRY_DO(parts_.budget.measure());
+  }
+  if (failed_) return make_error_code(StorageErrc::failed);
+  written_ = group.end.value;
+  return parts_.budget.written(bytes, group.writes.size());
+}
+
+Result<void> PartitionWriter::write_partition(PartitionWrite& write) {
+  if (write.written == write.batches.size() && !write.kept) return protocol::ok();  // done before the disk filled up
+  while (write.written < write.batches.size()) {
+    const auto rest = std::span(write.batches.data(), write.batches.size()).subspan(write.written);
+    TRY(const PartitionLog::Written part, write.log->append(rest, write.policy, write.now));
+    write.written += part.batches;
+    if (part.rolled) rolled_ = true;
+    const std::lock_guard lock(unsynced_mutex_);
+    unsynced_.insert(part.segment);
+  }
+  if (write.kept) write.log->keep(*std::exchange(write.kept, std::nullopt));
+  parts_.catalog.mark_changed(write.log);
+  return protocol::ok();
+}
+
+/// Enforces flush.interval.ms and flush.bytes. A background sync starts at half of the latter, so the writer has to
+/// wait only if the disk cannot keep up.
+Result<void> PartitionWriter::sync_if_due(protocol::Instant now) {
+  const AsyncBounds& bounds = parts_.options.bounds;
+  const std::int64_t uncovered = written_ - std::max(synced_.load(), sync_started_);
+  if (uncovered == 0) {
+    sync_at_.reset();
+    return protocol::ok();
+  }
+  if (!sync_at_) sync_at_ = now + bounds.interval;
+  if (written_ - synced_ >= bounds.bytes) TRY_DO(sync(SyncReason::kPeriodic, written_ - bounds.bytes + 1));
+  if (now < *sync_at_ && (!concurrent_ || uncovered < bounds.bytes / 2)) return protocol::ok();
+  sync_at_.reset();
+  sync_started_ = written_;
+  if (!concurrent_) return sync(SyncReason::kPeriodic);
+  background_sync_wanted_ = true;
+  return protocol::ok();
+}
+
+Result<void> PartitionWriter::background_sync() {
+  background_sync_wanted_ = false;
+  return sync(SyncReason::kPeriodic);
+}
+
+/// Syncs everything written so far, unless a round that was already running reaches `position_min`.
+Result<void> PartitionWriter::sync(SyncReason reason, std::int64_t position_min) {
+  const std::lock_guard sync_lock(sync_mutex_);
+  if (synced_ >= position_min) return protocol::ok();
+  const std::int64_t position = written_;
+  std::unique_lock lock(unsynced_mutex_);
+  const auto taken = std::exchange(unsynced_, {});
+  lock.unlock();
+  SegmentList segments(taken.begin(), taken.end());
+  if (reason == SyncReason::kPeriodic && segments.size() > parts_.options.separate_syncs_max) {
+    TRY_DO(fail_on_error(parts_.files.sync_all()));
+  } else {
+    std::ranges::sort(segments, {}, &Segment::log_path);  // the same operations cause the same system calls
+    TRY_DO(fail_on_error(parts_.pool.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); })));
+  }
+  if (failed_) return make_error_code(StorageErrc::failed);
+  synced_ = position;
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

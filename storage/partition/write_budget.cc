@@ -1,0 +1,56 @@
+#include "storage/partition/write_budget.h"
+
+#include <algorithm>
+
+#include "storage/errors.h"
+#include "storage/partition/limits.h"
+
+namespace braid::storage {
+
+Result<Reservation> WriteBudget::reserve(std::size_t bytes, Purpose purpose) {
+  const auto wanted = static_cast<std::int64_t>(bytes);
+  const std::lock_guard lock(mutex_);
+  if (purpose == Purpose::kProduce && pending_bytes_ + wanted > free_bytes_ - unmeasured_bytes_)
+    return make_error_code(StorageErrc::disk_full);
+  // Producers cannot starve offset commits and topic changes.
+  const std::int64_t limit = purpose == Purpose::kProduce ? buffer_bytes_ : 2 * buffer_bytes_;
+  if (pending_bytes_ > 0 && pending_bytes_ + wanted > limit) return make_error_code(StorageErrc::not_yet);
+  pending_bytes_ += wanted;
+  return Reservation(this, bytes);
+}
+
+bool WriteBudget::has_space(std::int64_t bytes) const {
+  const std::lock_guard lock(mutex_);
+  return pending_bytes_ + bytes <= free_bytes_ - unmeasured_bytes_;
+}
+
+void WriteBudget::returned(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  pending_bytes_ -= static_cast<std::int64_t>(bytes);
+}
+
+Result<void> WriteBudget::written(std::int64_t bytes, std::size_t file_count) {
+  constexpr std::int64_t kDiskBlockBytes = 4096;
+  std::unique_lock lock(mutex_);
+  pending_bytes_ -= bytes;
+  const std::int64_t used = unmeasured_bytes_ + bytes + static_cast<std::int64_t>(file_count) * kDiskBlockBytes;
+  const bool is_due = used >= std::min(kSpaceCheckBytes, free_bytes_ / 8);
+  unmeasured_bytes_ = is_due ? unmeasured_bytes_ + bytes : used;
+  lock.unlock();
+  return is_due ? measure() : protocol::ok();
+}
+
+Result<void> WriteBudget::measure() {
+  TRY(const DiskSpace space, files_.space());
+  const auto bounded = [](std::uint64_t bytes) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX));
+  };
+  const std::lock_guard lock(mutex_);
+  headroom_bytes_ = std::min(kDiskHeadroomBytes, bounded(space.total_bytes) / 16);
+  free_bytes_ = bounded(space.available_bytes) - headroom_bytes_;
+  if (space.total_bytes == 0) free_bytes_ = INT64_MAX;  // the file system does not report a size
+  unmeasured_bytes_ = 0;
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <mutex>
+
+#include "storage/env/file_system.h"
+#include "storage/log_store.h"
+#include "storage/reservation.h"
+
+namespace braid::storage {
+
+/// Grants reservations against the write buffer and the free disk space. Segments are not preallocated, so the space is
+/// an estimate, and the writer must still expect a full disk. Thread-safe.
+class WriteBudget final : public Room {
+ public:
+  WriteBudget(FileSystem& files, std::size_t buffer_bytes)
+      : files_(files), buffer_bytes_(static_cast<std::int64_t>(buffer_bytes)) {}
+
+  /// Fails with not_yet or, for Purpose::kProduce, with disk_full.
+  Result<Reservation> reserve(std::size_t bytes, Purpose purpose);
+  /// The free space that producers may not use.
+  std::int64_t headroom_bytes() const { return headroom_bytes_; }
+  /// Whether this much can be written without using the headroom.
+  bool has_space(std::int64_t bytes) const;
+  /// Reserved bytes have been written to this many files. May wait for the disk.
+  Result<void> written(std::int64_t bytes, std::size_t file_count);
+  /// Updates the estimate. Waits for the disk.
+  Result<void> measure();
+
+  void spent(std::size_t /*bytes*/) override {}
+  void returned(std::size_t bytes) override;
+
+ private:
+  FileSystem& files_;
+  const std::int64_t buffer_bytes_;
+  std::atomic<std::int64_t> headroom_bytes_{0};
+  mutable std::mutex mutex_;
+  std::int64_t pending_bytes_ = 0;     // reserved and not yet written
+  std::int64_t free_bytes_ = 0;        // above the headroom, when last measured
+  std::int64_t unmeasured_bytes_ = 0;  // an upper bound of what was used since
+};
+
+}  // namespace braid::storage

@@ -1,0 +1,17 @@
+#pragma once
+
+#include "storage/partition/partition_options.h"
+
+namespace braid::storage {
+
+/// A deterministic PartitionStore that soon evicts batches and descriptors, uses syncfs, and rewrites its catalog.
+inline PartitionOptions small_partition_options() {
+  return {.recent_bytes = 2000,
+          .open_files_max = 3,
+          .reserve_bytes_min = 0,
+          .io_threads = 0,
+          .separate_syncs_max = 2,
+          .catalog_slack_bytes = 2000};
+}
+
+}  // namespace braid::storage
