@@ -52,6 +52,8 @@ endif()
 braid_precompile(broker DEPS braid_boost HEADERS
   boost/asio.hpp boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
 
+add_subdirectory(bench)
+
 set(folders
   .
   logging runtime config metrics
@@ -67,6 +69,7 @@ braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
   DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core PkgConfig::libsystemd)
+target_link_libraries(braid_broker PRIVATE braid_bench)
 add_dependencies(braid_broker braid_revision)
 braid_program(braid SOURCES main.cc DEPS braid_broker)
 

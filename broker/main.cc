@@ -10,5 +10,7 @@ int main(int argument_count, char** arguments) {
   if (command.inspect) return braid::broker::inspect(*command.inspect);
   if (command.convert) return braid::broker::convert(*command.convert);
   if (command.health) return braid::broker::health(*command.health);
+  if (command.benchmark) return braid::broker::run_bench(*command.benchmark);
+  if (command.compare) return braid::broker::run_compare(*command.compare);
   return command.exit_code;
 }

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <sstream>
 
+#include "broker/cli/bench_options.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/output.h"
 #include "broker/config/excerpt.h"
@@ -111,6 +112,10 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const inspect = add_inspect_command(app, inspect_options);
   ConvertOptions convert_options;
   const CLI::App* const convert_command = add_convert_command(app, convert_options);
+  BenchCommand benchmark;
+  const CLI::App* const bench_command = add_bench_command(app, benchmark);
+  CompareCommand compare;
+  const CLI::App* const compare_command = add_compare_command(app, compare);
   CLI::App* const show_version = app.add_subcommand("version", "print version and commit");
 
   try {
@@ -129,6 +134,8 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   if (health_command->parsed()) return {.health = health_options};
   if (convert_command->parsed()) return {.convert = convert_options};
   if (inspect->parsed()) return {.inspect = inspect_options};
+  if (bench_command->parsed()) return {.benchmark = benchmark};
+  if (compare_command->parsed()) return {.compare = compare};
   if (!take_variables(*serve, texts) || !take_texts(*serve, texts, options)) return {.exit_code = kExitUsage};
   return {.serve = options};
 }

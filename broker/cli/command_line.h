@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cli/bench_commands.h"
 #include "broker/cli/convert.h"
 #include "broker/cli/health.h"
 #include "broker/cli/inspect_options.h"
@@ -29,6 +30,8 @@ struct CommandLine {
   std::optional<InspectOptions> inspect = std::nullopt;
   std::optional<HealthOptions> health = std::nullopt;
   std::optional<ConvertOptions> convert = std::nullopt;
+  std::optional<BenchCommand> benchmark = std::nullopt;
+  std::optional<CompareCommand> compare = std::nullopt;
   int exit_code = 0;
 };
 

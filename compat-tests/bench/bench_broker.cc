@@ -15,8 +15,6 @@
 namespace braid::bench {
 namespace {
 
-constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-
 struct Measure {
   std::string_view name;
   void (*run)(Bench&);

@@ -22,8 +22,8 @@
 #include <utility>
 #include <vector>
 
-#include "compat-tests/bench/frames.h"
-#include "compat-tests/bench/inbox.h"
+#include "broker/bench/client/frames.h"
+#include "broker/bench/client/inbox.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/records/record_batch.h"
@@ -167,8 +167,11 @@ class Floor {
       answer();
     } else {
       auto& client = *static_cast<Client*>(what);
-      if (!client.inbox.receive(client.socket, [&](ByteView frame) { take(client, frame); }))
-        ::close(std::exchange(client.socket, -1));
+      const auto on_frame = [&](ByteView frame) {
+        take(client, frame);
+        return Outcome<>();
+      };
+      if (client.inbox.receive(client.socket, on_frame).has_error()) ::close(std::exchange(client.socket, -1));
     }
   }
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "compat-tests/bench/frames.h"
+#include "compat-tests/bench/checked.h"
 
 namespace braid::bench {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "compat-tests/bench/checked.h"
 #include "compat-tests/bench/clients.h"
-#include "compat-tests/bench/dialogues.h"
 #include "compat-tests/bench/group_member.h"
 #include "compat-tests/bench/measures.h"
 #include "compat-tests/bench/offsets_topic.h"
@@ -16,9 +16,6 @@ namespace braid::bench {
 namespace {
 
 using storage::Row;
-using storage::seconds_now;
-
-constexpr double kMilliseconds = 1000;
 
 std::vector<std::string> without_delay(std::vector<std::string> command) {
   command.insert(command.end(), {"--override", "group.initial.rebalance.delay.ms=0"});
@@ -115,7 +112,7 @@ class Commits {
     std::size_t sent = 0;
     while (tick < begin + seconds) {
       for (const auto wanted = static_cast<std::size_t>((tick - begin) * a_second); sent < wanted; ++sent) send(tick);
-      tick += 1 / kMilliseconds;
+      tick += 1 / kMillisecondsPerSecond;
       while (seconds_now() < tick) clients_.wait(tick);
     }
     while (unanswered_ > 0) clients_.wait(seconds_now() + 1);
@@ -159,7 +156,7 @@ void measure_rebalance(Bench& bench) {
   for (std::size_t i = 0; i < kMembers; ++i) members.join(i);
   members.settle();
 
-  const ServerFigures before = broker.figures();
+  const ProcessStatistics before = broker.figures();
   constexpr int kTimes = 3;  // in each round
   const auto once = [&] {
     members.join(0);  // the leader does when it wants a new assignment
@@ -197,7 +194,7 @@ void measure_commits(Bench& bench) {
   Commits commits(broker.port(), std::move(requests));
   commits.run(kASecond, 1);
   commits.take_latencies();
-  const ServerFigures before = broker.figures();
+  const ProcessStatistics before = broker.figures();
   double answers = 0;
   double own_cpu_seconds = storage::cpu_seconds();
   std::vector<double> p50_ms;
@@ -206,8 +203,8 @@ void measure_commits(Bench& bench) {
     commits.run(kASecond, bench.sizes.stretch_seconds);
     std::vector<double> latencies = commits.take_latencies();
     answers += static_cast<double>(latencies.size());
-    p50_ms.push_back(storage::quantile(latencies, 0.5) * kMilliseconds);
-    return storage::quantile(latencies, 0.99) * kMilliseconds;
+    p50_ms.push_back(storage::quantile(latencies, 0.5) * kMillisecondsPerSecond);
+    return storage::quantile(latencies, 0.99) * kMillisecondsPerSecond;
   };
   const storage::Spread latency = storage::spread_of_rounds(bench.sizes.rounds, p99_ms);
   Costs costs = costs_between(before, broker.figures(), answers, 0);
@@ -222,7 +219,6 @@ void measure_commits(Bench& bench) {
                     .bound = 20,
                     .costs = std::move(costs)});
   const OffsetsTopicSize size = size_of_offsets_topic(broker.port());
-  constexpr double kKiB = 1024;
   bench.report.add({.measure = "log of commits / alive",
                     .at = "1000 groups",
                     .unit = "times",

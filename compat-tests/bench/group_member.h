@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "compat-tests/bench/frames.h"
+#include "compat-tests/bench/checked.h"
 
 namespace braid::bench {
 

@@ -9,9 +9,8 @@ std::vector<std::string> Bench::broker_command() const {
           "--override", "http.listener="};
 }
 
-Costs costs_between(const ServerFigures& before, const ServerFigures& after, double requests, double bytes) {
+Costs costs_between(const ProcessStatistics& before, const ProcessStatistics& after, double requests, double bytes) {
   constexpr double kMicroseconds = 1e6;
-  constexpr double kMiB = 1 << 20;
   constexpr double kGB = 1e9;
   const double cpu_seconds = after.cpu_seconds - before.cpu_seconds;
   Costs costs{{"CPU us a request", cpu_seconds * kMicroseconds / requests}};

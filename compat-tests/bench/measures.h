@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/bench/host/units.h"
 #include "compat-tests/bench/server_process.h"
 #include "storage/bench/report.h"
 #include "storage/bench/workspace.h"
@@ -36,7 +37,7 @@ struct Bench {
 
 /// What a server spent between two looks at it, for so many requests and bytes of batches.
 using Costs = std::vector<std::pair<std::string, double>>;
-Costs costs_between(const ServerFigures& before, const ServerFigures& after, double requests, double bytes);
+Costs costs_between(const ProcessStatistics& before, const ProcessStatistics& after, double requests, double bytes);
 
 void measure_start(Bench& bench);
 void measure_partitions(Bench& bench);

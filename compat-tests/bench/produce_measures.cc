@@ -1,9 +1,9 @@
 #include <algorithm>
-#include <deque>
 #include <string>
 #include <vector>
 
-#include "compat-tests/bench/dialogues.h"
+#include "broker/bench/client/producers.h"
+#include "compat-tests/bench/checked.h"
 #include "compat-tests/bench/measures.h"
 
 namespace braid::bench {
@@ -12,86 +12,81 @@ namespace {
 using storage::Row;
 using storage::Spread;
 
-constexpr double kMiB = 1 << 20;
-constexpr int kRecordBytes = 1024;
-
-/// What the generator does to both servers.
-struct Shape {
-  ProduceShape requests;
-  int connections = 1;
-  std::size_t in_flight = 1;  // requests a connection
-};
+/// The unit of a row.
+using Rate = double (Transfer::*)() const;
 
 /// One server under the load, measured stretch by stretch.
 class Side {
  public:
-  Side(const ServerProcess& server, const Shape& shape, const std::vector<PreparedRequest>& requests)
-      : server_(server), load_(server.port()) {
-    for (int i = 0; i < shape.connections; ++i) {
-      producers_.emplace_back(
-          requests, static_cast<std::size_t>(i) * requests.size() / static_cast<std::size_t>(shape.connections));
-      load_.connect(producers_.back(), shape.in_flight);
-    }
+  Side(const ServerProcess& server, const Topic& topic, const ProduceShape& shape)
+      : server_(server),
+        topic_(served_by(topic, server.port())),
+        ledger_(zero_offsets(topic)),
+        producers_(topic_, shape, ledger_) {
+    must(producers_.connect(load_, patience()));
   }
 
-  void warm_up(std::uint64_t answers) {
-    load_.run(answers);
-    load_.take_latencies();
+  void warm_up(std::uint64_t batches) {
+    produce(batches);
     before_ = server_.figures();
-    answers_ = load_.answers();
   }
-  void measure(std::uint64_t answers) {
-    const std::uint64_t had = load_.answers();
-    const double seconds = load_.run(answers);
-    rates_.push_back(static_cast<double>(load_.answers() - had) / seconds);
+  void measure(std::uint64_t batches, Rate unit) {
+    const Transfer& transfer = produce(batches);
+    rates_.push_back((transfer.*unit)());
+    p50_ms_.push_back(transfer.latencies.percentile_ms(50));
+    p99_ms_.push_back(transfer.latencies.percentile_ms(99));
+    requests_ += static_cast<double>(transfer.requests);
+    bytes_ += static_cast<double>(transfer.bytes);
   }
 
-  /// Answers a second.
   Spread rate() const { return storage::spread_of(rates_); }
-  Costs costs(double request_bytes) {
-    const auto answers = static_cast<double>(load_.answers() - answers_);
-    Costs costs = costs_between(before_, server_.figures(), answers, answers * request_bytes);
-    constexpr double kMilliseconds = 1000;
-    std::vector<double> latencies = load_.take_latencies();
-    costs.emplace_back("ms p50", storage::quantile(latencies, 0.5) * kMilliseconds);
-    costs.emplace_back("ms p99", storage::quantile(latencies, 0.99) * kMilliseconds);
+  Costs costs() const {
+    Costs costs = costs_between(before_, server_.figures(), requests_, bytes_);
+    costs.emplace_back("ms p50", storage::spread_of(p50_ms_).median);
+    costs.emplace_back("ms p99", storage::spread_of(p99_ms_).median);
     return costs;
   }
 
  private:
+  const Transfer& produce(std::uint64_t batches) {
+    producers_.start({.bytes = 0, .batches_min = batches});
+    must(load_.run_until([this] { return producers_.finished(); }, patience()));
+    return producers_.transfer();
+  }
+
   const ServerProcess& server_;
+  const Topic topic_;
+  Ledger ledger_;
+  Producers producers_;
   Load load_;
-  std::deque<Producer> producers_;
   std::vector<double> rates_;
-  ServerFigures before_;
-  std::uint64_t answers_ = 0;
+  std::vector<double> p50_ms_;
+  std::vector<double> p99_ms_;
+  ProcessStatistics before_;
+  double requests_ = 0;
+  double bytes_ = 0;
 };
 
-Spread times(Spread spread, double factor) {
-  return {spread.median * factor, spread.least * factor, spread.greatest * factor};
-}
-
 /// Floor, broker, broker, floor: what drifts meanwhile meets both.
-Row compare(const Bench& bench, const ServerProcess& floor, const Shape& shape, ByteView batch, std::uint64_t answers) {
+Row compare(const Bench& bench, const ServerProcess& floor, std::int32_t partitions, const ProduceShape& shape,
+            std::uint64_t batches, Rate unit) {
   bench.workspace.clear();
   const ServerProcess broker(bench.broker_command());
-  const std::string mode = shape.requests.acks == 1 ? "async" : "sync";
-  create_topic(broker.port(), shape.requests.topic, shape.requests.partitions, {{"flush.mode", mode}});
-  const std::vector<PreparedRequest> requests = prepare_produces(shape.requests, batch);
-  Side floor_side(floor, shape, requests);
-  Side broker_side(broker, shape, requests);
-  floor_side.warm_up(answers / 2);
-  broker_side.warm_up(answers / 2);
+  const Topic topic =
+      create_topic(broker.port(), "t", partitions, {{"flush.mode", shape.acks == 1 ? "async" : "sync"}});
+  Side floor_side(floor, topic, shape);
+  Side broker_side(broker, topic, shape);
+  floor_side.warm_up(batches / 2);
+  broker_side.warm_up(batches / 2);
   for (int round = 0; round < bench.sizes.rounds; ++round)
-    for (Side* side : {&floor_side, &broker_side, &broker_side, &floor_side}) side->measure(answers);
+    for (Side* side : {&floor_side, &broker_side, &broker_side, &floor_side}) side->measure(batches, unit);
 
-  const double request_bytes = static_cast<double>(batch.size()) * shape.requests.batches_a_request;
   Row row;
-  row.at = "P = " + std::to_string(shape.requests.partitions);
+  row.at = "P = " + std::to_string(partitions);
   row.figure = broker_side.rate();
   row.floor = floor_side.rate();
-  row.costs = broker_side.costs(request_bytes);
-  row.costs.emplace_back("floor's CPU us a request", floor_side.costs(request_bytes).front().second);
+  row.costs = broker_side.costs();
+  row.costs.emplace_back("floor's CPU us a request", floor_side.costs().front().second);
   return row;
 }
 
@@ -112,11 +107,10 @@ void add_flatness(Bench& bench, const std::string& measure, const std::string& u
 
 void measure_durable(Bench& bench) {
   const ServerProcess floor({bench.floor, bench.workspace.path()});
-  const protocol::Bytes batch = make_batch(1, kRecordBytes);
+  const ProduceShape shape{.batch = {.batch_bytes = 1024}, .batches_per_request = 1, .connections = 64, .in_flight = 1};
   std::vector<Row> rows;
   for (const std::int32_t partitions : {1, 16, 128, 1024}) {
-    Row row = compare(bench, floor, {.requests = {.partitions = partitions}, .connections = 64}, batch,
-                      bench.sizes.durable_answers);
+    Row row = compare(bench, floor, partitions, shape, bench.sizes.durable_answers, &Transfer::records_per_second);
     row.measure = "durable, 1 KiB, 64 clients";
     row.unit = "acks/s";
     row.goal = Row::Goal::kAtLeast;
@@ -137,28 +131,21 @@ void measure_durable(Bench& bench) {
 
 void measure_unsynced(Bench& bench) {
   const ServerProcess floor({bench.floor, bench.workspace.path()});
-  const protocol::Bytes batch = make_batch(16, kRecordBytes);
   std::vector<Row> flat;
   double resident_mib = 0;
   struct Case {
     std::int32_t partitions;
-    std::int32_t batches_a_request;
+    std::size_t batches_a_request;
     std::size_t in_flight;
   };
   for (const Case& each : {Case{1, 1, 5}, Case{1, 1, 64}, Case{16, 16, 4}, Case{128, 16, 4}, Case{1024, 16, 4}}) {
-    const auto request_bytes = batch.size() * static_cast<std::size_t>(each.batches_a_request);
-    Row row =
-        compare(bench, floor,
-                {.requests = {.partitions = each.partitions, .batches_a_request = each.batches_a_request, .acks = 1},
-                 .connections = 1,
-                 .in_flight = each.in_flight},
-                batch, bench.sizes.produced_bytes / request_bytes);
-    const double mib = static_cast<double>(request_bytes) / kMiB;
+    const ProduceShape shape{
+        .batches_per_request = each.batches_a_request, .acks = 1, .connections = 1, .in_flight = each.in_flight};
+    Row row = compare(bench, floor, each.partitions, shape, bench.sizes.produced_bytes / shape.batch.batch_bytes,
+                      &Transfer::mib_per_second);
     row.measure = "acks=1, async, 16 KiB batches";
     row.at += ", " + std::to_string(each.in_flight) + " x " + std::to_string(each.batches_a_request) + " in flight";
     row.unit = "MiB/s";
-    row.figure = times(row.figure, mib);
-    row.floor = times(*row.floor, mib);
     row.goal = Row::Goal::kAtLeast;
     row.bound = 0.7;
     bench.report.add(row);

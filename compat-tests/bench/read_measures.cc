@@ -1,50 +1,62 @@
+#include <algorithm>
 #include <deque>
 #include <string>
 #include <vector>
 
-#include "compat-tests/bench/dialogues.h"
+#include "broker/bench/client/consumers.h"
+#include "compat-tests/bench/checked.h"
 #include "compat-tests/bench/measures.h"
 
 namespace braid::bench {
 namespace {
 
-constexpr double kMiB = 1 << 20;
-
-std::uint64_t bytes_of(const std::deque<Consumer>& consumers) {
-  std::uint64_t bytes = 0;
-  for (const Consumer& consumer : consumers) bytes += consumer.bytes();
-  return bytes;
+/// Each consumer reads the whole ledger, while the producer (if there is one) adds to it. Returns their total.
+Transfer read_round(const Topic& topic, const Ledger& ledger, int count, Producers* producer, const Quota& quota) {
+  std::deque<Consumers> consumers;
+  Load load;
+  for (int i = 0; i < count; ++i)
+    must(consumers.emplace_back(topic, ConsumeShape{.verify = false}, ledger).connect(load, quota.bytes, patience()));
+  if (producer != nullptr) {
+    must(producer->connect(load, patience()));
+    producer->start(quota);
+  }
+  const double begin = seconds_now();
+  const auto done = [&] {
+    return (producer == nullptr || producer->finished()) && std::ranges::all_of(consumers, &Consumers::caught_up);
+  };
+  must(load.run_until(done, patience()));
+  Transfer total{.seconds = seconds_now() - begin, .requests = producer != nullptr ? producer->transfer().requests : 0};
+  for (const Consumers& consumer : consumers) {
+    total.bytes += consumer.transfer().bytes;
+    total.requests += consumer.transfer().requests;
+  }
+  return total;
 }
 
 /// Consumers that read what is there again and again; with a producer they follow it.
 void measure(Bench& bench, int count, bool tail) {
   bench.workspace.clear();
   const ServerProcess broker(bench.broker_command());
-  create_topic(broker.port(), "t", 1, {{"flush.mode", "async"}});
-  const protocol::Bytes batch = make_batch(16, 1024);
-  const std::vector<PreparedRequest> requests = prepare_produces({.acks = 1}, batch);
-  Producer producer(requests, 0);
-  Load load(broker.port());
-  load.connect(producer, 64);
-  if (!tail) load.run(bench.sizes.read_bytes / batch.size());
+  const Topic topic = create_topic(broker.port(), "t", 1, {{"flush.mode", "async"}});
+  const Quota quota{.bytes = bench.sizes.read_bytes / static_cast<std::uint64_t>(tail ? count : 1)};
+  Ledger ledger(zero_offsets(topic));
+  const auto write_new_records = [&](int followers) {
+    ledger = Ledger(Offsets{ledger.end_offset(0)});
+    Producers producer(topic, {.acks = 1, .connections = 1, .in_flight = 64}, ledger);
+    return read_round(topic, ledger, followers, &producer, quota);
+  };
+  if (!tail) write_new_records(0);
 
-  std::deque<Consumer> consumers;
-  Load readers(broker.port());
-  Load& reading = tail ? load : readers;
-  for (int i = 0; i < count; ++i)
-    reading.connect(consumers.emplace_back("t", tail ? Consumer::AtTheEnd::kWait : Consumer::AtTheEnd::kBeginAgain), 1);
   std::vector<double> rates;
-  const ServerFigures before = broker.figures();
-  std::uint64_t total = 0;
+  const ProcessStatistics before = broker.figures();
+  double bytes = 0;
+  double answers = 0;
   for (int round = 0; round < bench.sizes.rounds; ++round) {
-    const std::uint64_t begin = bytes_of(consumers);
-    const std::uint64_t end = begin + bench.sizes.read_bytes;
-    const double seconds = reading.run([&] { return bytes_of(consumers) >= end; });
-    rates.push_back(static_cast<double>(bytes_of(consumers) - begin) / kMiB / seconds);
-    total += bytes_of(consumers) - begin;
+    const Transfer read = tail ? write_new_records(count) : read_round(topic, ledger, count, nullptr, quota);
+    rates.push_back(read.mib_per_second());
+    bytes += static_cast<double>(read.bytes);
+    answers += static_cast<double>(read.requests);
   }
-  const auto bytes = static_cast<double>(total);
-  const auto answers = static_cast<double>(reading.answers());
   bench.report.add({.measure = tail ? "read behind a producer" : "read what is in memory",
                     .at = std::to_string(count) + (count == 1 ? " consumer" : " consumers"),
                     .unit = "MiB/s",

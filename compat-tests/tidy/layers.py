@@ -16,7 +16,7 @@ ALLOWED = {
     "protocol/records": {"protocol/base", "protocol/wire"},
     "protocol/messages": {"protocol/base", "protocol/wire", "protocol/records"},
     "storage": {"protocol/base", "protocol/wire", "protocol/records"},
-    "broker": {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages", "storage"},
+    "broker": {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages", "storage", "embedded"},
 }
 PROTOCOL = {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages"}
 # Beside the layers: nothing includes programs, and only what is for tests includes what is in a room `testing`.
@@ -31,7 +31,8 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "coordinator", "api", "api/data",
-               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "bench", "", "cli", "main"],
+               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http",
+               "bench/host", "bench/client", "bench/workload", "bench/report", "bench/compare", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout", "inspect"],
 }

@@ -23,7 +23,7 @@ DOORS = [
     ("the wall clock and the monotonic clock", re.compile(r"(system|steady)_clock::now\s*\("), re.compile(r"_clock\.(h|cc)$|_bench\.cc$|_test\.cc$")),
     ("randomness", re.compile(r"\bstd::random_device\b|\b(getrandom|s?rand)\s*\("), re.compile(r"random(_\w+)?\.(h|cc)$|_test\.cc$|_fuzz\.cc$")),
     ("opening files", re.compile(r"(?<![\w.>])(::open|::openat|fopen)\s*\(|\bstd::[io]?fstream\b"),
-     re.compile(r"^storage/env/posix_\w+\.cc$|^broker/config/config_file\.cc$|^broker/runtime/(standard_streams|process_figures|resource_limits)\.cc$|^protocol/testing/document_example\.cc$|^storage/bench/machine\.cc$|_test\.cc$")),
+     re.compile(r"^storage/env/posix_\w+\.cc$|^broker/config/config_file\.cc$|^broker/runtime/(standard_streams|process_figures|resource_limits)\.cc$|^protocol/testing/document_example\.cc$|^broker/bench/host/files\.cc$|^storage/bench/machine\.cc$|_test\.cc$")),
 ]
 # (rule, pattern, where it holds)
 NEVER = [
@@ -58,6 +58,8 @@ def namespaces(path, numbered):
     top = path.parts[0]
     if path.suffix not in CODE or top not in TOP_FOLDERS:
         return []
+    if path.parts[:2] == ("broker", "bench"):  # a client library, whose names would collide with the broker's
+        top = "bench"
     allowed = {f"braid::{top}"}
     if path.name.endswith("_test.cc"):  # the tests of a folder share a translation unit, so each file may have its own namespace
         allowed.add(f"braid::{top}::{path.stem.lstrip('0123456789_')}")

@@ -2,23 +2,27 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "broker/bench/host/outcome.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
-#include "protocol/base/check.h"
 #include "protocol/messages/api.h"
 #include "protocol/messages/decoded.h"
 #include "protocol/messages/encoded.h"
+#include "protocol/messages/error_code.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/writer.h"
 
-/// Requests as frames that are made once and sent often, and what answers hold. Kafka's protocol, nothing of a broker.
 namespace braid::bench {
 
 using protocol::ByteView;
 
-/// A request's frame. Its record batches are borrowed from whoever made them: many requests may share one.
+/// The frame of a request. Its record batches are borrowed, so many requests can share one batch without copying it.
 class PreparedRequest {
  public:
   PreparedRequest() = default;
@@ -26,7 +30,8 @@ class PreparedRequest {
       : own_(std::move(own)), holes_(std::move(holes)) {}
 
   std::size_t size_bytes() const;
-  /// Adds its bytes from `skip` on, in pieces.
+  void set_correlation_id(std::int32_t id);
+  /// Appends the pieces of the frame to `to`, without its first `skip` bytes.
   void add_pieces(std::size_t skip, std::vector<ByteView>& to) const;
 
  private:
@@ -34,7 +39,6 @@ class PreparedRequest {
   std::vector<protocol::Hole> holes_;
 };
 
-/// A request's header, encoded.
 protocol::Bytes request_header(std::int16_t api_key, std::int16_t version);
 
 template <class Request>
@@ -49,16 +53,23 @@ PreparedRequest prepare(const Request& request, std::int16_t version) {
   return {std::move(own), std::move(holes)};
 }
 
-/// An answer's message, checked to be one; `answer` is its frame without the length. It borrows from both.
+/// Reads past the header of a response. False if it is malformed.
+bool skip_response_header(protocol::Reader& in, std::int16_t header_version, protocol::Arena& arena);
+
+/// Decodes a frame without its length prefix. The response borrows from the frame and the arena.
 template <class Response>
-Response decode_answer(ByteView answer, std::int16_t version, protocol::Arena& arena) {
-  constexpr std::size_t kCorrelationIdBytes = 4;
-  protocol::Reader in(answer);
-  in.skip(kCorrelationIdBytes);
-  if (protocol::find_api(Response::kApiKey)->response_header_version(version) > 0) in.unsigned_varint();  // no tags
+Outcome<Response> decode_response(ByteView frame, std::int16_t version, protocol::Arena& arena) {
+  const protocol::Api& api = *protocol::find_api(Response::kApiKey);
+  protocol::Reader in(frame);
   Response response;
-  protocol::check(protocol::decode(in, version, arena, response).has_value(), "an answer can be read");
+  if (!skip_response_header(in, api.response_header_version(version), arena) ||
+      protocol::decode(in, version, arena, response).has_error())
+    return Failure{"malformed " + std::string(api.name) + " response"};
   return response;
 }
+
+/// Fails with "cannot ACTION: ERROR_NAME (message)" unless the code is NONE.
+Outcome<> require_no_error(std::string_view action, protocol::ErrorCode code,
+                           std::optional<std::string_view> message = std::nullopt);
 
 }  // namespace braid::bench

@@ -1,0 +1,58 @@
+#include "broker/bench/client/ledger.h"
+
+#include <fmt/core.h>
+
+#include <cmath>
+
+#include "broker/bench/client/limits.h"
+#include "protocol/base/crc32c.h"
+#include "storage/env/split_mix.h"
+
+namespace braid::bench {
+
+Fingerprint fingerprint_of(const protocol::RecordBatch& batch) {
+  return {static_cast<std::uint32_t>(batch.record_count()), static_cast<std::uint32_t>(batch.bytes().size()),
+          protocol::crc32c(batch.body())};
+}
+
+void Ledger::add(std::int32_t partition, std::int64_t base_offset, const Fingerprint& batch) {
+  const std::uint64_t hash = storage::SplitMix(std::uint64_t{batch.size_bytes} << 32 | batch.body_crc).next();
+  Sums& sums = sums_[static_cast<std::size_t>(partition)];
+  sums.records += batch.records;
+  sums.content += hash;
+  sums.placement += storage::SplitMix(hash ^ static_cast<std::uint64_t>(base_offset)).next();
+  records_ += batch.records;
+  bytes_ += batch.size_bytes;
+  if (base_offset == kUnknownOffset) offsets_known_ = false;
+}
+
+Outcome<> Ledger::verify(const Ledger& read, std::int32_t partition) const {
+  const Sums& expected = sums_[static_cast<std::size_t>(partition)];
+  const Sums& found = read.sums_[static_cast<std::size_t>(partition)];
+  const auto failure = [partition](std::string_view why) {
+    return Failure{fmt::format("verification failed in partition {}: {}", partition, why)};
+  };
+  if (found.records != expected.records)
+    return failure(fmt::format("{} records were written and {} read", expected.records, found.records));
+  if (found.content != expected.content) return failure("the bytes read differ from the bytes written");
+  if (offsets_known_ && found.placement != expected.placement)
+    return failure("records are not at their acknowledged offsets");
+  return {};
+}
+
+std::int64_t Ledger::end_offset(std::int32_t partition) const {
+  return protocol::add_delta(begin_[static_cast<std::size_t>(partition)],
+                             static_cast<std::int64_t>(records(partition)));
+}
+
+Outcome<> EndToEnd::report(std::int32_t partition, std::int64_t base_offset, double time) {
+  const auto [entry, is_first] = unmatched_.try_emplace({partition, base_offset}, time);
+  if (!is_first) {
+    latencies_.add(std::abs(time - entry->second));
+    unmatched_.erase(entry);
+  }
+  if (unmatched_.size() > kUnmatchedBatchesMax) return Failure{"the consumers cannot keep up; lower --rate"};
+  return {};
+}
+
+}  // namespace braid::bench

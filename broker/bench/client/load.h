@@ -1,0 +1,58 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "broker/bench/client/frames.h"
+#include "broker/bench/client/limits.h"
+#include "broker/bench/host/socket.h"
+
+namespace braid::bench {
+
+/// The requests of one connection, and the handling of their responses.
+class Dialogue {
+ public:
+  virtual ~Dialogue() = default;
+  /// When the next request is to be sent: a past time for at once, kNever if there is none at present.
+  virtual double due() const { return 0; }
+  virtual PreparedRequest next() = 0;
+  /// Called in the order of the requests. On a connection without responses it gets an empty frame after each send.
+  virtual Outcome<> complete(ByteView frame) = 0;
+};
+
+struct ConnectionOptions {
+  std::size_t in_flight_max = 1;
+  std::size_t inbox_bytes = kInboxBytes;
+  bool has_responses = true;  // false for acks=0
+};
+
+/// Drives many pipelined connections from one thread. It must cost far less than the broker that it measures, so it
+/// uses edge-triggered epoll, copies no record batches, and handles responses in the receive buffer.
+class Load {
+ public:
+  Load();
+  ~Load();
+  Load(const Load&) = delete;
+  Load& operator=(const Load&) = delete;
+
+  /// The dialogue must be alive during every later run_until().
+  Outcome<> connect(const Address& address, Dialogue& dialogue, const ConnectionOptions& options,
+                    const Deadline& deadline);
+  /// Sends and receives until `done` returns true. Requests in flight stay so. After a failure the object is unusable.
+  Outcome<> run_until(const std::function<bool()>& done, const Deadline& deadline);
+
+ private:
+  class Connection;
+
+  Outcome<> handle_events();
+
+  const Descriptor epoll_;
+  std::vector<std::unique_ptr<Connection>> connections_;
+};
+
+/// Sends one request on a new connection and returns the frame of its response.
+Outcome<protocol::Bytes> round_trip(const Address& address, PreparedRequest request, const Deadline& deadline);
+
+}  // namespace braid::bench

@@ -1,0 +1,113 @@
+#include "broker/bench/compare/local_broker.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <sstream>
+#include <utility>
+
+namespace braid::bench {
+namespace {
+
+constexpr std::string_view kLogFile = "broker.log";
+
+/// The end of a log on one line, without Java's stack frames.
+std::string log_excerpt(const std::string& log) {
+  constexpr std::size_t kExcerptBytesMax = 500;
+  std::string text;
+  std::istringstream lines(log);
+  for (std::string line; std::getline(lines, line);)
+    if (!line.empty() && !line.starts_with('\t')) text.append(text.empty() ? "" : " | ").append(line);
+  return text.size() <= kExcerptBytesMax ? text : fmt::format("...{}", text.substr(text.size() - kExcerptBytesMax));
+}
+
+}  // namespace
+
+LocalBroker::LocalBroker(Launch launch, const BrokerPorts& ports, std::string directory)
+    : launch_(std::move(launch)), ports_(ports), directory_(std::move(directory)) {}
+
+std::string LocalBroker::path_of(std::string_view name) const { return fmt::format("{}/{}", directory_, name); }
+
+Outcome<> LocalBroker::run(const std::vector<std::string>& command) {
+  TRY(const Descriptor log, create_file(path_of(kLogFile)));
+  return process_.start(command, directory_, log.number());
+}
+
+Failure LocalBroker::exit_failure(int exit_code) const {
+  return {fmt::format("the {} broker exited with code {}: {}", kColumnNames[column()], exit_code,
+                      log_excerpt(read_text(path_of(kLogFile))))};
+}
+
+Outcome<> LocalBroker::set_up(const Deadline& deadline) {
+  TRY_DO(ensure_directory(directory_));
+  TRY_DO(write_text(path_of(kPropertiesFile), launch_.properties()));
+  TRY_DO(run(launch_.setup_command));
+  TRY(const int exit_code, process_.wait(deadline));
+  if (exit_code != 0) return exit_failure(exit_code);
+  return {};
+}
+
+Outcome<> LocalBroker::start(const Deadline& deadline) {
+  TRY_DO(run(launch_.start_command));
+  TRY_DO(wait_until_serving(deadline));
+  TRY(barrier_, create_topic("barrier", 1, true, {}, deadline));
+  return {};
+}
+
+Outcome<> LocalBroker::restart(const Deadline& deadline) {
+  TRY_DO(run(launch_.restart_command));
+  return wait_until_serving(deadline);
+}
+
+Outcome<> LocalBroker::require_running() {
+  if (process_.running()) return {};
+  return exit_failure(process_.exit_code());
+}
+
+Outcome<> LocalBroker::wait_until_serving(const Deadline& deadline) {
+  return deadline.poll("the broker to start", [&]() -> Outcome<bool> {
+    TRY_DO(require_running());
+    return admin_.connect(ports_.clients.address, deadline).has_value();
+  });
+}
+
+Outcome<Topic> LocalBroker::create_topic(const std::string& prefix, std::int32_t partitions, bool durable,
+                                         Settings configs, const Deadline& deadline) {
+  for (const auto& [key, value] : durable ? launch_.durable_topic : launch_.buffered_topic) configs[key] = value;
+  return admin_.create_topic({fmt::format("{}{}", prefix, ++topics_created_), partitions, std::move(configs)},
+                             deadline);
+}
+
+Outcome<> LocalBroker::set_durable(const Topic& topic, bool durable, const Deadline& deadline) {
+  TRY_DO(admin_.set_configs(topic, durable ? launch_.durable_topic : launch_.buffered_topic, deadline));
+  // Kafka responds before it applies a metadata change, but it applies changes in order.
+  TRY(const Topic marker, create_topic("marker", 1, false, {}, deadline));
+  return admin_.delete_own_topic(marker.name, deadline);
+}
+
+Outcome<> LocalBroker::settle(const Deadline& deadline) {
+  constexpr double kWindowSeconds = 0.03;
+  constexpr double kIdleCoresMax = 0.15;
+  constexpr double kSettleSecondsMax = 2;  // a JVM that is compiling may not become idle for much longer
+  TRY_DO(sync_file_system(directory_));
+  TRY(Traffic barrier, Traffic::begin(admin_, barrier_, deadline));
+  TRY_DO(barrier.produce(kSingleRecord, {.bytes = 0}, deadline));
+  const double end = seconds_now() + kSettleSecondsMax;
+  return deadline.poll("the broker to become idle", [&] {
+    const double before = process_.cpu_seconds();
+    wait_for_events(-1, 0, kWindowSeconds);
+    return process_.cpu_seconds() - before < kWindowSeconds * kIdleCoresMax || seconds_now() > end;
+  });
+}
+
+Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {
+  constexpr std::string_view kCounter = "\nkafka_log_logflushstats_logflushrateandtimems_count ";
+  if (column() == kKafkaColumn) return std::optional<std::uint64_t>();
+  const Address& address = ports_.internal.address;
+  TRY(const std::string page,
+      exchange_text(address, fmt::format("GET /metrics HTTP/1.0\r\nHost: {}\r\n\r\n", address.text()), deadline));
+  if (field_of(page, kCounter).empty()) return Failure{"the broker's /metrics page has no fsync count"};
+  return std::optional(number_of(page, kCounter));
+}
+
+}  // namespace braid::bench

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/bench/compare/cases.h"
+#include "broker/bench/report/results.h"
+#include "broker/bench/workload/benchmark.h"
+
+namespace braid::bench {
+
+/// Runs the cases of one stage on one broker per column. A broker that fails a case gets an error in the cells of that
+/// case. If it is unusable afterwards it is killed and skips the rest of the stage; the others continue.
+class StageRun {
+ public:
+  /// The options and the results must outlive this object. No step runs beyond `time_limit`.
+  StageRun(const CompareOptions& options, const Stage& stage, const Deadline& time_limit, Results& results,
+           Notify notify);
+
+  /// Adds the broker of the next column. It lives in `directory` until this object is destroyed.
+  void add_broker(Launch launch, const BrokerPorts& ports, const std::string& directory);
+  /// Starts all brokers, and returns the first failure. The stage can be run even then.
+  Outcome<> start_brokers();
+  void run_case(const Case& experiment);
+
+ private:
+  struct Entrant {
+    Entrant(const CompareOptions& options, std::int32_t partitions, Launch launch, const BrokerPorts& ports,
+            const std::string& directory)
+        : trial{options, partitions, LocalBroker(std::move(launch), ports, directory)} {}
+
+    Trial trial;
+    std::string retired;  // why the broker takes no further part in the stage
+    std::string error;    // of the current case
+    double seconds = 0;   // spent on the rounds of the current case
+  };
+
+  Deadline step_deadline(double expected_seconds) const;
+  Outcome<> start(Trial& trial);
+  Outcome<> run_round(const Case& experiment, Trial& trial);
+  void attempt(Entrant& entrant, const std::function<Outcome<>()>& step);
+  void report(const Case& experiment);
+
+  const CompareOptions& options_;
+  const Stage stage_;
+  const Deadline time_limit_;
+  Results& results_;
+  const Notify notify_;
+  std::vector<std::unique_ptr<Entrant>> entrants_;  // by column
+};
+
+}  // namespace braid::bench

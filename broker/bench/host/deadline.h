@@ -1,0 +1,45 @@
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+#include "broker/bench/host/host_clock.h"
+#include "broker/bench/host/outcome.h"
+
+namespace braid::bench {
+
+/// From now on SIGINT, SIGTERM and SIGHUP expire every Deadline instead of ending the process, so that it can clean up.
+void catch_interrupts();
+/// The signal that was caught, or 0.
+int interrupt_signal();
+
+/// The longest that a wait blocks before it checks its deadline again.
+inline constexpr double kWaitSliceSeconds = 0.1;
+
+/// Blocks until poll(2) reports one of `events` (true), or until the time has passed or a signal arrives (false).
+bool wait_for_events(int descriptor, short events, double seconds);
+
+/// The bound on a wait. Each `what` below completes the phrase "waiting for" in the message of a timeout.
+class Deadline {
+ public:
+  explicit Deadline(double seconds) : seconds_(seconds), end_(seconds_now() + seconds) {}
+
+  /// The same deadline, for work that must finish even after Ctrl-C.
+  Deadline uninterruptible() const;
+  double seconds_left() const { return end_ - seconds_now(); }
+
+  /// Fails once the time is up or the user has interrupted the program.
+  Outcome<> check(std::string_view what) const;
+  /// Waits for poll(2) events.
+  Outcome<> wait(int descriptor, short events, std::string_view what) const;
+  /// Calls `condition` until it is true or fails. The pause between calls is 5 % of the time waited so far, which keeps
+  /// both the load on the broker and the error of a measured wait small.
+  Outcome<> poll(std::string_view what, const std::function<Outcome<bool>()>& condition) const;
+
+ private:
+  double seconds_;
+  double end_;
+  bool interruptible_ = true;
+};
+
+}  // namespace braid::bench

@@ -1,0 +1,136 @@
+#include "broker/bench/host/files.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+#include <cstdlib>
+#include <filesystem>
+
+#include "broker/bench/host/units.h"
+
+namespace braid::bench {
+
+std::string read_text(const std::string& path) {
+  constexpr off_t kTextBytesMax = 64 * kKiB;
+  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  struct stat status{};
+  if (file.number() < 0 || ::fstat(file.number(), &status) != 0) return {};
+  const off_t begin = std::max<off_t>(0, status.st_size - kTextBytesMax);
+  std::string text;
+  std::array<char, 4 * kKiB> buffer{};
+  while (std::ssize(text) < kTextBytesMax) {
+    const ssize_t count = ::pread(file.number(), buffer.data(), buffer.size(), begin + std::ssize(text));
+    if (count <= 0) break;
+    text.append(buffer.data(), static_cast<std::size_t>(count));
+  }
+  return text;
+}
+
+std::string_view field_of(std::string_view text, std::string_view label) {
+  const std::size_t at = text.find(label);
+  if (at == std::string_view::npos) return {};
+  text.remove_prefix(std::min(text.find_first_not_of(" \t:", at + label.size()), text.size()));
+  return text.substr(0, text.find('\n'));
+}
+
+std::uint64_t number_of(std::string_view text, std::string_view label) {
+  const std::string_view field = field_of(text, label);
+  double number = 0;  // Prometheus may use an exponent
+  std::from_chars(field.data(), field.data() + field.size(), number);
+  return static_cast<std::uint64_t>(std::max(0.0, number));
+}
+
+Outcome<Descriptor> create_file(const std::string& path) {
+  Descriptor file(::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, DEFFILEMODE));
+  if (file.number() < 0) return system_failure("cannot create " + path);
+  return file;
+}
+
+Outcome<> write_text(const std::string& path, std::string_view text) {
+  const std::string temporary = path + ".tmp";
+  TRY(const Descriptor file, create_file(temporary));
+  while (!text.empty()) {
+    const ssize_t count = ::write(file.number(), text.data(), text.size());
+    if (count < 0) break;
+    text.remove_prefix(static_cast<std::size_t>(count));
+  }
+  if (text.empty() && std::rename(temporary.c_str(), path.c_str()) == 0) return {};
+  const int error = errno;
+  ::unlink(temporary.c_str());
+  return system_failure("cannot write " + path, error);
+}
+
+Outcome<> ensure_directory(const std::string& path) {
+  std::error_code error;
+  std::filesystem::create_directories(path, error);
+  if (error) return system_failure("cannot create the directory " + path, error.value());
+  if (::access(path.c_str(), W_OK | X_OK) != 0) return system_failure("cannot write to " + path);
+  return {};
+}
+
+Outcome<std::string> create_unique_directory(const std::string& prefix) {
+  std::error_code error;
+  std::string path = std::filesystem::absolute(prefix + "XXXXXX", error);
+  if (error || ::mkdtemp(path.data()) == nullptr) return system_failure("cannot create the directory " + prefix + "*");
+  return path;
+}
+
+Outcome<> remove_tree(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  if (error) return system_failure("cannot remove " + path, error.value());
+  return {};
+}
+
+std::vector<std::string> list_names(const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error))
+    names.push_back(entry->path().filename());
+  return names;
+}
+
+std::vector<FileUsage> list_files(const std::string& directory) {
+  const std::string root = directory + "/";
+  std::vector<FileUsage> files;
+  std::vector<std::string> folders{""};
+  while (!folders.empty()) {
+    const std::string folder = std::move(folders.back());
+    folders.pop_back();
+    for (const std::string& name : list_names(root + folder)) {
+      const std::string path = folder + name;
+      struct stat status{};
+      if (::lstat((root + path).c_str(), &status) != 0) continue;
+      if (S_ISDIR(status.st_mode)) folders.push_back(path + "/");
+      if (S_ISREG(status.st_mode))
+        files.push_back({path, static_cast<std::uint64_t>(status.st_size),
+                         static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE});
+    }
+  }
+  return files;
+}
+
+Outcome<> sync_file_system(const std::string& directory) {
+  const Descriptor folder(::open(directory.c_str(), O_RDONLY | O_CLOEXEC));
+  if (folder.number() < 0 || ::syncfs(folder.number()) != 0) return system_failure("cannot sync " + directory);
+  return {};
+}
+
+Outcome<> evict_from_page_cache(const std::string& directory) {
+  TRY_DO(sync_file_system(directory));  // the kernel keeps dirty pages
+  const std::string root = directory + "/";
+  for (const FileUsage& usage : list_files(directory)) {
+    if (usage.allocated_bytes == 0) continue;
+    const Descriptor file(::open((root + usage.path).c_str(), O_RDONLY | O_CLOEXEC));
+    const int error = file.number() < 0 ? errno : ::posix_fadvise(file.number(), 0, 0, POSIX_FADV_DONTNEED);
+    if (error != 0 && error != ENOENT) return system_failure("cannot evict " + usage.path, error);
+  }
+  return {};
+}
+
+}  // namespace braid::bench

@@ -1,0 +1,283 @@
+// Renders the results that are embedded in report.html. Medians and verdicts are computed by `braid compare`, not here.
+
+/**
+ * @typedef {{samples: number[], median?: number, min?: number, max?: number, error?: string}} Cell
+ * @typedef {{winner: string | null, factor: number | null, text: string}} Verdict
+ * @typedef {{partitions: number, cells: Record<string, Cell>, versus: Record<string, Verdict>}} Row
+ * @typedef {{id: string, kind: string, title: string, unit: string, better: string, explanation: string,
+ *   versus: Record<string, string>, rows: Row[]}} Metric
+ * @typedef {{id: string, version: string, settings: Record<string, string>}} Broker
+ * @typedef {{cpu: string, cores: number, memory_bytes: number, kernel: string, file_system: string}} Machine
+ * @typedef {{started_at: string, seconds: number, complete: boolean, command: string, machine: Machine, brokers: Broker[],
+ *   tie_rule: string, warnings: string[], failures: string[], metrics: Metric[]}} Results
+ */
+
+const Chart = Reflect.get(window, "Chart");
+/** @type {Results} */
+const results = JSON.parse(byId("data").textContent ?? "");
+const brokerIds = results.brokers.map((broker) => broker.id);
+
+/** @param {string} id */
+function byId(id) {
+  return /** @type {HTMLElement} */ (document.getElementById(id));
+}
+
+/**
+ * Creates an element. Strings among the children become text, never markup.
+ * @param {string} tag
+ * @param {Record<string, string>} attributes
+ * @param {(Node | string)[]} children
+ */
+function element(tag, attributes = {}, ...children) {
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+  node.append(...children);
+  return node;
+}
+
+/**
+ * @param {string[]} columns
+ * @param {{label: Node | string, cells: Node[]}[]} rows
+ */
+function table(columns, rows) {
+  const head = element("thead", {}, element("tr", {}, ...columns.map((name) => element("th", { scope: "col" }, name))));
+  const body = rows.map(({ label, cells }) => element("tr", {}, element("th", { scope: "row" }, label), ...cells));
+  return element("div", { class: "scroll" }, element("table", {}, columns.length > 0 ? head : "", element("tbody", {}, ...body)));
+}
+
+/** @param {number} value */
+function formatNumber(value) {
+  return value.toLocaleString("en-US", value < 100 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 });
+}
+
+/** @param {Cell} cell */
+function formatRange({ samples }) {
+  return samples.length === 1 ? "one round" : `${formatNumber(Math.min(...samples))} to ${formatNumber(Math.max(...samples))}`;
+}
+
+/** @param {string} name A custom property of the style sheet. */
+function colour(name) {
+  return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+}
+
+// The drawings of the layouts.
+
+const ARRIVALS = ["A0", "B0", "C0", "B1", "A1", "C1", "A2", "C2", "B2"];
+const BATCH_PITCH = 44;
+
+/**
+ * @param {Element} svg
+ * @param {string} tag
+ * @param {Record<string, string | number>} attributes
+ */
+function draw(svg, tag, attributes, text = "") {
+  const node = svg.appendChild(document.createElementNS(svg.namespaceURI, tag));
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, String(value));
+  node.textContent = text;
+}
+
+/**
+ * @param {Element} svg
+ * @param {number} top
+ * @param {string} name
+ * @param {string[]} batches
+ */
+function drawLog(svg, top, name, batches) {
+  const width = batches.length * BATCH_PITCH + 4;
+  draw(svg, "text", { x: 1, y: top + 13 }, name);
+  draw(svg, "rect", { class: "file", x: 1, y: top + 20, width, height: 34, rx: 5 });
+  draw(svg, "text", { class: "fsync", x: width + 10, y: top + 41 }, "← fsync");
+  batches.forEach((batch, i) => {
+    draw(svg, "rect", { class: batch[0], fill: "currentColor", x: 5 + i * BATCH_PITCH, y: top + 24, width: 40, height: 26, rx: 3 });
+    draw(svg, "text", { class: "label", x: 25 + i * BATCH_PITCH, y: top + 41 }, batch);
+  });
+}
+
+function drawLayouts() {
+  const shared = byId("commitlog-drawing");
+  const separate = byId("partition-drawing");
+  drawLog(shared, 0, "CommitLog", ARRIVALS);
+  ["A", "B", "C"].forEach((partition, i) => {
+    const batches = ARRIVALS.filter((batch) => batch.startsWith(partition));
+    const left = 11 + i * 138;
+    draw(shared, "rect", { class: "file", x: left, y: 136, width: 104, height: 22, rx: 5 });
+    draw(shared, "text", { x: left + 52, y: 175, "text-anchor": "middle" }, `ConsumeQueue ${partition}`);
+    batches.forEach((batch, offset) => {
+      const from = left + 22 + offset * 30;
+      const to = 25 + ARRIVALS.indexOf(batch) * BATCH_PITCH;
+      draw(shared, "circle", { class: partition, fill: "currentColor", cx: from, cy: 147, r: 5 });
+      draw(shared, "path", { class: partition, fill: "none", stroke: "currentColor", d: `M${from} 147 C${from} 90 ${to} 100 ${to} 50` });
+    });
+
+    const top = i * 62;
+    drawLog(separate, top, `Segment of ${partition}`, batches);
+    [".index", ".timeindex"].forEach((name, j) => {
+      draw(separate, "rect", { class: "file", x: 240 + j * 96, y: top + 26, width: 86, height: 22, rx: 5 });
+      draw(separate, "text", { x: 283 + j * 96, y: top + 41, "text-anchor": "middle" }, name);
+    });
+  });
+}
+
+// The verdict.
+
+/** @param {Verdict | undefined} verdict Undefined where the case does not run at that partition count. */
+function verdictCell(verdict) {
+  if (!verdict) return element("td");
+  if (!verdict.winner || verdict.winner === "tie") return element("td", { class: "muted" }, verdict.winner ?? "no result");
+  const strength = Math.min(42, 12 + 9 * Math.log2(verdict.factor ?? Infinity));
+  return element("td", { class: verdict.winner, style: `--strength: ${strength}%` }, verdict.text);
+}
+
+/** @param {string} rival */
+function verdictCard(rival) {
+  const metrics = results.metrics.filter((metric) => metric.kind === "result");
+  const counts = [...new Set(metrics.flatMap((metric) => metric.rows.map((row) => row.partitions)))].sort((a, b) => a - b);
+  const rows = metrics.map((metric) => ({
+    label: element("a", { href: `#${metric.id}` }, metric.title),
+    cells: counts.map((count) => verdictCell(metric.rows.find((row) => row.partitions === count)?.versus[rival])),
+  }));
+  const title = `commitlog against ${rival === "kafka" ? "Apache Kafka" : rival}`;
+  return element("article", { class: "card" }, element("h3", {}, title), table(["Partitions", ...counts.map(formatNumber)], rows));
+}
+
+// The charts.
+
+/**
+ * Draws the range of the rounds through each point.
+ * @param {any} chart
+ * @param {Metric} metric
+ */
+function drawWhiskers(chart, metric) {
+  const { ctx, scales } = chart;
+  ctx.save();
+  brokerIds.forEach((id, dataset) => {
+    if (!chart.isDatasetVisible(dataset)) return;
+    ctx.strokeStyle = colour(chart.config.type === "bar" ? "text" : id);
+    metric.rows.forEach(({ cells }, i) => {
+      if (cells[id].min === cells[id].max) return;
+      const { x } = chart.getDatasetMeta(dataset).data[i];
+      const [low, high] = [cells[id].min, cells[id].max].map((value) => scales.y.getPixelForValue(value));
+      ctx.stroke(new Path2D(`M${x - 5} ${low} h10 M${x} ${low} V${high} M${x - 5} ${high} h10`));
+    });
+  });
+  ctx.restore();
+}
+
+/**
+ * The value axis starts at zero, unless that would flatten the smaller values into one line.
+ * @param {Metric} metric
+ */
+function valueAxis(metric) {
+  const values = metric.rows.flatMap((row) => Object.values(row.cells).flatMap((cell) => (cell.error ? [] : cell.samples)));
+  const [low, high] = [Math.min(...values), Math.max(0, ...values)];
+  const logarithmic = metric.rows.length > 1 && low > 0 && high / low > 25;
+  const axis = { title: { display: true, text: metric.unit + (logarithmic ? " (log scale)" : "") }, grid: { color: colour("line") } };
+  if (!logarithmic) return { ...axis, beginAtZero: true, suggestedMax: high, ticks: { maxTicksLimit: 7, callback: formatNumber } };
+  const powersOfTen = (/** @type {number} */ value) => (value.toExponential(1).startsWith("1.0") ? formatNumber(value) : null);
+  return { ...axis, type: "logarithmic", suggestedMin: low, suggestedMax: high, ticks: { autoSkip: false, callback: powersOfTen } };
+}
+
+/** @param {Metric} metric */
+function drawChart(metric) {
+  const canvas = byId(metric.id).querySelector("canvas");
+  const datasets = brokerIds.map((id, i) => ({
+    label: id,
+    data: metric.rows.map((row) => row.cells[id].median ?? null),
+    borderColor: colour(id),
+    backgroundColor: colour(id),
+    borderWidth: 2,
+    pointStyle: ["circle", "rect", "triangle"][i],
+    pointRadius: 4,
+    maxBarThickness: 70,
+  }));
+  const describePoint = (/** @type {{dataset: {label: string}, dataIndex: number}} */ { dataset, dataIndex }) => {
+    const cell = metric.rows[dataIndex].cells[dataset.label];
+    return `${dataset.label}: ${cell.median === undefined ? "no result" : `${formatNumber(cell.median)} (${formatRange(cell)})`}`;
+  };
+  Chart.defaults.color = colour("muted");
+  Chart.getChart(canvas)?.destroy();
+  new Chart(canvas, {
+    type: metric.rows.length > 1 ? "line" : "bar",
+    data: { labels: metric.rows.map((row) => formatNumber(row.partitions)), datasets },
+    options: {
+      animation: false,
+      maintainAspectRatio: false,
+      interaction: { mode: "index", intersect: false },
+      scales: { x: { offset: true, title: { display: true, text: "partitions" }, grid: { display: false } }, y: valueAxis(metric) },
+      plugins: { legend: { align: "end", labels: { usePointStyle: true, boxHeight: 7 } }, tooltip: { callbacks: { label: describePoint } } },
+    },
+    plugins: [{ id: "whiskers", afterDatasetsDraw: (/** @type {unknown} */ chart) => drawWhiskers(chart, metric) }],
+  });
+}
+
+/** @param {Cell} cell */
+function valueCell(cell) {
+  if (cell.median === undefined) return element("td", { class: "muted" }, cell.error ?? "not available");
+  return element("td", {}, formatNumber(cell.median), element("small", {}, formatRange(cell)));
+}
+
+/** @param {Metric} metric */
+function metricCard(metric) {
+  const rows = metric.rows.map((row) => ({ label: formatNumber(row.partitions), cells: brokerIds.map((id) => valueCell(row.cells[id])) }));
+  return element(
+    "article",
+    { class: "card", id: metric.id },
+    element("h3", {}, metric.title),
+    element("p", { class: "muted" }, `${metric.unit}, ${metric.better} is better`),
+    element("div", { class: "chart" }, element("canvas", { role: "img", "aria-label": `${metric.title}: ${metric.versus.partition}` })),
+    element("p", {}, element("strong", {}, "Layouts: "), `${metric.versus.partition}.`),
+    element("p", { class: "muted" }, metric.explanation),
+    element("details", {}, element("summary", {}, "Values"), table(["Partitions", ...brokerIds], rows)),
+  );
+}
+
+// The page.
+
+/**
+ * @param {Node} heading
+ * @param {Record<string, string>} facts
+ */
+function factsCard(heading, facts) {
+  const rows = Object.entries(facts).map(([label, value]) => ({ label, cells: [element("td", {}, value)] }));
+  return element("article", { class: "card" }, heading, table([], rows));
+}
+
+function showSetup() {
+  const { cpu, cores, kernel, file_system, memory_bytes } = results.machine;
+  const memory = `${formatNumber(memory_bytes / 2 ** 30)} GiB`;
+  byId("subtitle").append(`Measured on ${results.started_at.slice(0, 10)} with ${cores} cores, ${memory} of memory and ${file_system}.`);
+  byId("command").append(results.command);
+  const machine = { CPU: cpu, cores: String(cores), memory, kernel, "file system": file_system, "run time": `${formatNumber(results.seconds)} s` };
+  byId("setup-cards").append(
+    ...results.brokers.map(({ id, version, settings }) => factsCard(element("h3", { class: `key ${id}` }, id), { version, ...settings })),
+    factsCard(element("h3", {}, "Machine"), machine),
+  );
+}
+
+function showNotices() {
+  const warnings = results.complete ? results.warnings : ["This run is incomplete: it was interrupted or is still going.", ...results.warnings];
+  byId("notices").append(...warnings.map((text) => element("p", { class: "notice" }, text)));
+  if (results.failures.length === 0) return;
+  const list = element("ul", {}, ...results.failures.map((text) => element("li", {}, text)));
+  byId("notices").append(element("details", { class: "notice" }, element("summary", {}, `Measurements without a result: ${results.failures.length}`), list));
+}
+
+function hideEmptySections() {
+  for (const [id, kind] of Object.entries({ verdict: "result", results: "result", causes: "cause" })) {
+    if (results.metrics.some((metric) => metric.kind === kind)) continue;
+    byId(id).hidden = true;
+    document.querySelector(`nav a[href="#${id}"]`)?.remove();
+  }
+}
+
+showNotices();
+drawLayouts();
+byId("tie-rule").append(results.tie_rule);
+byId("verdict").append(...brokerIds.slice(1).map(verdictCard));
+for (const metric of results.metrics) byId(`${metric.kind}-cards`).append(metricCard(metric));
+showSetup();
+hideEmptySections();
+results.metrics.forEach(drawChart);
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => results.metrics.forEach(drawChart));
+
+export {};

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "broker/bench/workload/workload.h"
+
+namespace braid::bench {
+
+/// The options of `braid bench`.
+struct BenchOptions {
+  std::vector<Address> bootstrap_servers = {};
+  NewTopic topic = {.partitions = 16};  // the name is generated
+  Workload workload = {};
+  Quota quota = {.seconds = 10, .bytes = 2048 * kMiB};
+  double warm_up_seconds = 1;
+  double timeout_seconds = 60;
+};
+
+/// Receives lines of progress for the user.
+using Notify = std::function<void(const std::string&)>;
+
+/// Runs a workload on a new topic, and deletes the topic afterwards, also after a failure or Ctrl-C.
+Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify);
+
+}  // namespace braid::bench

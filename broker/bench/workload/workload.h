@@ -1,0 +1,74 @@
+#pragma once
+
+#include <array>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/bench/client/admin.h"
+#include "broker/bench/client/consumers.h"
+#include "broker/bench/client/producers.h"
+
+namespace braid::bench {
+
+enum class Mode {
+  kProduce,  // write
+  kConsume,  // write without measuring, then read
+  kTail,     // consumers follow the producers
+  kLatency,  // the same at a fixed rate, with the time from producer to consumer
+};
+/// Indexed by Mode.
+inline constexpr std::array<std::string_view, 4> kModeNames = {"produce", "consume", "tail", "latency"};
+
+struct Workload {
+  Mode mode = Mode::kProduce;
+  ProduceShape produce = {};
+  ConsumeShape consume = {};
+  bool durable = false;  // the topic must fsync each write before acknowledging it
+};
+
+/// Single records at a modest fixed rate.
+inline constexpr Workload kLatencyWorkload{
+    .mode = Mode::kLatency,
+    .produce = {.batch = {.batch_bytes = 1}, .batches_per_request = 1, .connections = 1, .records_per_second = 2000}};
+
+/// The command-line options that select this workload.
+std::string workload_options(const Workload& workload);
+
+/// The measured parts of a run.
+struct WorkloadResult {
+  std::optional<Transfer> produced = {};
+  std::optional<Transfer> consumed = {};
+  std::optional<Latencies> end_to_end = {};
+};
+
+/// One run of writes to a topic, and any number of reads of those records. Nothing else may write to the topic
+/// meanwhile.
+class Traffic {
+ public:
+  /// Called frequently with the activity ("produced" or "consumed") and its totals so far.
+  using Progress = std::function<void(std::string_view, const Transfer&)>;
+
+  /// Begins at the current end of the topic.
+  static Outcome<Traffic> begin(Admin& admin, const Topic& topic, const Deadline& deadline, Progress progress = {});
+
+  Outcome<Transfer> produce(const ProduceShape& shape, const Quota& quota, const Deadline& deadline);
+  /// Reads and verifies everything that was produced.
+  Outcome<Transfer> consume(const ConsumeShape& shape, const Deadline& deadline) const;
+  /// Runs a whole workload, including its verification.
+  Outcome<WorkloadResult> run(const Workload& workload, const Quota& quota, const Deadline& deadline);
+
+  const Topic& topic() const { return topic_; }
+  Ledger& ledger() { return ledger_; }
+
+ private:
+  Traffic(Topic topic, Offsets offsets, Progress progress);
+  Outcome<WorkloadResult> tail(const Workload& workload, const Quota& quota, const Deadline& deadline);
+
+  Topic topic_;
+  Ledger ledger_;
+  Progress progress_;
+};
+
+}  // namespace braid::bench

@@ -1,0 +1,233 @@
+#include "broker/cli/bench_options.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <charconv>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "broker/bench/compare/cases.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr const char* kWorkloadGroup = "Workload";
+constexpr double kBenchPartitionsMax = 100'000;
+constexpr double kBenchSecondsMax = 7 * 24 * 3600;
+
+/// Unlike CLI::Range it rejects NaN, and prints its bounds briefly.
+CLI::Validator number_between(double least, double most) {
+  return {[least, most](const std::string& text) {
+            double value = 0;
+            const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+            const bool valid =
+                error == std::errc() && end == text.data() + text.size() && value >= least && value <= most;
+            return valid ? std::string() : fmt::format("{} is not a number from {} to {}", text, least, most);
+          },
+          ""};
+}
+
+template <class Number>
+CLI::Option* add_number(CLI::App& command, const std::string& name, Number& value, double least, double most,
+                        const std::string& help) {
+  return command.add_option(name, value, help)
+      ->type_name("N")
+      ->check(number_between(least, most))
+      ->capture_default_str();
+}
+
+void add_byte_size(CLI::App& command, const std::string& name, std::uint64_t& value, std::uint64_t most,
+                   const std::string& help) {
+  CLI::Option* const option = add_number(command, name, value, 1, static_cast<double>(most), help)
+                                  ->type_name("SIZE")
+                                  ->transform(CLI::AsSizeValue(false).description(""));
+  if (value % bench::kMiB == 0) option->default_str(fmt::format("{}MiB", value / bench::kMiB));
+}
+
+/// `take` receives the index of the chosen word. The first word is the default.
+void add_choice(CLI::App& command, const std::string& name, const std::vector<std::string>& words,
+                const std::string& help, const std::function<void(int)>& take) {
+  const auto choose = [words, take](const std::string& word) {
+    take(static_cast<int>(std::ranges::find(words, word) - words.begin()));
+  };
+  command.add_option_function<std::string>(name, choose, help)->check(CLI::IsMember(words))->default_str(words.front());
+}
+
+CLI::Option* add_settings(CLI::App& command, const std::string& name, bench::Settings& settings,
+                          const std::string& help) {
+  return command.add_option(name)
+      ->description(help + "; may be repeated")
+      ->type_name("KEY=VALUE")
+      ->take_all()
+      ->check([&settings](const std::string& text) -> std::string {
+        const std::size_t equals = text.find('=');
+        if (equals == 0 || equals == std::string::npos || text.find_first_of("\r\n") != std::string::npos)
+          return "expected KEY=VALUE";
+        settings[text.substr(0, equals)] = text.substr(equals + 1);
+        return {};
+      });
+}
+
+void add_run_options(CLI::App& command, bench::Quota& quota, double& timeout_seconds, bool& json) {
+  add_number(command, "--seconds", quota.seconds, 0.001, kBenchSecondsMax,
+             "a measurement stops writing after this time");
+  add_byte_size(command, "--bytes", quota.bytes, 1024 * bench::kMiB * bench::kMiB,
+                "or after this much data, whichever comes first");
+  add_number(command, "--timeout", timeout_seconds, 0.001, kBenchSecondsMax,
+             "seconds that a step may overrun before it fails");
+  add_choice(command, "-o,--format", {"text", "json"}, "of standard output", [&json](int index) { json = index == 1; });
+}
+
+void add_workload_options(CLI::App& command, bench::Workload& workload) {
+  constexpr std::uint64_t kBatchBytesMax = 8 * bench::kMiB;
+  bench::ProduceShape& shape = workload.produce;
+  command.option_defaults()->group(kWorkloadGroup);
+  add_choice(command, "--mode", {bench::kModeNames.begin(), bench::kModeNames.end()}, "what to measure",
+             [&workload](int index) { workload.mode = static_cast<bench::Mode>(index); });
+  add_byte_size(command, "--record-bytes", shape.batch.record_bytes, kBatchBytesMax, "size of a record's value");
+  add_byte_size(command, "--batch-bytes", shape.batch.batch_bytes, kBatchBytesMax,
+                "total size of the values in a batch; at least one record");
+  add_number(command, "--batches-per-request", shape.batches_per_request, 1, 1024,
+             "at most, each for a different partition");
+  add_choice(command, "--compression", {"none", "gzip", "snappy", "lz4", "zstd"}, "half of each value is compressible",
+             [&shape](int index) { shape.batch.codec = static_cast<protocol::Codec>(index); });
+  add_choice(command, "--acks", {"all", "-1", "0", "1"}, "as in a Kafka producer",
+             [&shape](int index) { shape.acks = static_cast<std::int16_t>(std::max(index - 2, -1)); });
+  command.add_flag("--durable", workload.durable, "the topic fsyncs each write before acknowledging it");
+  add_number(command, "--connections", shape.connections, 1, 10'000, "producer connections per broker");
+  add_number(command, "--in-flight", shape.in_flight, 1, 1024, "requests in flight per connection");
+  add_number(command, "--consumers", workload.consume.connections, 1, 256,
+             "consumer connections per broker, which share the partitions");
+  add_number(command, "--rate", shape.records_per_second, 0.1, 1e9,
+             "records per second on a fixed schedule (open loop)")
+      ->default_str("");
+}
+
+/// Applies the defaults of latency mode. Returns a usage error or nothing.
+std::string finish_workload(const CLI::App& command, bench::Workload& workload) {
+  if (workload.mode != bench::Mode::kLatency) return {};
+  const bench::ProduceShape& defaults = bench::kLatencyWorkload.produce;
+  bench::ProduceShape& shape = workload.produce;
+  if (command.count("--batch-bytes") == 0) shape.batch.batch_bytes = defaults.batch.batch_bytes;
+  if (command.count("--batches-per-request") == 0) shape.batches_per_request = defaults.batches_per_request;
+  if (command.count("--connections") == 0) shape.connections = defaults.connections;
+  if (command.count("--rate") == 0) shape.records_per_second = defaults.records_per_second;
+  return shape.acks == 0 ? "--mode latency needs --acks 1 or all, because it identifies records by their offsets" : "";
+}
+
+void apply_quick_sizes(const CLI::App& command, bench::CompareOptions& options) {
+  if (command.count("--partitions") == 0) options.partitions = {1, 128, 1024};
+  if (command.count("--seconds") == 0) options.quota.seconds = 0.25;
+  if (command.count("--bytes") == 0) options.quota.bytes = 32 * bench::kMiB;
+  if (command.count("--jvm-warm-up") == 0) options.jvm_warm_up_seconds = 10;
+  if (command.count("--cell-seconds") == 0) options.cell_seconds = 4;
+}
+
+/// Returns a usage error or nothing.
+std::string finish_compare(const CLI::App& command, bench::CompareOptions& options) {
+  if (command.count("--quick") > 0) apply_quick_sizes(command, options);
+  const auto is_given_workload = [](const CLI::Option* option) {
+    return option->get_group() == kWorkloadGroup && option->count() > 0;
+  };
+  if (!command.get_options(is_given_workload).empty() && std::ranges::count(options.cases, bench::kCustomCase) == 0)
+    options.cases.emplace_back(bench::kCustomCase);
+  for (const auto& [key, value] : options.topic_configs)
+    if (key.starts_with("flush.")) return "--topic-config " + key + " would make durability unequal; use --durable";
+  return finish_workload(command, options.workload);
+}
+
+}  // namespace
+
+CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
+  bench::BenchOptions& options = command.options;
+  CLI::App& parser = *app.add_subcommand("bench", "measure any Kafka-compatible broker");
+  parser.add_option("-b,--bootstrap-server", "PLAINTEXT listeners, separated by commas")
+      ->type_name("HOST:PORT")
+      ->required()
+      ->delimiter(',')
+      ->take_all()
+      ->check([&options](const std::string& text) -> std::string {
+        const auto address = bench::parse_address(text);
+        if (address.has_error()) return address.error().message;
+        options.bootstrap_servers.push_back(*address);
+        return {};
+      });
+  add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "of the topic");
+  add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "of the topic");
+  add_settings(parser, "--topic-config", options.topic.configs, "set a key of the topic");
+  add_number(parser, "--warm-up", options.warm_up_seconds, 0, kBenchSecondsMax,
+             "seconds of load before the measurement");
+  parser.add_flag_callback(
+      "--no-verify", [&options] { options.workload.consume.verify = false; },
+      "do not compare the records read with those written");
+  add_run_options(parser, options.quota, options.timeout_seconds, command.json);
+  add_workload_options(parser, options.workload);
+  parser.callback([&parser, &command] { command.usage_error = finish_workload(parser, command.options.workload); });
+  parser.footer(
+      "Creates one topic named braid-bench-*, touches no other, and deletes it at the end.\n"
+      "Latency mode defaults to 2,000 single records per second on one connection.\n"
+      "\nExamples:\n"
+      "  braid bench -b localhost:9092 --partitions 128 --compression zstd\n"
+      "  braid bench -b localhost:9092 --mode latency --rate 5000 --format json\n"
+      "\nExit codes: 0 success, 1 failure, 2 bad usage, 130 interrupted.");
+  return &parser;
+}
+
+CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
+  bench::CompareOptions& options = command.options;
+  CLI::App& parser = *app.add_subcommand("compare", "compare the two storage layouts on this machine");
+  const auto add_directory = [&parser](const std::string& name, std::string& path, const std::string& help) {
+    return parser.add_option(name, path, help)
+        ->type_name("DIR")
+        ->capture_default_str()
+        ->check([](const std::string& text) -> std::string { return text.empty() ? "the path is empty" : ""; });
+  };
+  parser.add_flag("--quick")->description("fewer partition counts and less data: about a minute");
+  add_directory("--out", options.out, "where to write report.html and results.json");
+  add_directory("--data", options.data, "a directory on the disk to measure; default: --out");
+  add_number(parser, "--partitions", options.partitions, 1, kBenchPartitionsMax,
+             "partition counts, separated by commas")
+      ->delimiter(',');
+  add_number(parser, "--lifecycle-partitions", options.lifecycle_partitions, 1, kBenchPartitionsMax,
+             "the same for the cases retention, relocated and index")
+      ->delimiter(',');
+  parser.add_option("--cases", options.cases, "run only these, separated by commas")
+      ->delimiter(',')
+      ->check(CLI::IsMember(bench::case_names()));
+  add_number(parser, "--rounds", options.rounds, 1, 100, "measurements per case and broker");
+  add_run_options(parser, options.quota, options.timeout_seconds, command.json);
+  add_number(parser, "--cell-seconds", options.cell_seconds, 0, kBenchSecondsMax,
+             "no further round once a broker has spent this long on a case")
+      ->default_str("");
+  add_number(parser, "--time-limit", options.time_limit_seconds, 0.001, kBenchSecondsMax,
+             "seconds after which the remaining cases are skipped")
+      ->default_str("");
+  add_number(parser, "--port", options.port, 1, 65'530,
+             "the first of two loopback ports per broker; default: free ports")
+      ->default_str("");
+  add_settings(parser, "--override", options.overrides, "set a key of both Braid brokers");
+  add_settings(parser, "--topic-config", options.topic_configs, "set a key of the measured topics");
+  parser.option_defaults()->group("Apache Kafka");
+  CLI::Option* const kafka =
+      add_directory("--kafka-home", options.kafka_home, "add this installation as a third column");
+  add_settings(parser, "--kafka-override", options.kafka_overrides, "set a key of the Kafka broker")->needs(kafka);
+  add_number(parser, "--jvm-warm-up", options.jvm_warm_up_seconds, 0, kBenchSecondsMax,
+             "seconds of load after each start of Kafka")
+      ->needs(kafka);
+  add_workload_options(parser, options.workload);
+  parser.callback([&parser, &command] { command.usage_error = finish_compare(parser, command.options); });
+  parser.footer(
+      "Starts one broker per layout, gives both the same workloads, and verifies what they return.\n"
+      "Any workload option selects the case 'custom' instead of the standard cases.\n"
+      "\nExamples:\n"
+      "  braid compare --quick\n"
+      "  braid compare --data /mnt/nvme --kafka-home /opt/kafka\n"
+      "  braid compare --partitions 12,600 --record-bytes 200 --compression lz4 --durable\n"
+      "\nExit codes: 0 success, 1 failure or missing results, 2 bad usage, 130 interrupted.");
+  return &parser;
+}
+
+}  // namespace braid::broker

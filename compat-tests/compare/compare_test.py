@@ -1,0 +1,178 @@
+"""`braid compare` at tiny sizes. The tests check counts and sizes that follow from the layouts, and never a speed."""
+
+import contextlib
+import json
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+import tempfile
+import unittest
+from xml.etree import ElementTree
+
+from braid_process import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
+from publish import BEGIN, CHART, END, PAGE, ROOT, publish
+
+TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
+
+
+def medians(results, metric_id, partitions):
+    """By broker."""
+    metric, = (metric for metric in results["metrics"] if metric["id"] == metric_id)
+    row, = (row for row in metric["rows"] if row["partitions"] == partitions)
+    return {broker: cell.get("median") for broker, cell in row["cells"].items()}
+
+
+def brokers_of(process):
+    """The process ids of its children, by the name of their working directory."""
+    found = {}
+    for entry in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if f"\nPPid:\t{process.pid}\n".encode() in (entry / "status").read_bytes():
+                found[(entry / "cwd").readlink().name] = int(entry.name)
+    return found
+
+
+def is_running(pid):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    return False
+
+
+class CompareTest(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid, ü ")))
+        self.out = self.directory / "out"
+
+    def compare(self, *arguments, status=0):
+        # The variable would keep a broker from starting, if it reached one.
+        ended = subprocess.run([PROGRAM, "compare", "--out", self.out, *TINY, *arguments], capture_output=True, text=True, check=False,
+                               env={**os.environ, "KAFKA_FLUSH_MODE": "invalid"})
+        self.assertEqual(ended.returncode, status, ended.stderr)
+        return ended, self.results()
+
+    def results(self):
+        self.assertEqual(sorted(os.listdir(self.out)), ["report.html", "results.json"])
+        return json.loads((self.out / "results.json").read_text())
+
+
+class Runs(CompareTest):
+    def test_every_case_measures_both_layouts_and_can_be_published(self):
+        ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "2", "--rounds", "1")
+        self.assertTrue(results["complete"])
+        self.assertEqual(len(results["metrics"]), 23)
+        for metric in results["metrics"]:
+            self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
+            self.assertIn(metric["title"], ended.stdout)
+        self.assertIn("Verdict: commitlog against partition", ended.stdout)
+        self.assertIn("[11/11", ended.stderr)
+
+        self.assertGreater(medians(results, "files", 70)["partition"], 3 * 70)
+        self.assertGreater(medians(results, "fsyncs_per_ack", 70)["partition"], 0.5)
+        self.assertAlmostEqual(medians(results, "index_size", 2)["commitlog"], 100 * 20 / 1024, delta=0.3)
+        tiny = medians(results, "tiny_index_size", 2)
+        self.assertTrue(tiny["commitlog"] > 300 and 0 < tiny["partition"] < 1, tiny)
+        if results["machine"]["file_system"] == "ext4":
+            self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
+
+        page, readme = self.directory / PAGE, self.directory / "README.md"
+        page.parent.mkdir()
+        readme.write_text((ROOT / "README.md").read_text())
+        page.write_text(f"above\n{BEGIN}outdated\n{END}below\n")
+        publish(self.out / "results.json", self.directory)
+        self.assertRegex(page.read_text(), r"(?s)^above\n.*\| \*\*Durable writes\*\* \(acks/s\) \| 70 \| \d.*below\n$")
+        self.assertEqual(readme.read_text().count(CHART), 1)
+        self.assertNotIn("outdated", page.read_text())
+        self.assertIn("Durable writes", ElementTree.parse(self.directory / CHART).getroot().itertext())
+
+    def test_workload_options_replace_the_standard_cases(self):
+        data = self.directory / "data"
+        ended, results = self.compare("--partitions", "3", "--rounds", "2", "--mode", "latency", "--durable", "--format", "json", "--data", data)
+        self.assertEqual(json.loads(ended.stdout), results)
+        self.assertEqual([metric["id"] for metric in results["metrics"]], ["custom_rate", "custom_p99"])
+        self.assertEqual(len(results["metrics"][0]["rows"][0]["cells"]["partition"]["samples"]), 2)
+        self.assertIn("--rate 2000 --durable", results["command"])
+        self.assertEqual(os.listdir(data), [])
+
+    def test_a_failed_case_is_reported_and_the_next_one_runs(self):
+        ended, results = self.compare("--partitions", "1", "--cell-seconds", "0", "--cases", "bulk", "--batch-bytes", "1",
+                                      "--topic-config", "max.message.bytes=5000", status=1)
+        self.assertRegex(ended.stdout, "No result: partition, 1 partition, bulk: .*MESSAGE_TOO_LARGE")
+        self.assertEqual(medians(results, "bulk_rate", 1), {"commitlog": None, "partition": None})
+        self.assertTrue(all(medians(results, "custom_rate", 1).values()))
+
+
+class Disruptions(CompareTest):
+    def start(self, *arguments):
+        """Returns once the first case is done, with a paced workload still to come."""
+        process = self.enterContext(subprocess.Popen([PROGRAM, "compare", "--out", self.out, "--bytes", "1MiB", "--rounds", "1", "--cases", "create",
+                                                      "--mode", "latency", "--rate", "10", *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        self.assertTrue(any(b"create (ms)" in line for line in process.stderr))
+        process.send_signal(signal.SIGSTOP)
+        brokers = brokers_of(process)
+        process.send_signal(signal.SIGCONT)
+        self.assertEqual(brokers.keys(), {"commitlog", "partition"})
+        return process, brokers
+
+    def test_ctrl_c_leaves_no_process_and_no_data(self):
+        process, brokers = self.start("--partitions", "1", "--seconds", "600")
+        process.send_signal(signal.SIGINT)
+        self.assertEqual(process.wait(PATIENCE_SECONDS), 130)
+        self.assertFalse(any(map(is_running, brokers.values())))
+        self.assertEqual(os.listdir(self.out), [])
+
+    def test_the_brokers_die_with_the_comparison(self):
+        process, brokers = self.start("--partitions", "1", "--seconds", "600")
+        process.kill()
+        eventually(lambda: not any(map(is_running, brokers.values())), "the brokers to exit")
+
+    def test_a_crashed_broker_loses_only_its_own_cells(self):
+        process, brokers = self.start("--partitions", "1,2", "--seconds", "0.5")
+        os.kill(brokers["partition"], signal.SIGKILL)
+        self.assertEqual(process.wait(PATIENCE_SECONDS), 1)
+        results = self.results()
+        failure, = results["failures"]
+        self.assertIn("partition, 1 partition, custom: the partition broker exited with code 137", failure)
+        self.assertTrue(medians(results, "custom_rate", 1)["commitlog"])
+        self.assertTrue(all(medians(results, "custom_rate", 2).values()))
+
+
+class BadInput(CompareTest):
+    def assert_refused(self, status, message, *arguments):
+        ended = run("compare", "--out", self.out, *arguments)
+        self.assertEqual((ended.returncode, ended.stdout), (status, ""), ended.stderr)
+        self.assertIn(message, ended.stderr)
+        self.assertEqual(list(self.out.glob("*")), [])
+
+    def test_the_data_directory_of_a_broker(self):
+        for layout in ("commitlog", "partition"):
+            with Broker({"storage.layout": layout}) as broker:
+                self.assert_refused(1, "is the data directory of a broker", "--data", broker.directory.name)
+
+    def test_too_little_disk(self):
+        self.assert_refused(1, "not enough disk space", "--bytes", "1000TiB")
+
+    def test_a_busy_port(self):
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            port = listener.getsockname()[1]
+            self.assert_refused(1, f"cannot use port {port}: Address already in use", "--port", str(port))
+
+    def test_unusable_directories(self):
+        self.assert_refused(1, "is not an Apache Kafka installation", "--kafka-home", self.directory)
+        (self.directory / "file").touch()
+        self.assert_refused(1, "cannot create the directory", "--data", self.directory / "file")
+
+    def test_bad_overrides(self):
+        self.assert_refused(1, "log.dirs cannot be overridden", "--override", f"log.dirs={self.directory}")
+        self.assert_refused(1, "loop.threads", *TINY, "--override", "loop.threads=many")
+
+    def test_bad_options(self):
+        for words in ("--partitions 1,0", "--cases fast", "--rounds 0", "--kafka-override a=b", "--topic-config flush.messages=1"):
+            with self.subTest(words):
+                self.assert_refused(2, words.split()[0], *words.split())
+
+
+if __name__ == "__main__":
+    unittest.main()

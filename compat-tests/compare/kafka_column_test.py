@@ -1,0 +1,26 @@
+"""Apache Kafka completes every case of `braid compare`."""
+
+import sys
+import unittest
+
+from compare_test import CompareTest, medians
+from run import fetched, kafka_home
+
+
+class KafkaColumn(CompareTest):
+    def test_every_metric_but_the_fsync_count_is_measured(self):
+        ended, results = self.compare("--kafka-home", kafka_home(), "--jvm-warm-up", "0.1", "--partitions", "48", "--lifecycle-partitions", "2",
+                                      "--rounds", "1")
+        self.assertIn("Verdict: commitlog against kafka", ended.stdout)
+        self.assertEqual([metric["id"] for metric in results["metrics"] if "median" not in metric["rows"][0]["cells"]["kafka"]], ["fsyncs_per_ack"])
+        if results["machine"]["file_system"] == "ext4":  # with an fsync each, a 1 KiB record dirties a whole page
+            self.assertGreater(medians(results, "durable_write_amplification", 48)["kafka"], 3)
+
+
+if __name__ == "__main__":
+    try:
+        kafka_home()
+    except fetched.NotRun as reason:
+        print(f"not run: {reason}")
+        sys.exit(77)
+    unittest.main()

@@ -1,0 +1,58 @@
+"""report.html of a real run, in headless Chromium."""
+
+import importlib.util
+import shutil
+import sys
+import unittest
+
+from compare_test import CompareTest
+
+MARKUP = "</script><b id=injected>{style}<!--"
+
+
+class Report(CompareTest):
+    def open_report(self):
+        from selenium import webdriver
+        from selenium.webdriver.chrome.service import Service
+
+        options = webdriver.ChromeOptions()
+        for argument in ("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-proxy-server",
+                         "--host-resolver-rules=MAP * ~NOTFOUND"):
+            options.add_argument(argument)
+        options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+        browser = self.enterContext(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
+        browser.set_window_size(500, 900)
+        browser.get((self.out / "report.html").as_uri())
+        return browser
+
+    def test_it_shows_the_results_and_the_failures_offline(self):
+        _, results = self.compare("--partitions", "1,3", "--rounds", "2", "--cases", "durable,tail", "--topic-config", "max.message.bytes=5000",
+                                  "--override", f"broker.rack={MARKUP}", status=1)
+        browser = self.open_report()
+
+        def texts(selector):
+            return browser.execute_script("return [...document.querySelectorAll(arguments[0])].map((node) => node.textContent)", selector)
+
+        self.assertEqual(browser.get_log("browser"), [])
+        self.assertEqual(browser.execute_script("return performance.getEntriesByType('resource')"), [])
+        for metric in results["metrics"]:
+            drawn = browser.execute_script("return Chart.getChart(document.querySelector(arguments[0])).data.datasets.map((set) => [...set.data])",
+                                           f"#{metric['id']} canvas")
+            self.assertEqual(drawn, [[row["cells"][broker].get("median") for row in metric["rows"]] for broker in ("commitlog", "partition")])
+            self.assertIn(metric["explanation"], texts(f"#{metric['id']} p"))
+        verdicts = [row["versus"]["partition"]["text"] for metric in results["metrics"][:2] for row in metric["rows"]]
+        self.assertEqual(texts("#verdict td"), [*verdicts, "no result", "no result"])
+        self.assertEqual(texts("#notices li"), results["failures"])
+        self.assertIn("ConsumeQueue A", texts("#commitlog-drawing text"))
+        self.assertIn("Segment of A", texts("#partition-drawing text"))
+        self.assertIn(results["machine"]["cpu"], texts("#setup td"))
+        self.assertIn(MARKUP, texts("#setup td"))
+        self.assertEqual(texts("#injected"), [])
+        self.assertTrue(browser.execute_script("return document.documentElement.scrollWidth <= innerWidth"), "the page fits a narrow window")
+
+
+if __name__ == "__main__":
+    if importlib.util.find_spec("selenium") is None or shutil.which("chromedriver") is None:
+        print("not run: apt-get install python3-selenium chromium-driver")
+        sys.exit(77)
+    unittest.main()

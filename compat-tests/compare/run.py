@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""./dev compare: runs `braid compare` with Apache Kafka from Maven as the third column, and publishes the results in docs/."""
+
+import argparse
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+from publish import ROOT, publish
+
+sys.path[:0] = [str(ROOT / "compat-tests/control"), str(ROOT / "compat-tests/clients")]
+
+import fetched  # noqa: E402
+import kafka  # noqa: E402
+
+
+def kafka_home() -> pathlib.Path:
+    """A directory that holds the control's jars in libs/, as a Kafka installation does. Raises fetched.NotRun."""
+    jars = pathlib.Path(kafka.jars()).parent
+    libs = jars.with_name("libs")
+    if not libs.is_symlink():
+        libs.symlink_to(jars.name)
+    return libs.parent
+
+
+def modified_at(path: pathlib.Path) -> int | None:
+    return path.stat().st_mtime_ns if path.exists() else None
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="./dev compare", description=__doc__, epilog="Other arguments go to `braid compare`.", allow_abbrev=False)
+    parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/compare", help="where to write the report (default: build/compare)")
+    parser.add_argument("--kafka-home", help="use this installation instead of the jars from Maven")
+    parser.add_argument("--no-kafka", action="store_true", help="compare only the two layouts; implies --no-publish")
+    parser.add_argument("--no-publish", action="store_true", help="leave docs/ as it is")
+    options, arguments = parser.parse_known_args()
+    if not options.no_kafka:
+        print("compare: locating Apache Kafka (Maven downloads it the first time)", file=sys.stderr)
+        try:
+            arguments += ["--kafka-home", options.kafka_home or str(kafka_home())]
+        except fetched.NotRun as reason:
+            sys.exit(f"compare: cannot get Apache Kafka (--no-kafka runs without it): {reason}")
+
+    results = options.out / "results.json"
+    before = modified_at(results)
+    signal.signal(signal.SIGINT, lambda *_: None)  # braid gets Ctrl-C too, and needs time to clean up
+    program = os.environ.get("BRAID_PROGRAM", str(ROOT / "build/release/braid"))
+    status = subprocess.run([program, "compare", "--out", options.out, *arguments], check=False).returncode
+    # Status 1 with new results means that some cells failed. They are published as such.
+    if status in (0, 1) and modified_at(results) != before and not (options.no_publish or options.no_kafka):
+        publish(results, ROOT)
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())
