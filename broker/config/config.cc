@@ -42,14 +42,25 @@ void name_the_node_twice(Config& config) {
   }
 }
 
-/// Kafka's container images listen on every advertised port, on all addresses, unless the listeners are set.
-void derive_container_listeners(Config& config) {
+/// Kafka's container images listen on every advertised port, on all addresses, unless the listeners are set. If only
+/// the default listener is advertised it keeps its port, because a port mapping or a proxy may lead there.
+void derive_container_listeners(Config& config, ConfigNotices& notices) {
   const ConfigEntry* const advertised = config.find("advertised.listeners");
   if (advertised == nullptr || advertised->where != "KAFKA_ADVERTISED_LISTENERS" || config.given("listeners")) return;
+  const std::optional<Endpoint> standard = parse_endpoint(config.text("listeners"));
+  const auto items = split_list(advertised->value);
   std::string listeners;
-  for (const std::string_view item : split_list(advertised->value)) {
+  for (const std::string_view item : items) {
     const std::optional<Endpoint> endpoint = parse_endpoint(item);
     if (!endpoint) continue;  // reported with advertised.listeners
+    if (items.size() == 1 && standard && endpoint->name == standard->name) {
+      if (endpoint->port != standard->port)
+        notices.add({true, "listeners",
+                     "is not set, so the broker listens on port " + std::to_string(standard->port) +
+                         " but advertises port " + std::to_string(endpoint->port) +
+                         "; forward that port or set KAFKA_LISTENERS"});
+      return;
+    }
     if (!listeners.empty()) listeners += ',';
     listeners += endpoint->name + "://:" + std::to_string(endpoint->port);
   }
@@ -104,7 +115,7 @@ LoadedConfig load_config(ConfigLayers layers) {
   }
   for (const auto& [key, entry] : loaded.config.entries()) check_entry(entry, loaded);
   name_the_node_twice(loaded.config);
-  derive_container_listeners(loaded.config);
+  derive_container_listeners(loaded.config, loaded.notices);
   return loaded;
 }
 

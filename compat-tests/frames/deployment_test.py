@@ -35,6 +35,12 @@ class ContainerVariables(unittest.TestCase):
         self.assertEqual(value_of("listeners", **compose), "IN://:29092,OUT://:9092")
         self.assertEqual(value_of("listeners", **compose, KAFKA_LISTENERS="IN://:1,OUT://:2"), "IN://:1,OUT://:2")
 
+    def test_the_default_listener_keeps_its_port_behind_a_port_mapping(self):
+        for advertised in ("PLAINTEXT://localhost:29092", "plaintext://localhost:29092"):
+            self.assertEqual(value_of("listeners", KAFKA_ADVERTISED_LISTENERS=advertised), "PLAINTEXT://:9092")
+            self.assertIn("listens on port 9092 but advertises port 29092", check(KAFKA_ADVERTISED_LISTENERS=advertised).stderr)
+        self.assertNotIn("advertises port", check(KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:9092").stderr)
+
     def test_bitnami_variables_win_in_either_order(self):
         self.assertEqual(value_of("num.partitions", KAFKA_CFG_NUM_PARTITIONS="3", KAFKA_NUM_PARTITIONS="2"), "3")
         self.assertEqual(value_of("num.partitions", KAFKA_NUM_PARTITIONS="2", KAFKA_CFG_NUM_PARTITIONS="3"), "3")
