@@ -5,6 +5,7 @@ BRAID_FULL=1 multiplies the sizes by ten."""
 import contextlib
 import os
 import pathlib
+import select
 import struct
 import tempfile
 import unittest
@@ -94,6 +95,17 @@ class ReadCost(unittest.TestCase):
 
     def test_2000_partitions(self):
         self.check_interleaved_log(2000, 22e6 * SCALE)
+
+    def test_appends_below_min_bytes_do_not_make_a_waiting_fetch_read_again(self):
+        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async"}) as broker, Client(broker.port) as consumer, Client(broker.port) as producer:
+            create_topic(broker.port, "t", 1)
+            interleave(broker, 1, 8 * 1024)
+            before = io_counter(broker, "rchar")
+            consumer.send(fetch_many_request([0], limit=50 * MIB, bytes_min=40 * MIB, wait_ms=2000))
+            while not select.select([consumer.socket], [], [], 0.001)[0]:
+                produce(producer, "t", 0, batch=BATCH)
+            [(_, batches)] = receive_fetch(consumer)
+            self.assertLess(io_counter(broker, "rchar") - before, 3 * batches * len(BATCH), "one read on arrival and one at the deadline")
 
     def test_deleting_a_partition_costs_the_same_in_a_large_topic(self):
         def deletion_seconds(topics, partitions):

@@ -47,9 +47,14 @@ void FetchRun::start() {
 void FetchRun::look() {
   for (FetchedPartition& partition : session_->news()) found_.push_back(look_at(partition));
   changed_during_read_ = false;
+  missing_bytes_ = limits_.bytes_min;
   short_of_memory_ = !reader_.empty() && !take_share();
   if (reader_.empty() || short_of_memory_) return decide();
-  session_->on_news = [this](std::size_t /*bytes*/) { changed_during_read_ = true; };
+  session_->on_news = [this](std::size_t bytes) {
+    changed_during_read_ = true;
+    // A change other than an append always needs another look.
+    missing_bytes_ = bytes == 0 ? 0 : missing_bytes_ - static_cast<std::int64_t>(bytes);
+  };
   reader_.read(std::min(share_.bytes(), static_cast<std::size_t>(limits_.bytes_max)),
                [self = shared_from_this()] { self->decide(); });
 }
@@ -161,7 +166,7 @@ bool FetchRun::may_answer() const {
 }
 
 void FetchRun::wait() {
-  missing_bytes_ = limits_.bytes_min - static_cast<std::int64_t>(reader_.available_bytes());
+  missing_bytes_ -= static_cast<std::int64_t>(reader_.available_bytes());
   // What was looked at and is as the client knows it is no news any more: thousands of quiet partitions cost nothing
   // from here on.
   for (const Found& found : found_)
@@ -170,7 +175,7 @@ void FetchRun::wait() {
   node_.fetch_sessions.waits(*this);
   session_->on_news = [this](std::size_t bytes) { got_news(bytes); };
   wake_in_time();
-  if (changed_during_read_ || std::ranges::any_of(found_, &Found::stale)) got_news(0);
+  if ((changed_during_read_ && missing_bytes_ <= 0) || std::ranges::any_of(found_, &Found::stale)) got_news(0);
   if (short_of_memory_) wait_for_memory();
   forget_found();  // it is read again: meanwhile it is in nobody's way
 }
