@@ -68,13 +68,36 @@ std::uint64_t relocated_bytes(const Trial& trial) {
   });
 }
 
-double index_percent(const Trial& trial, Traffic& traffic) {
-  const std::uint64_t bytes = sum_over_files(trial, [&](const FileUsage& file) {
-    const bool is_index = file.path.find("/consumequeue/") != std::string::npos || file.path.ends_with(".index") ||
-                          file.path.ends_with(".timeindex");
-    return is_index && file.path.find(traffic.topic().name) != std::string::npos ? file.size_bytes : 0;
+struct IndexedTopic {
+  std::string name;
+  std::uint64_t data_bytes = 0;
+  std::uint64_t queue_entries = 0;
+};
+
+Outcome<std::uint64_t> queue_entries(const Trial& trial) {
+  if (trial.broker.column() != kCommitLogColumn) return std::uint64_t{0};
+  return trial.broker.metric(R"(braid_consumequeue_units{layout="commitlog"})", trial.deadline);
+}
+
+Outcome<IndexedTopic> write_indexed(Trial& trial, const std::string& prefix, const Workload& workload,
+                                    std::uint64_t bytes) {
+  TRY(Traffic traffic, traffic_on_new_topic(trial, prefix, {}));
+  TRY(const std::uint64_t before, queue_entries(trial));
+  TRY_DO(traffic.run(workload, {.bytes = bytes}, trial.deadline));
+  TRY(const std::uint64_t after, queue_entries(trial));
+  if (after < before) return Failure{"records were deleted during the measurement"};
+  return IndexedTopic{traffic.topic().name, traffic.ledger().bytes(), after - before};
+}
+
+/// ConsumeQueues are measured by their entries. Their files would understate the lasting cost, because the newest
+/// entries stay in the checkpoint, in a compact form, even after a clean shutdown.
+double index_percent(const Trial& trial, const IndexedTopic& topic) {
+  constexpr std::uint64_t kQueueEntryBytes = 20;  // docs/formats/consume_queue.md
+  const std::uint64_t segment_index_bytes = sum_over_files(trial, [&](const FileUsage& file) {
+    const bool is_index = file.path.ends_with(".index") || file.path.ends_with(".timeindex");
+    return is_index && file.path.find(topic.name) != std::string::npos ? file.size_bytes : 0;
   });
-  return 100 * ratio(bytes, traffic.ledger().bytes());
+  return 100 * ratio(segment_index_bytes + topic.queue_entries * kQueueEntryBytes, topic.data_bytes);
 }
 
 }  // namespace
@@ -95,9 +118,11 @@ Outcome<Samples> measure_retention(Trial& trial) {
 }
 
 Outcome<> prepare_relocated(Trial& trial) {
+  const std::uint64_t earlier =
+      relocated_bytes(trial);  // the cleaner may move some records as soon as they are written
   TRY_DO(trial.use_data_set());
   if (trial.broker.column() != kCommitLogColumn) return {};
-  const std::uint64_t expected = relocated_bytes(trial) + trial.data_set->ledger().bytes();
+  const std::uint64_t expected = earlier + trial.data_set->ledger().bytes();
   TRY_DO(trial.broker.admin().set_configs(*trial.topic, {{"commitlog.relocate.after.ms", "1"}}, trial.deadline));
   TRY_DO(trial.deadline.poll("records to be relocated", [&] { return relocated_bytes(trial) >= expected; }));
   TRY_DO(stable_disk_usage(trial));
@@ -113,10 +138,8 @@ Outcome<Samples> measure_relocated(Trial& trial) {
 Outcome<Samples> measure_indexes(Trial& trial) {
   constexpr Workload kTinyRecords{
       .produce = {.batch = {.record_bytes = 2, .batch_bytes = 2000, .codec = protocol::Codec::kZstd}, .acks = 1}};
-  TRY(Traffic plain, traffic_on_new_topic(trial, "plain", {}));
-  TRY(Traffic tiny, traffic_on_new_topic(trial, "tiny", {}));
-  TRY_DO(plain.run(kBulkWorkload, {.bytes = trial.options.quota.bytes}, trial.deadline));
-  TRY_DO(tiny.run(kTinyRecords, {.bytes = trial.options.quota.bytes / 16}, trial.deadline));
+  TRY(const IndexedTopic plain, write_indexed(trial, "plain", kBulkWorkload, trial.options.quota.bytes));
+  TRY(const IndexedTopic tiny, write_indexed(trial, "tiny", kTinyRecords, trial.options.quota.bytes / 16));
   TRY_DO(trial.broker.process().stop(trial.deadline));
   return Samples{{"index_size", index_percent(trial, plain)}, {"tiny_index_size", index_percent(trial, tiny)}};
 }

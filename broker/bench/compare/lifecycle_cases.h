@@ -11,7 +11,7 @@ Outcome<Samples> measure_retention(Trial& trial);
 /// Writes the data set and waits until it is stored in segments.
 Outcome<> prepare_relocated(Trial& trial);
 Outcome<Samples> measure_relocated(Trial& trial);
-/// Leaves the broker stopped, because indexes are complete and trimmed only after a clean shutdown.
+/// Leaves the broker stopped, because segment indexes are complete and trimmed only after a clean shutdown.
 Outcome<Samples> measure_indexes(Trial& trial);
 
 }  // namespace braid::bench

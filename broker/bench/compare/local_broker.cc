@@ -100,14 +100,19 @@ Outcome<> LocalBroker::settle(const Deadline& deadline) {
   });
 }
 
-Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {
-  constexpr std::string_view kCounter = "\nkafka_log_logflushstats_logflushrateandtimems_count ";
-  if (column() == kKafkaColumn) return std::optional<std::uint64_t>();
+Outcome<std::uint64_t> LocalBroker::metric(std::string_view series, const Deadline& deadline) const {
   const Address& address = ports_.internal.address;
-  TRY(const std::string page,
-      exchange_text(address, fmt::format("GET /metrics HTTP/1.0\r\nHost: {}\r\n\r\n", address.text()), deadline));
-  if (field_of(page, kCounter).empty()) return Failure{"the broker's /metrics page has no fsync count"};
-  return std::optional(number_of(page, kCounter));
+  const std::string request = fmt::format("GET /metrics HTTP/1.0\r\nHost: {}\r\n\r\n", address.text());
+  TRY(const std::string page, exchange_text(address, request, deadline));
+  const std::string label = fmt::format("\n{} ", series);
+  if (field_of(page, label).empty()) return Failure{fmt::format("the broker's /metrics page has no {}", series)};
+  return number_of(page, label);
+}
+
+Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {
+  if (column() == kKafkaColumn) return std::optional<std::uint64_t>();
+  TRY(const std::uint64_t count, metric("kafka_log_logflushstats_logflushrateandtimems_count", deadline));
+  return std::optional(count);
 }
 
 }  // namespace braid::bench
