@@ -60,6 +60,7 @@ set(folders
   partition
   metadata
   indexing
+  cleaner
   coordinator/groups
   api api/cluster api/configs api/data api/groups api/topics
   net

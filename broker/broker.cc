@@ -11,6 +11,7 @@
 
 #include "broker/api/api_table.h"
 #include "broker/api/cluster/features.h"
+#include "broker/cleaner/log_cleaner.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/http/http_server.h"
@@ -63,6 +64,7 @@ struct Broker::Wiring final : StatusSource {
   ~Wiring() override;
 
   std::string open_storage();
+  std::string open_relocated();
   void take_altered(const Config& altered);
   void open_sets();
   std::string open_listeners();
@@ -98,7 +100,9 @@ struct Broker::Wiring final : StatusSource {
   ByteBudget fetch_bytes;
   std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<DataDirectory> data;
+  std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
   std::unique_ptr<NodeParts> parts;
+  std::unique_ptr<LogCleaner> cleaner;               // likewise
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
   Admission admission;
   std::uint64_t limits_requested = 0;  // updates of the admission limits, whose DNS lookups may finish in any order
@@ -141,15 +145,17 @@ std::string Broker::Wiring::open_storage() {
   if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
   data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
   for (const std::string& finding : data->findings()) log(LogLevel::kWarning, "storage", finding);
-  parts = std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops.front()->context(),
-                                                              .store = data->store(),
-                                                              .config = config,
-                                                              .clock = clock,
-                                                              .facts = facts,
-                                                              .request_bytes = request_bytes,
-                                                              .fetch_bytes = fetch_bytes,
-                                                              .worker_threads = kWorkerThreads},
-                                      [this] { storage_failed(); });
+  if (std::string failure = open_relocated(); !failure.empty()) return failure;
+  parts =
+      std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops.front()->context(),
+                                                          .store = relocating != nullptr ? *relocating : data->store(),
+                                                          .config = config,
+                                                          .clock = clock,
+                                                          .facts = facts,
+                                                          .request_bytes = request_bytes,
+                                                          .fetch_bytes = fetch_bytes,
+                                                          .worker_threads = kWorkerThreads},
+                                  [this] { storage_failed(); });
   parts->shard.start();
 
   const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
@@ -169,6 +175,8 @@ std::string Broker::Wiring::open_storage() {
   if (data->files() != nullptr) parts->indexer.start(*data->files(), data->queue_tags());
   parts->groups.start();
   parts->renew_in_each_file();
+  if (relocating != nullptr)
+    cleaner = std::make_unique<LogCleaner>(parts->shard, parts->metadata, *relocating, [this] { parts->renew(); });
   return {};
 }
 
@@ -184,6 +192,17 @@ void Broker::Wiring::take_altered(const Config& altered) {
         for (const auto& listener : listeners) listener->resume();
       });
   parts->shard.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
+}
+
+std::string Broker::Wiring::open_relocated() {
+  std::unique_ptr<storage::LayoutSpace> space = data->space();
+  if (space == nullptr) return {};
+  auto opened = storage::RelocatingStore::open(std::move(space), clock);
+  if (opened.has_error())
+    return "cannot load the catalog of relocated segments in " + settings.storage.log_dir + ": " +
+           opened.error().message() + "; run `braid inspect verify` on the directory";
+  relocating = *std::move(opened);
+  return {};
 }
 
 void Broker::Wiring::open_sets() {
@@ -250,6 +269,7 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->tail_bytes_max = settings.storage.tail_bytes;
   snapshot->running = !stopping;
   snapshot->footprint = data->footprint();
+  if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
   snapshot->growing.at = clock.now();
   asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
                  [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {
@@ -383,6 +403,7 @@ void Broker::Wiring::storage_failed() {
 }
 
 void Broker::Wiring::close_storage() {
+  cleaner.reset();
   parts->workers.stop();
   parts->indexer.stop();
   parts->shard.stop();

@@ -43,10 +43,15 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
 
 void NodeParts::renew_in_each_file() {
   shard.watch_growth(next_renewal(), [this] {
-    if (!metadata.renew()) return shard.store().progress().written;  // tried again at the next turn
-    groups.renew();
+    if (!renew()) return shard.store().progress().written;  // tried again at the next turn
     return next_renewal();
   });
+}
+
+bool NodeParts::renew() {
+  if (!metadata.renew()) return false;
+  groups.renew();
+  return true;
 }
 
 storage::LogPosition NodeParts::next_renewal() {

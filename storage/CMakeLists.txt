@@ -1,7 +1,7 @@
 # Bytes on disk; knows no Kafka message, no API key, no Kafka error code.
 set(commitlog commitlog commitlog/format commitlog/state commitlog/write commitlog/read commitlog/recovery commitlog/maintenance)
 braid_library(braid_storage_env FOLDERS env DEPS braid_base)  # the seam to the disk needs nothing of the store above it
-braid_library(braid_storage FOLDERS . segment ${commitlog} consumequeue index partition layout inspect DEPS braid_storage_env braid_records)
+braid_library(braid_storage FOLDERS . segment ${commitlog} consumequeue index partition layout relocation compaction cleaner inspect DEPS braid_storage_env braid_records)
 # mutants/ replaces functions of these files at link time, which works only for calls from another object file.
 set_source_files_properties(commitlog/format/commit_log_format.cc commitlog/format/control_entry.cc commitlog/format/partition_record.cc
   commitlog/state/checkpoint.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -14,6 +14,7 @@ braid_test(storage_env_test FOLDERS env DEPS braid_storage_env)
 braid_test(commitlog_test FOLDERS . ${commitlog} consumequeue index DEPS braid_storage_testing braid_protocol_testing)
 braid_test(segment_test FOLDERS segment DEPS braid_storage_testing)
 braid_test(layout_test FOLDERS partition layout DEPS braid_storage_testing braid_protocol_testing)
+braid_test(cleaner_test FOLDERS cleaner DEPS braid_storage_testing braid_protocol_testing)
 braid_test(inspect_test FOLDERS inspect DEPS braid_storage_testing braid_protocol_testing)
 braid_test(store_test OPTIMIZED FOLDERS testing DEPS braid_storage_testing)
 add_subdirectory(mutants)

@@ -20,6 +20,8 @@
 #include "storage/inspect/inspect_consume_queue.h"
 #include "storage/inspect/inspect_index.h"
 #include "storage/inspect/inspect_partitions.h"
+#include "storage/inspect/inspect_relocated.h"
+#include "storage/inspect/inspect_space.h"
 #include "storage/inspect/inspect_where.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/rebuild_shard.h"
@@ -119,7 +121,8 @@ storage::InspectSummary look_at_partitions(const InspectOptions& options, storag
 
 storage::InspectSummary look(const InspectOptions& options, storage::FileSystem& files, const std::string& path,
                              storage::InspectFormat format, storage::InspectSink& sink) {
-  const bool depends_on_layout = options.subject != Subject::kFind && options.subject != Subject::kIndex;
+  const bool depends_on_layout =
+      options.subject != Subject::kFind && options.subject != Subject::kIndex && options.subject != Subject::kSpace;
   if (const auto shard = find_partition_shard(files, path); shard && depends_on_layout)
     return look_at_partitions(options, files, *shard, {format, sink});
   switch (options.subject) {
@@ -150,6 +153,8 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
                             .partition = storage::QueueId{options.partition},
                             .offset = storage::Offset{options.offset}},
                            sink);
+    case Subject::kSpace:
+      return inspect_space(files, path, format, sink);
     case Subject::kVerify:
     case Subject::kRebuild:
       break;
@@ -178,9 +183,12 @@ storage::InspectSummary rebuild(storage::FileSystem& files, const Reach& reach, 
   }
   if (find_partition_shard(**shard, "")) {
     rebuild_partitions(**shard, out);
-    return out.summary();
+  } else if (const auto rebuilt = rebuild_shard(**shard, {}, format, SystemClock().wall_now(), sink);
+             rebuilt.findings > 0) {
+    return rebuilt;
   }
-  return rebuild_shard(**shard, {}, format, SystemClock().wall_now(), sink);
+  if (out.summary().findings == 0) reindex_relocated(**shard, out);
+  return out.summary();
 }
 
 int run(const InspectOptions& options) {

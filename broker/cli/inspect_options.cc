@@ -157,6 +157,17 @@ void add_index(CLI::App& inspect, InspectOptions& options) {
                   std::string(kExitCodes));
 }
 
+void add_space(CLI::App& inspect, InspectOptions& options) {
+  add_subject(inspect, options, Subject::kSpace, "space", "show live, dead and relocated bytes by topic and file",
+              "DIR", "a data or shard directory")
+      ->footer(
+          "A topic's dead bytes are its deleted batches in files that it still uses. Its pinned\n"
+          "bytes are all dead bytes of the sealed CommitLog files that it keeps alive.\n"
+          "\nExample:\n"
+          "  braid inspect space /var/lib/braid\n\n" +
+          std::string(kExitCodes));
+}
+
 void add_verify(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kVerify, "verify", "verify all checksums and ConsumeQueue entries", "DIR",
               "data directory, shard directory, directory of log files, or log file")
@@ -192,6 +203,7 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_where(*inspect, options);
   add_find(*inspect, options);
   add_index(*inspect, options);
+  add_space(*inspect, options);
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);
   inspect->footer(

@@ -10,7 +10,7 @@ void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels
   const storage::LogFootprint& footprint = snapshot.footprint;
   page.gauge("braid_commitlog_size_bytes", "bytes in the retained log files").add(footprint.bytes, layout);
   page.gauge("braid_commitlog_dead_bytes", "log bytes that no partition references, including control entries")
-      .add(std::max<std::int64_t>(0, footprint.bytes - snapshot.partition_bytes), layout);
+      .add(std::max<std::int64_t>(0, footprint.bytes + relocated_bytes(snapshot) - snapshot.partition_bytes), layout);
   page.gauge("braid_commitlog_checkpoint_behind_bytes",
              "bytes appended since the last checkpoint, which crash recovery would scan")
       .add(snapshot.log.appended.value - footprint.checkpoint.value, layout);

@@ -15,7 +15,11 @@ void add_partitions(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_cluster(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page);
+void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_process(const MetricsSnapshot& snapshot, const ProcessFigures& process, MetricFamilies& page);
+
+/// The part of snapshot.partition_bytes that is outside the layout's own files.
+std::int64_t relocated_bytes(const MetricsSnapshot& snapshot);
 
 // Of what happened since `before`.
 void add_idle_shares(const MetricsSnapshot& snapshot, const GrowingFigures& before, MetricFamilies& page);

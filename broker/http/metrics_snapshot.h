@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "broker/metrics/request_counters.h"
 #include "broker/partition/shard.h"
 #include "broker/partition/topic_counters.h"
+#include "storage/cleaner/cleaner.h"
 #include "storage/log_footprint.h"
 
 namespace braid::broker {
@@ -91,7 +93,8 @@ struct MetricsSnapshot {
   QuorumFigures quorum;
   Shard::LogFigures log;
   storage::LogFootprint footprint;
-  std::int64_t partition_bytes = 0;  // of the log's files: what belongs to a partition
+  std::shared_ptr<const storage::CleanerStatus> cleaner;  // null without a data directory
+  std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition
   std::int64_t queue_units = 0;
   std::size_t fetch_sessions = 0;
   std::size_t waiting_for_room = 0;

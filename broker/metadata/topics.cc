@@ -14,6 +14,7 @@
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
 #include "storage/errors.h"
+#include "storage/relocation/relocation_catalog.h"
 
 namespace braid::broker {
 namespace {
@@ -71,7 +72,7 @@ std::optional<TopicOutcome> Topics::name_objection(const std::string& name) cons
     return refused(
         ErrorCode::kInvalidTopicException,
         "A topic name must consist of 1 to 249 ASCII letters, digits, '.', '_' or '-', and must not be '.' or '..'.");
-  if (name == kMetadataTopic)
+  if (name == kMetadataTopic || name == storage::kRelocationTopic)
     return refused(ErrorCode::kInvalidRequest,
                    "Topic '" + name + "' is reserved for the broker and cannot be created.");
   const auto image = metadata_.state().image();

@@ -42,6 +42,7 @@ class ShardDirectory final : public DataDirectory {
   storage::LogStore& store() override { return opened_.store(); }
   storage::FileSystem* files() override { return files_.get(); }
   storage::QueueTags* queue_tags() override { return opened_.commit_log ? &opened_.commit_log->queue_tags() : nullptr; }
+  std::unique_ptr<storage::LayoutSpace> space() override { return storage::space_of(opened_, *files_); }
   storage::PartitionStore* partition_store() override { return opened_.partition.get(); }
   storage::LogFootprint footprint() const override { return opened_.footprint(); }
   std::vector<std::string> findings() const override { return report_.findings; }

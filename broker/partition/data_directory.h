@@ -12,6 +12,7 @@
 #include "storage/layout/open_store.h"
 #include "storage/log_footprint.h"
 #include "storage/log_store.h"
+#include "storage/relocation/layout_space.h"
 
 namespace braid::broker {
 
@@ -26,6 +27,8 @@ class DataDirectory {
   virtual storage::QueueTags* queue_tags() { return nullptr; }
   /// The same store if it has the partition layout, otherwise null.
   virtual storage::PartitionStore* partition_store() { return nullptr; }
+  /// What the cleaner needs of the store. Null for a store in memory.
+  virtual std::unique_ptr<storage::LayoutSpace> space() { return nullptr; }
   /// The lane's.
   virtual storage::LogFootprint footprint() const = 0;
   /// What an operator should know of the opening, one line each.

@@ -104,6 +104,20 @@ storage::FlushSettings flush_settings(const Values& values, const Config& broker
   return flush;
 }
 
+storage::CleaningPolicy cleaning_policy(const Values& values) {
+  const bool deletes = values.list_holds("cleanup.policy", "delete");
+  return {.retention_ms = deletes ? values.integer("retention.ms") : -1,
+          .retention_bytes = deletes ? values.integer("retention.bytes") : -1,
+          .relocate_after_ms = values.integer("commitlog.relocate.after.ms"),
+          .compacts = values.list_holds("cleanup.policy", "compact"),
+          .dirty_ratio_min = parse_number(values.text("min.cleanable.dirty.ratio")).value_or(1),
+          .compaction_lag_ms_min = values.integer("min.compaction.lag.ms"),
+          .compaction_lag_ms_max = values.integer("max.compaction.lag.ms"),
+          .delete_retention_ms = values.integer("delete.retention.ms"),
+          .segment_ms = std::max<std::int64_t>(values.integer("segment.ms"), 1),
+          .segment_bytes = values.own_integer("internal.segment.bytes").value_or(values.integer("segment.bytes"))};
+}
+
 }  // namespace
 
 std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own, const Config& broker) {
@@ -122,6 +136,7 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
                         .index_interval_bytes = values.integer("index.interval.bytes")};
   settings->flush = flush_settings(values, broker);
   settings->durability = storage::durability_of(settings->flush);
+  settings->cleaning = cleaning_policy(values);
   settings->deletes = values.list_holds("cleanup.policy", "delete");
   return settings;
 }

@@ -9,6 +9,7 @@
 #include "broker/config/resource_key.h"
 #include "protocol/records/batch_validation.h"
 #include "protocol/records/recompression.h"
+#include "storage/cleaner/policy.h"
 #include "storage/flush_policy.h"
 
 namespace braid::broker {
@@ -30,6 +31,7 @@ struct TopicSettings {
   std::int32_t in_sync_replicas_min = 1;
   storage::SegmentPolicy segments;
   storage::FlushSettings flush;
+  storage::CleaningPolicy cleaning;
   storage::Durability durability = storage::Durability::kSynced;  // what the high watermark waits for
   bool deletes = true;                                            // cleanup.policy holds delete
 };

@@ -54,6 +54,8 @@ class Broker:
     def __init__(self, overrides=None, arguments=(), descriptors_max=None, environment=None):
         self.directory = tempfile.TemporaryDirectory(prefix="braid-")
         settings = {"listeners": "PLAINTEXT://127.0.0.1:0", "loop.threads": LOOPS, "log.dirs": self.directory.name,
+                    # Test records carry a fixed timestamp of the past, so retention runs only where a test shortens the interval.
+                    "log.initial.task.delay.ms": 1 << 40, "log.retention.check.interval.ms": 1 << 40,
                     "http.listener": "", "storage.layout": LAYOUT, **(overrides or {})}
         command = [PROGRAM, "serve", *arguments]
         for key, value in settings.items():

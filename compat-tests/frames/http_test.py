@@ -202,6 +202,7 @@ class Metrics(unittest.TestCase):
             produce(client, "orders", 9, records=1)
             client.find_coordinator("billing")
             client.commit("billing", "orders", {0: 1})
+            eventually(lambda: "braid_topic_live_bytes{" in get(broker, "/metrics")[1], "the first round of the cleaner")
             served = scrape(broker, "/metrics?detail=partition")
         expected = [f"| `{name}` | {kind} | {', '.join(sorted(served.labels.get(name, ())))} | {served.helps[name]} |"
                     for name, kind in served.types.items()]

@@ -72,6 +72,7 @@ PARTS = {
     "fresh Debian 12": lambda: fresh_root("README commands and .deb on a fresh Debian 12", "bookworm", "test"),
     "fresh Debian 13": lambda: fresh_root("./dev serve and .deb on a fresh Debian 13", "trixie"),
     "power cuts": lambda: random_test("power cuts at every call, failing calls", "storage/store_test", "*StoreCrash*:*StoreFault*"),
+    "cleaner power loss": lambda: random_test("power loss during relocation and compaction", "storage/cleaner_test", "*CleanerFaults*"),
     "random stores": lambda: random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
     "random queues": lambda: random_test("random operations on queues", "storage/commitlog_test", "ConsumeQueueModel*"),
     "damage to stores": lambda: random_test("random damage to stores", "storage/store_test", "StoreDamage*:StoreDerived*"),

@@ -30,11 +30,12 @@ PROGRAMS = {
 # Inside broker/ and storage/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
-    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "coordinator", "api", "api/data",
+    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "cleaner", "coordinator", "api", "api/data",
                "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http",
                "bench/host", "bench/client", "bench/workload", "bench/report", "bench/compare", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
-                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout", "inspect"],
+                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout",
+                "relocation", "compaction", "cleaner", "inspect"],
 }
 # What a box must not reach for in the outside world: protocol/ has no files, sockets or logging; storage has no sockets or logging.
 OUTSIDE = {

@@ -118,7 +118,8 @@ PartitionView CommitLogStore::view(PartitionId partition) const {
 LogFootprint CommitLogStore::footprint() const {
   const LogPosition end = tail_.end();
   const bool is_begun = state_.files().contains(geometry_.file_of(end));
-  const std::int64_t unused_bytes = is_begun ? geometry_.next_file(end).value - end.value : 0;
+  std::int64_t unused_bytes = is_begun ? geometry_.next_file(end).value - end.value : 0;
+  for (const auto& [file, bytes] : skipped_bytes_) unused_bytes += state_.files().contains(file) ? bytes : 0;
   const LogReader::FileBytes reads = reader_.bytes_from_files();
   return {.bytes = static_cast<std::int64_t>(state_.files().size()) * geometry_.file_bytes - unused_bytes,
           .checkpoint = checkpointed_,
@@ -185,7 +186,9 @@ Result<LogPosition> CommitLogStore::trim(PartitionId partition, Offset start) {
   if (start > of->queue.end()) return make_error_code(StorageErrc::offset_out_of_range);
   if (start <= of->start.decided()) return LogPosition{0};
   const std::size_t files = of->slices.living(of->start.decided()).size();
+  const Offset before = of->start.decided();
   TRY(const LogPosition answered, control_.append(about(*of, EntryType::kStartMoved, start)));
+  queue_trim_.trimmed(partition, before, start, answered);
   if (of->slices.living(start).size() < files) dead_files_.look_again();
   return answered;
 }

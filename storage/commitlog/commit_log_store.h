@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "storage/commitlog/maintenance/block_supply.h"
 #include "storage/commitlog/maintenance/dead_files.h"
 #include "storage/commitlog/maintenance/queue_repair.h"
+#include "storage/commitlog/maintenance/queue_trim.h"
 #include "storage/commitlog/maintenance/queue_write_out.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
@@ -103,6 +105,10 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
 
   /// Live log files, for tests and for those who ask where the bytes are.
   const ShardState& state() const { return state_; }
+  const Identity& identity() const { return identity_; }
+  SpaceReserve& space_reserve() { return space_reserve_; }
+  /// Starts a new log file soon, so that the active one can be freed. The closed file stays shorter than file_bytes().
+  void roll();
 
  private:
   CommitLogStore(FileSystem& files, CommitLogOptions options, const Identity& identity, std::unique_ptr<FileLock> lock,
@@ -162,6 +168,8 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   TagBackfill tag_backfill_{state_, queues_, queue_write_out_};
   QueueRepair queue_repair_;
   DeadFiles dead_files_;
+  QueueTrim queue_trim_{queues_, state_};
+  std::map<LogPosition, std::int64_t> skipped_bytes_;  // of the files that were rolled early since the open
   bool is_concurrent_ = false;
   const Chore* running_chore_ = nullptr;       // from next_chore()
   const Chore* running_allocation_ = nullptr;  // from blocks_, on either thread

@@ -1,4 +1,5 @@
 // What a CommitLogStore gives maintenance to do, and in which order.
+#include <algorithm>
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -35,10 +36,16 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   if (allocates && !retry_at_ && blocks_.is_short()) chore = allocation_chore();
   if (!chore) chore = dead_files_.next_chore(freed_may_go(), !may_grow);
   if (!chore) chore = removal_chore();
+  if (!chore) chore = queue_trim_.next_chore(progress_.synced());
   // Dead files wait for it, and on a full disk blocks can be prepared only when they are gone.
   if (!chore && may_grow && dead_files_.needs_checkpoint(freed_may_go())) chore = checkpoint_chore();
   if (!chore && may_grow && allocates) chore = allocation_chore();
-  if (!chore && !progress_.waits_for_space()) chore = space_reserve_.next_chore(footprint().bytes, now_);
+  if (!chore && !progress_.waits_for_space()) {
+    // Prepared blocks count, or on a small disk they would take the space before the reserve has grown.
+    const std::int64_t log_bytes = footprint().bytes;
+    chore =
+        space_reserve_.next_chore(log_bytes + std::min(log_bytes, room_.prepared().value - tail_.end().value), now_);
+  }
   if (!chore && may_grow) chore = slice_map_chore();
   // Under sustained load queue write-out may never pause, and recovery time must stay bounded.
   const bool is_overdue = (tail_.end().value - checkpointed_.value) / 2 >= options_.checkpoint_interval_bytes;
@@ -52,6 +59,15 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   if (!chore && may_grow) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_repair_.rebuild_chore();
   return chore;
+}
+
+void CommitLogStore::roll() {
+  blocks_.roll([this] {
+    std::erase_if(skipped_bytes_, [this](const auto& each) { return !state_.files().contains(each.first); });
+    skipped_bytes_[geometry_.file_of(tail_.end())] = geometry_.next_file(tail_.end()).value - tail_.end().value;
+    state_.apply(appender_.roll(state_.append_time()), {}, {}, progress_.synced());
+    dead_files_.look_again();
+  });
 }
 
 void CommitLogStore::set_concurrent(bool enabled) {

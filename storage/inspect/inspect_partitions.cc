@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "protocol/base/printable.h"
+#include "storage/inspect/inspect_relocated.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/inspect/record_place.h"
@@ -67,20 +68,6 @@ bool was_dropped(FileSystem& shard_files, const Segment& segment) {
   return entries.has_value() && std::ranges::none_of(*entries, needs_it);
 }
 
-void report_partition(const PartitionView& view, const std::string& label, InspectOutput& out) {
-  if (out.format() == InspectFormat::kText)
-    return out.row("partition: " + label + ", topic id " + protocol::to_text(view.topic) + ", log start " +
-                   std::to_string(view.start.value) + ", next offset " + std::to_string(view.end.value));
-  JsonRow row;
-  row.text("step", "partition");
-  row.text("topic", view.name);
-  row.text("topic_id", protocol::to_text(view.topic));
-  row.number("partition", view.queue.value);
-  row.number("start", view.start.value);
-  row.number("end", view.end.value);
-  out.row(row.line());
-}
-
 void report_segment(const SegmentInfo& info, const std::string& path, InspectOutput& out) {
   if (out.format() == InspectFormat::kText)
     return out.row("segment: " + path + ", offsets " + std::to_string(info.base.value) + " to " +
@@ -97,6 +84,20 @@ void report_segment(const SegmentInfo& info, const std::string& path, InspectOut
 }
 
 }  // namespace
+
+void report_partition(const PartitionView& view, const std::string& label, InspectOutput& out) {
+  if (out.format() == InspectFormat::kText)
+    return out.row("partition: " + label + ", topic id " + protocol::to_text(view.topic) + ", log start " +
+                   std::to_string(view.start.value) + ", next offset " + std::to_string(view.end.value));
+  JsonRow row;
+  row.text("step", "partition");
+  row.text("topic", view.name);
+  row.text("topic_id", protocol::to_text(view.topic));
+  row.number("partition", view.queue.value);
+  row.number("start", view.start.value);
+  row.number("end", view.end.value);
+  out.row(row.line());
+}
 
 std::optional<std::string> find_partition_shard(FileSystem& files, std::string_view path) {
   for (const std::string& shard : {path_in(path, "shard-0"), std::string(path)}) {
@@ -123,6 +124,7 @@ void verify_partitions(FileSystem& files, const std::string& shard, InspectOutpu
         if (!findings.empty() && !was_dropped(shard_files, *segment)) report_files(findings, shard, out);
       }
     }
+    verify_relocated(files, shard, out);
     report_totals("checked", store, out);
   });
 }
@@ -147,6 +149,7 @@ void locate_in_segments(const SegmentList& segments, const std::string& shard, O
 
 void locate_in_partitions(FileSystem& files, const std::string& shard, const WhereInspection& options,
                           InspectOutput& out) {
+  if (locate_relocated(files, shard, options, out)) return;
   const std::string label = protocol::printable(options.topic) + "-" + std::to_string(options.partition.value);
   const std::string offset = std::to_string(options.offset.value);
   with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& /*report*/) {

@@ -20,6 +20,8 @@ void verify_partitions(FileSystem& files, const std::string& shard, InspectOutpu
 /// Follows an offset to its segment, batch and record. Never writes.
 void locate_in_partitions(FileSystem& files, const std::string& shard, const WhereInspection& options,
                           InspectOutput& out);
+/// The first step of that.
+void report_partition(const PartitionView& view, const std::string& label, InspectOutput& out);
 /// The last steps of that, for any segments. Their paths are shown below `shard`.
 void locate_in_segments(const SegmentList& segments, const std::string& shard, Offset offset, InspectOutput& out);
 /// Rebuilds all indexes of the shard in the root of `files`, which must not be in use.

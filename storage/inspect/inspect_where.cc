@@ -8,6 +8,7 @@
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/topic_directory.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/inspect/inspect_relocated.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/partition_search.h"
 #include "storage/inspect/read_only_files.h"
@@ -189,7 +190,7 @@ InspectSummary inspect_where(FileSystem& files, std::string_view path, const Whe
     out.finding({.what = "no queue has an offset " + std::to_string(options.offset.value)});
     return out.summary();
   }
-  OffsetTrail(seen, *place, *source, options, out).follow();
+  if (!locate_relocated(seen, place->shard, options, out)) OffsetTrail(seen, *place, *source, options, out).follow();
   return out.summary();
 }
 

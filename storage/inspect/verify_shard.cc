@@ -11,6 +11,7 @@
 #include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/commitlog/recovery/torn_tail.h"
 #include "storage/inspect/checkpoint_reading.h"
+#include "storage/inspect/inspect_relocated.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/log_walk.h"
@@ -198,6 +199,7 @@ InspectSummary verify_shard(FileSystem& files, std::string_view path, InspectFor
   if (!place) return out.summary();
   const auto source = open_log(seen, *place, out);
   if (!source) return out.summary();
+  if (place->is_shard) verify_relocated(seen, place->shard, out);
   ShardVerification(seen, *place, *source, out).run();
   return out.summary();
 }

@@ -35,6 +35,8 @@ class PartitionStore final : public LogStore {
 
   /// Lane.
   LogFootprint footprint() const;
+  /// Lane. False once the partition has been removed.
+  bool contains(PartitionId partition) const { return partitions_.contains(partition); }
   /// Lane. The written segments of a partition, oldest first.
   std::vector<SegmentInfo> segments(PartitionId partition) const;
   /// Lane. The same, to be read on any thread. A trim does not delete their files while the list is held.

@@ -63,6 +63,7 @@ void BlockSupply::watch_growth(protocol::Instant now) {
 }
 
 std::unique_ptr<StoreChore> BlockSupply::next_chore() {
+  if (auto chore = space_chore()) return chore;
   const std::int64_t target = target_bytes();
   if (ahead_bytes() >= target) return nullptr;
   // What is allocated will do.
@@ -110,6 +111,7 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
                          LogPosition{one.end.value + std::max<std::int64_t>(pieces - 1, 0) * options_.piece_bytes});
   auto chore = std::make_unique<AllocateBlocks>(files_, several, one);
   chore->then([this, &done = *chore](bool disk_full) {
+    allocation_failed_ = disk_full;
     if (!disk_full) allocated_ = done.end();
   });
   return chore;

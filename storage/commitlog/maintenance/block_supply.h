@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "protocol/base/clock.h"
@@ -55,6 +57,9 @@ class BlockSupply {
   bool is_short() const { return ahead_bytes() < target_bytes() / 2; }
   /// Null: enough is ahead.
   std::unique_ptr<StoreChore> next_chore();
+  /// Calls `close_file` once the next file has blocks, although the active one is not full. If that is not possible
+  /// now, the request is dropped.
+  void roll(std::function<void()> close_file);
 
   /// Freed files that it would take besides those that it has.
   std::size_t pool_places() const {
@@ -71,6 +76,9 @@ class BlockSupply {
   std::int64_t target_bytes() const;
   std::int64_t ahead_bytes() const;
   BlockPreparation piece(std::int64_t bytes) const;
+  std::unique_ptr<StoreChore> space_chore();
+  std::unique_ptr<StoreChore> roll_chore(LogPosition file);
+  void finish_roll(LogPosition file, LogPosition allocated);
   std::unique_ptr<StoreChore> reuse_chore();
   std::unique_ptr<StoreChore> zero_chore();
   std::unique_ptr<StoreChore> allocate_chore(std::int64_t missing_bytes);
@@ -84,6 +92,9 @@ class BlockSupply {
   std::int64_t appended_bytes_ = 0;  // since the open
   LogPosition allocated_;            // blocks exist up to here, not yet all for the room to give away
   std::vector<LogPosition> pool_;    // freed files that wait to be the log's next
+  bool allocation_failed_ = false;
+  std::optional<LogPosition> rolled_file_;
+  std::function<void()> close_file_;
   // What watch_growth() saw last, and concluded.
   protocol::Instant growth_since_{};
   LogPosition growth_from_;

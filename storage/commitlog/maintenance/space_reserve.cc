@@ -13,6 +13,8 @@ namespace braid::storage {
 namespace {
 
 constexpr const char* kReservePath = "reserve";
+/// A large log reserves up to a 64th of its size, so that the live half of a file can be relocated on a full disk.
+constexpr std::int64_t kRelocationReserveBytesMax = std::int64_t{512} << 20;
 
 Result<void> occupy_space(File& file, std::uint64_t bytes) {
   const auto allocated = file.allocate(0, bytes);
@@ -66,7 +68,8 @@ Result<void> SpaceReserve::release() {
 
 std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, protocol::Instant now) {
   const auto share = static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(log_bytes / 4)));
-  const std::int64_t bytes = std::clamp(share, kSpaceReserveBytesMin, kSpaceReserveBytesMax);
+  const std::int64_t bytes = std::max(std::clamp(share, kSpaceReserveBytesMin, kSpaceReserveBytesMax),
+                                      std::min(share / 16, kRelocationReserveBytesMax));
   const bool is_too_small = share >= kSpaceReserveBytesMin && bytes > size_bytes_;
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
   auto task = std::make_unique<GrowReserve>(files_, bytes);

@@ -21,6 +21,8 @@ class SpaceReserve {
   Result<void> release();
   /// Any thread.
   bool is_released() const { return releases_.load() != restored_releases_.load(); }
+  /// Lane. The space that release() would free.
+  std::int64_t held_bytes() const { return is_released() ? 0 : size_bytes_; }
   /// Lane. A task that restores the file or grows it with the log, or null if none is due.
   std::unique_ptr<StoreChore> next_chore(std::int64_t log_bytes, protocol::Instant now);
 

@@ -61,6 +61,18 @@ class AllocateBlocks final : public StoreChore {
   const BlockPreparation smaller_;
 };
 
+/// Deletes something by calling a function.
+class FreeSpace final : public StoreChore {
+ public:
+  explicit FreeSpace(std::function<Result<void>()> deletion) : deletion_(std::move(deletion)) {}
+  bool frees_space() const override { return true; }
+
+ private:
+  Result<void> work() override { return deletion_(); }
+
+  const std::function<Result<void>()> deletion_;
+};
+
 class ZeroBlocks final : public StoreChore {
  public:
   ZeroBlocks(FileSystem& files, BlockPreparation preparation) : files_(files), preparation_(preparation) {}

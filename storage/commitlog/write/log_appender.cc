@@ -41,6 +41,15 @@ EntryHeader LogAppender::append_batch(EntryHeader header, ByteView batch, bool w
   return header;
 }
 
+EntryHeader LogAppender::roll(std::int64_t append_time) {
+  check(tail_.make_room(kEntryHeaderBytes, progress_.written()).has_value(), "there is memory for a filler");
+  close_file(tail_.end());
+  EntryHeader mark;
+  mark.type = EntryType::kSyncMark;
+  mark.append_time = append_time;
+  return append_control(mark, {});
+}
+
 void LogAppender::place(EntryHeader& header, std::size_t payload_bytes) {
   const std::int64_t payload = static_cast<std::int64_t>(payload_bytes);
   const std::int64_t size = entry_size(payload);

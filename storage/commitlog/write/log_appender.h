@@ -30,6 +30,8 @@ class LogAppender {
   EntryHeader append_control(EntryHeader header, ByteView payload);
   /// A batch as it came; the header's base offset and epoch are stamped into the copy.
   EntryHeader append_batch(EntryHeader header, ByteView batch, bool wants_sync);
+  /// Closes the file with a filler and starts the next with a sync mark, after LogRoom::skip_to_next_file().
+  EntryHeader roll(std::int64_t append_time);
 
  private:
   /// Fills in the entry's size and place.

@@ -63,6 +63,18 @@ void LogRoom::prepared(LogPosition end) {
   if (blocks_suffice(refused_bytes_)) refused_bytes_ = 0;
 }
 
+bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
+  const std::lock_guard lock(mutex_);
+  const LogPosition end{options_.geometry.next_file(end_).value + kSuperblockBytes + kEntryHeaderBytes};
+  const std::int64_t free_bytes = std::min(prepared_end, options_.geometry.next_file(end)).value - end.value;
+  if (prepared_.value - end_.value < kEntryHeaderBytes || free_bytes < reserved_bytes_ + kEntryHeaderBytes)
+    return false;
+  end_ = end;
+  prepared_ = prepared_end;
+  disk_full_ = false;
+  return true;
+}
+
 void LogRoom::disk_full(bool full) {
   const std::lock_guard lock(mutex_);
   disk_full_ = full;

@@ -37,6 +37,9 @@ class LogRoom final : public Room {
   void appended(LogPosition end);
   /// Blocks exist up to here; a file's end means that the next file has none.
   void prepared(LogPosition end);
+  /// Continues after one header in the next file, whose blocks exist up to `prepared_end`. Returns false, and changes
+  /// nothing, if a filler does not fit into this file or the open reservations do not fit into that one.
+  bool skip_to_next_file(LogPosition prepared_end);
   void disk_full(bool full);
   /// So much is kept back from now on for Purpose::kEssential; less where a large batch needs it.
   void keep_back(std::int64_t bytes);

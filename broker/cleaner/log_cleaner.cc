@@ -1,0 +1,102 @@
+#include "broker/cleaner/log_cleaner.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <cerrno>
+#include <chrono>
+#include <utility>
+
+#include "broker/config/value.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/metadata_topic.h"
+
+namespace braid::broker {
+
+LogCleaner::LogCleaner(Shard& shard, MetadataLog& metadata, storage::RelocatingStore& store,
+                       std::function<void()> rewrite_internal)
+    : shard_(shard),
+      metadata_(metadata),
+      store_(store),
+      rewrite_internal_(std::move(rewrite_internal)),
+      cleaner_(store, *this, shard.clock()),
+      thread_([this] {
+        static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
+        cleaner_.run();
+      }) {}
+
+LogCleaner::~LogCleaner() {
+  {
+    const std::lock_guard lock(signals_->mutex);
+    signals_->stopping = true;
+  }
+  signals_->changed.notify_all();
+  thread_.join();
+}
+
+protocol::Result<void> LogCleaner::on_lane(const std::function<void()>& job) {
+  boost::asio::post(shard_.lane().loop(), [this, &job, signals = signals_] {
+    const std::lock_guard lock(signals->mutex);
+    if (signals->stopping) return;
+    job();
+    if (store_.wants_write_out()) shard_.tell_writer_soon();
+    signals->job_done = true;
+    signals->changed.notify_all();
+  });
+  std::unique_lock lock(signals_->mutex);
+  signals_->changed.wait(lock, [this] { return signals_->job_done || signals_->stopping; });
+  if (!std::exchange(signals_->job_done, false)) return storage::file_error(ECANCELED);
+  return protocol::ok();
+}
+
+protocol::Result<void> LogCleaner::pause(std::int64_t duration_ms) {
+  std::unique_lock lock(signals_->mutex);
+  if (duration_ms > 0)
+    signals_->changed.wait_for(lock, std::chrono::milliseconds(duration_ms), [this] { return signals_->stopping; });
+  if (signals_->stopping) return storage::file_error(ECANCELED);
+  return protocol::ok();
+}
+
+void LogCleaner::report(Severity severity, const std::string& message) {
+  if (severity != Severity::kError) {
+    log(severity == Severity::kInfo ? LogLevel::kInfo : LogLevel::kWarning, "cleaner", message);
+  } else if (const auto suppressed = error_rate_.admit(shard_.clock().now())) {
+    log(LogLevel::kError, "cleaner", message, {{"suppressed", std::to_string(*suppressed)}});
+  }
+}
+
+storage::CleanerSettings LogCleaner::settings() {
+  const auto image = metadata_.image();
+  const Config& config = *image->broker;
+  return {.initial_delay_ms = config.integer("log.initial.task.delay.ms"),
+          .retention_interval_ms = config.integer("log.retention.check.interval.ms"),
+          .backoff_ms = config.integer("log.cleaner.backoff.ms"),
+          .grace_ms = config.integer("log.cleaner.grace.ms"),
+          .compaction_enabled = parse_boolean(config.text("log.cleaner.enable")).value_or(true),
+          .key_bytes_max = static_cast<std::size_t>(
+              std::max(config.integer("log.cleaner.dedupe.buffer.size"), storage::kCompactionKeyBytesMin)),
+          .bytes_per_second_max = parse_number(config.text("log.cleaner.io.max.bytes.per.second")).value_or(0)};
+}
+
+std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const storage::PartitionKey& key) {
+  const Partition* const partition = shard_.find(key.topic, key.queue.value);
+  if (partition == nullptr || partition->topic().name == kMetadataTopic || is_internal_topic(partition->topic().name))
+    return std::nullopt;
+  // Without transactions, the last stable offset is the high watermark.
+  return Cleanable{partition->settings().cleaning, partition->high_watermark()};
+}
+
+std::map<std::int64_t, std::int32_t> LogCleaner::last_sequences(const storage::PartitionKey& key) {
+  std::map<std::int64_t, std::int32_t> sequences;
+  if (Partition* const partition = shard_.find(key.topic, key.queue.value))
+    for (const ProducerTable::Listed& each : shard_.producers(*partition).list())
+      sequences[each.producer.value] = each.last_sequence;
+  return sequences;
+}
+
+void LogCleaner::start_moved(const storage::PartitionKey& key) {
+  if (Partition* const partition = shard_.find(key.topic, key.queue.value)) partition->changed();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "broker/logging/log_rate.h"
+#include "broker/metadata/metadata_log.h"
+#include "broker/partition/shard.h"
+#include "storage/cleaner/cleaner.h"
+
+namespace braid::broker {
+
+/// Runs the storage cleaner on a thread of its own and connects it to the broker's topics and configuration. Created,
+/// used and destroyed on the lane's thread; the destructor interrupts the current round.
+class LogCleaner final : private storage::CleanerHost {
+ public:
+  /// The references must outlive this object. The metadata must have been loaded.
+  LogCleaner(Shard& shard, MetadataLog& metadata, storage::RelocatingStore& store,
+             std::function<void()> rewrite_internal);
+  ~LogCleaner() override;
+
+  std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
+
+ private:
+  /// Shared with the posted job, which may still be queued when this object is gone.
+  struct Signals {
+    std::mutex mutex;
+    std::condition_variable changed;
+    bool job_done = false;
+    bool stopping = false;
+  };
+
+  protocol::Result<void> on_lane(const std::function<void()>& job) override;
+  protocol::Result<void> pause(std::int64_t duration_ms) override;
+  void report(Severity severity, const std::string& message) override;
+  storage::CleanerSettings settings() override;
+  std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
+  std::map<std::int64_t, std::int32_t> last_sequences(const storage::PartitionKey& key) override;
+  void start_moved(const storage::PartitionKey& key) override;
+  void rewrite_internal_topics() override { rewrite_internal_(); }
+
+  Shard& shard_;
+  MetadataLog& metadata_;
+  storage::RelocatingStore& store_;
+  const std::function<void()> rewrite_internal_;
+  const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
+  LogRate error_rate_;
+  storage::Cleaner cleaner_;
+  std::thread thread_;
+};
+
+}  // namespace braid::broker

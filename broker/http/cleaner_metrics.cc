@@ -1,0 +1,54 @@
+#include <string>
+
+#include "broker/http/metrics_parts.h"
+#include "storage/cleaner/cleaner.h"
+
+namespace braid::broker {
+namespace {
+
+void add_space(const storage::SpaceReport& space, MetricsDetail detail, MetricFamilies& page) {
+  using Topic = storage::SpaceReport::Topic;
+  const auto by_topic = [&](const char* name, const char* help, std::int64_t Topic::* member) {
+    page.gauge(name, help);
+    for (const auto& [topic, use] : space.topics) page.add(use.*member, {{"topic", topic}});
+  };
+  by_topic("braid_topic_live_bytes", "bytes of a topic's live batches", &Topic::live_bytes);
+  by_topic("braid_topic_dead_bytes", "bytes of a topic's deleted batches in files that it still uses",
+           &Topic::dead_bytes);
+  by_topic("braid_topic_relocated_bytes", "live bytes of a topic in relocated segments", &Topic::relocated_bytes);
+  by_topic("braid_topic_pinned_bytes", "dead bytes in the sealed CommitLog files that a topic keeps alive",
+           &Topic::pinned_bytes);
+  if (detail != MetricsDetail::kPartitions) return;
+  page.gauge("braid_commitlog_file_live_bytes", "live bytes in a CommitLog file");
+  for (const auto& [position, use] : space.files) page.add(use.live_bytes, {{"file", std::to_string(position.value)}});
+  page.gauge("braid_commitlog_file_dead_bytes", "dead bytes in a CommitLog file");
+  for (const auto& [position, use] : space.files)
+    page.add(use.dead_bytes(), {{"file", std::to_string(position.value)}});
+}
+
+}  // namespace
+
+std::int64_t relocated_bytes(const MetricsSnapshot& snapshot) {
+  if (snapshot.cleaner == nullptr) return 0;
+  std::int64_t bytes = 0;
+  for (const auto& [topic, use] : snapshot.cleaner->space.topics) bytes += use.relocated_bytes;
+  return bytes;
+}
+
+void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  if (snapshot.cleaner == nullptr) return;
+  const storage::CleanerCounters& counters = snapshot.cleaner->counters;
+  page.counter("braid_cleaner_rounds_total", "completed rounds of the cleaner").add(counters.rounds);
+  page.counter("braid_cleaner_errors_total", "failed steps of retention, relocation and compaction")
+      .add(counters.errors);
+  page.counter("braid_cleaner_expired_bytes_total", "bytes deleted by retention").add(counters.expired_bytes);
+  page.counter("braid_cleaner_relocated_bytes_total", "bytes written by relocation").add(counters.relocated_bytes);
+  page.counter("braid_cleaner_compactions_total", "completed compaction passes").add(counters.compactions);
+  page.counter("braid_cleaner_compaction_written_bytes_total", "bytes written by compaction")
+      .add(counters.compaction_written_bytes);
+  page.gauge("braid_cleaner_grace_seconds", "time left until retention and compaction apply to all topics")
+      .add(snapshot.cleaner->grace_left_ms / 1000);
+  if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot.cleaner->space, snapshot.detail, page);
+}
+
+}  // namespace braid::broker

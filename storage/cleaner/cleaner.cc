@@ -1,0 +1,216 @@
+#include "storage/cleaner/cleaner.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "storage/cleaner/compaction.h"
+#include "storage/cleaner/limits.h"
+#include "storage/cleaner/relocation.h"
+
+namespace braid::storage {
+namespace {
+
+using Severity = CleanerHost::Severity;
+
+DiskPressure disk_pressure(FileSystem& files) {
+  const auto space = files.space();
+  if (space.has_error() || space->total_bytes == 0) return {};  // some file systems do not say
+  return {.eager = space->available_bytes < space->total_bytes / 100 * (100 - kEagerDiskPercent),
+          .available_bytes = static_cast<std::int64_t>(space->available_bytes)};
+}
+
+}  // namespace
+
+Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Clock& clock)
+    : files_(store.relocated_files().file_system()),
+      host_(host),
+      clock_(clock),
+      started_(clock.now()),
+      started_ms_(clock.wall_now().milliseconds),
+      access_(store, host),
+      retention_(access_) {
+  std::set<TopicId> existing;
+  for (const PartitionId id : store.partitions()) {
+    const PartitionView view = store.view(id);
+    if (!existing.contains(view.topic) && host.cleanable({view.topic, view.queue})) existing.insert(view.topic);
+  }
+  grace_ = GracePeriod::load(files_, existing, started_ms_);
+  save_state();
+}
+
+std::int64_t Cleaner::uptime_ms() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(clock_.now() - started_).count();
+}
+
+// A forward jump of the wall clock must not age old records, and a backward jump must not make new ones look old.
+std::int64_t Cleaner::now_ms() const { return std::min(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds); }
+
+void Cleaner::run() {
+  while (tick().has_value()) {
+    const std::int64_t interval_ms = std::min(settings_.retention_interval_ms, settings_.backoff_ms);
+    if (host_.pause(std::clamp(interval_ms, kCleanerTickMsMin, kCleanerTickMs)).has_error()) break;
+  }
+  if (grace_.reason != GracePeriod::Reason::kNone) save_state();
+}
+
+Result<void> Cleaner::tick() {
+  const std::uint64_t deletions_before = deletions_;
+  const auto look = [this] {
+    settings_ = host_.settings();
+    deletions_ = access_.store().deletions();
+  };
+  TRY_DO(host_.on_lane(look));
+  const std::int64_t at_ms = uptime_ms();
+  const std::int64_t elapsed_ms = at_ms - std::exchange(tick_at_ms_, at_ms);
+  retention_.elapsed(elapsed_ms);
+  advance_grace_period(elapsed_ms);
+
+  const bool disk_full = access_.store().take_disk_full();
+  const std::int64_t next_retention_ms = retention_at_ms_
+                                             ? later_by(*retention_at_ms_, settings_.retention_interval_ms)
+                                             : std::min(settings_.initial_delay_ms, settings_.retention_interval_ms);
+  const Due due{.retention = (disk_full && retention_at_ms_) || at_ms >= next_retention_ms,
+                .compaction = at_ms >= later_by(compaction_at_ms_, settings_.backoff_ms)};
+  if (due.retention) retention_at_ms_ = at_ms;
+  if (due.compaction) compaction_at_ms_ = at_ms;
+  if (!std::exchange(follows_up_, false) && !due.retention && !due.compaction && deletions_ == deletions_before)
+    return protocol::ok();
+  return run_round(due);
+}
+
+// A step that fails does not stop the later ones: on a full disk, they may free the space that it needs.
+Result<void> Cleaner::run_round(Due due) {
+  const DiskPressure pressure = disk_pressure(files_);
+  access_.set_throttle(pressure.eager ? 0 : settings_.bytes_per_second_max);
+  // Before the survey, so that what is appended in between is never taken for dead bytes.
+  TRY_DO(reported(load_shared_files(), "reading the sizes of the CommitLog files"));
+  TRY(Survey survey, access_.survey());
+  TRY_DO(retention_.measure(survey));
+  TRY_DO(announce_grace_period(survey));
+  for (SurveyedPartition& partition : survey) grace_.restrict(partition.entry.key.topic, partition.policy);
+
+  if (due.retention || due.compaction) {
+    const std::int64_t latest_ms = std::max(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds);
+    TRY_DO(reported(retention_.mark_ages(survey, latest_ms), "retention"));
+  }
+  if (due.retention) TRY_DO(reported(retention_.expire(survey, now_ms()), "retention"));
+  if (due.compaction && settings_.compaction_enabled) TRY_DO(compact(survey));
+  TRY_DO(reported(free_shared_files(survey, pressure), "relocation"));
+  TRY_DO(reported(access_.sweep(), "deleting relocated segments"));
+
+  ++access_.counters().rounds;
+  const bool holds = grace_.reason != GracePeriod::Reason::kNone;
+  auto latest = std::make_shared<const CleanerStatus>(CleanerStatus{
+      access_.counters(), report_space(survey, shared_files_), holds ? settings_.grace_ms - grace_.elapsed_ms : 0});
+  return host_.on_lane([&] { status_.swap(latest); });
+}
+
+Result<void> Cleaner::compact(Survey& survey) {
+  const std::int64_t deadline_ms = uptime_ms() + kCompactionRoundMs;
+  for (std::size_t count = 0; count < survey.size(); ++count) {
+    if (uptime_ms() > deadline_ms) {
+      compaction_at_ms_ = -settings_.backoff_ms;  // continues at the next tick
+      break;
+    }
+    SurveyedPartition& partition = survey[next_compacted_++ % survey.size()];
+    if (!partition.policy.compacts) continue;
+    const Result<void> compacted = compact_if_due(access_, partition, settings_.key_bytes_max, now_ms());
+    TRY_DO(access_.contain(compacted, "compaction", partition));
+    if (compacted.has_error()) TRY_DO(reported(access_.sweep(), "deleting relocated segments"));
+  }
+  return protocol::ok();
+}
+
+Result<void> Cleaner::load_shared_files() {
+  const LayoutSpace& layout = access_.store().layout();
+  const std::vector<SharedFile> known = std::exchange(shared_files_, {});
+  std::vector<SharedFile> current;
+  TRY_DO(host_.on_lane([&] { current = layout.shared_files(); }));
+  Result<void> outcome = protocol::ok();
+  for (const SharedFile& file : current) {
+    const auto before = std::ranges::lower_bound(known, file.position, {}, &SharedFile::position);
+    const bool is_known = before != known.end() && before->position == file.position && !before->active;
+    const Result<SharedFile> loaded = file.active ? file : is_known ? *before : layout.load(file);
+    if (loaded.has_value()) {
+      shared_files_.push_back(*loaded);
+    } else if (!is_missing(loaded.error())) {  // a missing one has just been freed
+      outcome = loaded.error();
+    }
+  }
+  return outcome;
+}
+
+Result<void> Cleaner::free_shared_files(Survey& survey, DiskPressure pressure) {
+  RelocatingStore& store = access_.store();
+  TRY_DO(host_.on_lane([&] { pressure.reserve_bytes = store.layout().reserve_bytes(); }));
+  const RelocationPlan plan = plan_relocation(survey, shared_files_, pressure, now_ms());
+  const std::int64_t relocated_before = access_.counters().relocated_bytes;
+  bool catalog_is_bloated = false;
+  const auto request = [&] {
+    if (plan.rolls) store.layout().roll();
+    if (plan.rewrites_internal_topics) host_.rewrite_internal_topics();
+    catalog_is_bloated = store.catalog_is_bloated();
+  };
+  TRY_DO(host_.on_lane(request));
+  if (plan.needs_reserve) TRY_DO(store.layout().release_reserve());
+  TRY_DO(relocate(access_, survey, plan, now_ms()));
+  if (plan.rolls || access_.counters().relocated_bytes > relocated_before) follows_up_ = true;
+  return plan.rewrites_internal_topics || catalog_is_bloated ? rewrite_catalog(access_) : protocol::ok();
+}
+
+Result<void> Cleaner::announce_grace_period(const Survey& survey) {
+  if (grace_.reason == GracePeriod::Reason::kNone || std::exchange(grace_announced_, true)) return protocol::ok();
+  const std::string cause = grace_.reason == GracePeriod::Reason::kUpgrade
+                                ? "retention and compaction have never run on this data directory; they"
+                                : "the clock is more than a day ahead of the last run; retention.ms and compaction";
+  host_.report(Severity::kWarning, cause + " are on hold for existing topics for another " +
+                                       std::to_string((settings_.grace_ms - grace_.elapsed_ms + 59'999) / 60'000) +
+                                       " minutes. Set log.cleaner.grace.ms=0 to end the grace period now");
+  std::set<TopicId> announced;
+  for (const SurveyedPartition& partition : survey) {
+    const TopicId& topic = partition.entry.key.topic;
+    if (!grace_.topics.contains(topic) || announced.contains(topic) || partition.spans.empty()) continue;
+    const bool expires = retention_.would_expire(partition, later_by(now_ms(), settings_.grace_ms - grace_.elapsed_ms));
+    TRY_DO(host_.pause(0));  // a shutdown also makes the read fail
+    if (!expires && !partition.policy.compacts) continue;
+    announced.insert(topic);
+    const std::string setting = expires ? "retention.ms=" + std::to_string(partition.policy.retention_ms) +
+                                              ", retention.bytes=" + std::to_string(partition.policy.retention_bytes)
+                                        : "cleanup.policy=compact";
+    host_.report(Severity::kWarning,
+                 "topic " + partition.topic_name + " will lose records when the grace period ends (" + setting + ")");
+  }
+  return protocol::ok();
+}
+
+void Cleaner::advance_grace_period(std::int64_t elapsed_ms) {
+  if (grace_.reason != GracePeriod::Reason::kNone) {
+    grace_.elapsed_ms += elapsed_ms;
+    if (grace_.elapsed_ms >= settings_.grace_ms) {
+      grace_ = {};
+      follows_up_ = true;
+      save_state();
+      host_.report(Severity::kInfo, "the grace period has ended: retention and compaction apply to all topics");
+    }
+  }
+  if (tick_at_ms_ - saved_at_ms_ >= kCleanerStateIntervalMs) save_state();
+}
+
+// If this fails, the worst outcome is another grace period after a restart.
+void Cleaner::save_state() {
+  saved_at_ms_ = tick_at_ms_;
+  if (const auto saved = grace_.save(files_, now_ms()); saved.has_error())
+    host_.report(Severity::kWarning, "cannot write " + std::string(kCleanerStatePath) + ": " + saved.error().message());
+}
+
+Result<void> Cleaner::reported(const Result<void>& outcome, std::string_view activity) {
+  if (outcome.has_value() || is_shutdown(outcome.error())) return outcome;
+  ++access_.counters().errors;
+  host_.report(Severity::kError, std::string(activity) + " failed and will be retried: " + outcome.error().message());
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

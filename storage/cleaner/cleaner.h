@@ -1,0 +1,81 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "protocol/base/clock.h"
+#include "storage/cleaner/grace_period.h"
+#include "storage/cleaner/relocation_plan.h"
+#include "storage/cleaner/retention.h"
+#include "storage/cleaner/space_report.h"
+#include "storage/cleaner/store_access.h"
+
+namespace braid::storage {
+
+/// The state after the latest round.
+struct CleanerStatus {
+  CleanerCounters counters;
+  SpaceReport space;
+  std::int64_t grace_left_ms = 0;
+};
+
+/// Frees disk space in rounds of retention, relocation and compaction. See docs/retention.md.
+class Cleaner {
+ public:
+  /// Runs on the lane before the broker serves, and waits for the disk. The arguments must outlive this object.
+  Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Clock& clock);
+
+  /// The cleaner's thread: calls tick() until the host shuts down.
+  void run();
+  /// Runs a round if one is due. Errors are reported to the host and retried later; only shutdown is returned.
+  Result<void> tick();
+  /// On the lane.
+  std::shared_ptr<const CleanerStatus> status() const { return status_; }
+
+ private:
+  struct Due {
+    bool retention = false;
+    bool compaction = false;
+  };
+
+  std::int64_t uptime_ms() const;
+  std::int64_t now_ms() const;
+  Result<void> run_round(Due due);
+  Result<void> compact(Survey& survey);
+  Result<void> free_shared_files(Survey& survey, DiskPressure pressure);
+  Result<void> load_shared_files();
+  Result<void> announce_grace_period(const Survey& survey);
+  void advance_grace_period(std::int64_t elapsed_ms);
+  void save_state();
+  Result<void> reported(const Result<void>& outcome, std::string_view activity);
+
+  FileSystem& files_;
+  CleanerHost& host_;
+  const protocol::Clock& clock_;
+  const protocol::Instant started_;
+  const std::int64_t started_ms_;
+
+  // Owned by the cleaner's thread. Times are uptime.
+  StoreAccess access_;
+  Retention retention_;
+  GracePeriod grace_;
+  CleanerSettings settings_;
+  std::vector<SharedFile> shared_files_;
+  std::optional<std::int64_t> retention_at_ms_;
+  std::int64_t compaction_at_ms_ = 0;
+  std::int64_t tick_at_ms_ = 0;
+  std::int64_t saved_at_ms_ = 0;
+  std::uint64_t deletions_ = 0;
+  std::size_t next_compacted_ = 0;
+  bool follows_up_ = true;  // the last round left work for the next tick
+  bool grace_announced_ = false;
+
+  // Owned by the lane.
+  std::shared_ptr<const CleanerStatus> status_ = std::make_shared<CleanerStatus>();
+};
+
+}  // namespace braid::storage

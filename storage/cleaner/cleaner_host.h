@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "protocol/base/result.h"
+#include "storage/cleaner/policy.h"
+#include "storage/relocation/relocated_files.h"
+#include "storage/types.h"
+
+namespace braid::storage {
+
+/// What the cleaner needs from the broker. The cleaner is sequential code on a thread of its own; it reaches partition
+/// state only through on_lane(). Tests run it on one thread with a host that calls jobs directly.
+class CleanerHost {
+ public:
+  virtual ~CleanerHost() = default;
+
+  // -- On the cleaner's thread.
+
+  /// Runs the job on the lane and waits for it. This and pause() fail with operation_canceled during shutdown.
+  virtual protocol::Result<void> on_lane(const std::function<void()>& job) = 0;
+  virtual protocol::Result<void> pause(std::int64_t duration_ms) = 0;
+  enum class Severity : std::uint8_t { kInfo, kWarning, kError };
+  virtual void report(Severity severity, const std::string& message) = 0;
+
+  // -- On the lane.
+
+  virtual CleanerSettings settings() = 0;
+  struct Cleanable {
+    CleaningPolicy policy;
+    Offset stable_end;  // the last stable offset: nothing at or above it is deleted, moved or compacted
+  };
+  /// Nothing for an internal partition, which the cleaner never changes.
+  virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
+  /// The last sequence number of each active producer, by producer id.
+  virtual std::map<std::int64_t, std::int32_t> last_sequences(const PartitionKey& key) = 0;
+  /// Retention has moved the partition's log start, durably.
+  virtual void start_moved(const PartitionKey& key) = 0;
+  /// Asks the internal topics to append their live records again, because they pin an old file.
+  virtual void rewrite_internal_topics() = 0;
+};
+
+}  // namespace braid::storage

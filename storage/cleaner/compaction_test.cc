@@ -1,0 +1,153 @@
+#include <gtest/gtest.h>
+
+#include "storage/compaction/compactor.h"
+#include "storage/env/split_mix.h"
+#include "storage/testing/cleaned_store.h"
+
+namespace braid::storage {
+namespace {
+namespace compaction_test {
+
+using protocol::Codec;
+
+constexpr CleaningPolicy kEager{
+    .compacts = true, .dirty_ratio_min = 0, .delete_retention_ms = 1000, .segment_ms = 1, .segment_bytes = 4000};
+
+class Compaction : public CleanedStoreTest {
+ protected:
+  CleaningPolicy& policy() { return world.policies[CleanedStore::topic_id(1)]; }
+  void append_random(int batches, std::uint64_t keys) {
+    for (int batch = 0; batch < batches; ++batch) {
+      std::vector<KeyValue> records;
+      for (int i = 0; i < 8; ++i) {
+        records.push_back({std::to_string(random_.next() % keys), {}, world.wall_ms - i});
+        if (random_.next() % 5 != 0) records.back().value = std::to_string(random_.next());
+      }
+      world.append(1, records, {.codec = static_cast<Codec>(batch % (protocol::kCodecLast + 1))});
+    }
+  }
+
+ private:
+  SplitMix random_{19};
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, Compaction, testing::ValuesIn(kTestLayouts), layout_test_name);
+
+TEST_P(Compaction, KeepsTheLatestRecordOfEachKeyInEveryCodecAndTombstonesUntilTheirHorizon) {
+  world.create(1, kEager);
+  append_random(40, 100);
+  world.clean(10);
+  expect_contents(1, world.latest(1, true));
+  restart();
+  world.clean(999);
+  expect_contents(1, world.latest(1, true));
+  world.clean(1);
+  expect_contents(1, world.latest(1, false));
+  world.clean(5000);
+  EXPECT_EQ(world.counters().compactions, 1) << "a clean partition is left alone";
+  for (Offset from{0}; from < world.view(1).end; ++from.value)
+    EXPECT_GT(protocol::RecordBatch(world.fetch(1, from).value().batches.at(0)).next_offset(), from.value);
+}
+
+TEST_P(Compaction, TakesSeveralPassesWhenEvenOneBatchHasMoreKeysThanFit) {
+  world.cleaner_settings.key_bytes_max = 500;
+  world.create(1, kEager);
+  append_random(15, 40);
+  world.clean(10);
+  expect_contents(1, world.latest(1, true));
+  EXPECT_GT(world.counters().compactions, 15);
+  world.clean(1000);
+  expect_contents(1, world.latest(1, false));
+}
+
+TEST_P(Compaction, WaitsForSegmentMsDirtyRatioOrMaximumLag) {
+  world.create(1, {{.compacts = true, .compaction_lag_ms_max = 5000, .segment_ms = 1000}});
+  fill(1, 20, 10);
+  world.clean(999);
+  EXPECT_EQ(world.consume(1).size(), 20U);
+  world.clean(1);
+  EXPECT_EQ(world.consume(1).size(), 10U);
+  fill(1, 9, 10);
+  world.clean(4999);
+  EXPECT_EQ(world.consume(1).size(), 19U);
+  world.clean(1);
+  expect_contents(1, world.latest(1, true));
+}
+
+TEST_P(Compaction, LeavesRecordsWithinTheMinimumLagOrAboveTheLastStableOffset) {
+  world.create(1, kEager);
+  policy().compaction_lag_ms_min = 55;
+  fill(1, 20, 10, 10);
+  world.clean();
+  expect_contents(1, world.appended_from(1, 5));
+  world.stable_end = Offset{17};
+  world.clean(1000);
+  expect_contents(1, world.appended_from(1, 7));
+}
+
+TEST_P(Compaction, KeepsTheLastBatchOfAnActiveProducerAndOfTheLogWithoutRecords) {
+  world.create(1, kEager);
+  for (const int producer : {5, 6})
+    world.append(1, {{"k", "a"}, {"k", "b"}},
+                 {.codec = Codec::kLz4, .producer_id = producer, .producer_epoch = 0, .base_sequence = 3});
+  world.append(1, {{"k", std::nullopt}});
+  world.producers = {{6, 4}};
+  world.clean(1000, 2);
+  expect_contents(1, {});
+  const ReadBatches read = world.fetch(1, Offset{0}).value();
+  ASSERT_EQ(read.batches.size(), 2U);
+  EXPECT_EQ(protocol::RecordBatch(read.batches[0]).producer_id(), 6);
+  EXPECT_EQ(protocol::RecordBatch(read.batches[0]).last_sequence(), 4);
+}
+
+TEST_P(Compaction, CombinesWithRetentionAndSurvivesAChangeOfPolicy) {
+  world.create(1, kEager);
+  fill(1, 20, 1000, 10);
+  world.clean();
+  policy().retention_ms = 70;
+  world.clean();
+  expect_contents(1, world.appended_from(1, 13));
+  policy() = {};
+  fill(1, 20, 1000);
+  restart();
+  world.clean(10);
+  expect_contents(1, world.appended_from(1, 13));
+}
+
+TEST_P(Compaction, DeleteRecordsOrDeleteTopicAtAnyMomentWins) {
+  for (int topic = 1; topic <= 60; ++topic) {
+    const bool deletes_topic = topic % 2 == 0;
+    world.create(topic, kEager);
+    fill(topic, 14, 500);
+    int jobs = 0;
+    world.between_jobs = [&] {
+      if (jobs++ != topic / 2) return;
+      EXPECT_TRUE((deletes_topic ? world.store->remove(world.id(topic)) : world.store->trim(world.id(topic), Offset{6}))
+                      .has_value());
+    };
+    world.clean(10, 6);
+    if (deletes_topic) continue;
+    expect_contents(topic, world.appended_from(topic, 6));
+    ASSERT_TRUE(world.store->remove(world.id(topic)).has_value());
+  }
+  EXPECT_EQ(world.messages, "");
+  EXPECT_TRUE(disk.list(kRelocatedDirectory).value().empty());
+}
+
+TEST(Compactor, KeepsAnOversizedBatchAndNeverAgesTombstonesAfterIt) {
+  protocol::Compressor compressor;
+  const std::string large(5000, 'v');
+  const protocol::NewRecord value{.key = protocol::as_bytes("k"), .value = protocol::as_bytes(large)};
+  const protocol::NewRecord tombstone{.key = value.key};
+  const std::vector<Bytes> batches{
+      protocol::build_batch({.codec = Codec::kZstd}, {&value, 1}, compressor, 9000).value(),
+      protocol::build_batch({.base_offset = 1}, {&tombstone, 1}, compressor, 9000).value()};
+  Compactor compactor({.key_bytes_max = 1000, .content_bytes_max = 1000});
+  for (const Bytes& batch : batches) EXPECT_TRUE(compactor.scan(protocol::RecordBatch(batch)).has_value());
+  for (const Bytes& batch : batches)
+    EXPECT_EQ(compactor.filter(protocol::RecordBatch(batch), false).value().data(), batch.data());
+  EXPECT_FALSE(compactor.next_horizon_ms());
+}
+
+}  // namespace compaction_test
+}  // namespace
+}  // namespace braid::storage

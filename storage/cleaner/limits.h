@@ -1,0 +1,62 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::storage {
+
+/// How often the cleaner checks whether a round is due. Shorter configured intervals shorten it down to the minimum.
+inline constexpr std::int64_t kCleanerTickMs = 1000;
+inline constexpr std::int64_t kCleanerTickMsMin = 50;
+
+/// The cleaner polls for an fsync or for space in the log at this interval, for a minute at most.
+inline constexpr std::int64_t kCleanerPollMs = 2;
+inline constexpr int kCleanerPollsMax = 30'000;
+
+/// Partitions that one job on the lane surveys or changes: well below a millisecond.
+inline constexpr std::size_t kCleanedPerLaneJob = 128;
+
+/// Size of the cleaner's reads. The first of a scan is small because many scans need only a batch or two.
+inline constexpr std::size_t kCleanerReadBytesMin = std::size_t{4} << 10;
+inline constexpr std::size_t kCleanerReadBytesMax = std::size_t{1} << 20;
+
+/// Cutting inside a file means reading its batches. These reads average at most 8 MiB/s, in bursts of 256 MiB. Beyond
+/// that, retention deletes a file at a time, and at such a rate files expire quickly.
+inline constexpr std::int64_t kScanBytesPerMs = std::int64_t{8} << 10;
+inline constexpr std::int64_t kScanBytesMax = std::int64_t{256} << 20;
+
+/// Relocation commits after this many partitions or bytes, which bounds the work that a crash or an error wastes.
+inline constexpr std::size_t kRelocatedPerCommit = 2048;
+inline constexpr std::int64_t kRelocatedBytesPerCommit = std::int64_t{256} << 20;
+/// A round plans no further files once it has this much to move, so that retention is not starved.
+inline constexpr std::int64_t kRelocatedBytesPerRound = std::int64_t{2} << 30;
+/// With more partitions in one commit, one sync of the file system replaces the fsyncs of each.
+inline constexpr std::size_t kRelocatedSyncedSinglyMax = 32;
+
+/// The least memory for keys, whatever is configured: each pass rewrites the partition.
+inline constexpr std::int64_t kCompactionKeyBytesMin = std::int64_t{64} << 10;
+
+/// A round starts no further compaction after this long, so that retention is not starved.
+inline constexpr std::int64_t kCompactionRoundMs = 10'000;
+
+/// Above this disk usage the cleaner relocates sooner and ignores its throttle.
+inline constexpr std::uint64_t kEagerDiskPercent = 80;
+
+/// What a partition's directory, indexes and partial blocks take in addition to the relocated batches, and what the
+/// CommitLog needs to record a relocation and to free a file.
+inline constexpr std::int64_t kRelocationBytesPerPartition = std::int64_t{8} << 10;
+inline constexpr std::int64_t kRelocationSlackBytes = std::int64_t{2} << 20;
+
+/// The active CommitLog file is rolled early only to free at least this much: on a nearly full disk, and otherwise.
+inline constexpr std::int64_t kUrgentRollBytesMin = std::int64_t{1} << 20;
+inline constexpr std::int64_t kIdleRollBytesMin = std::int64_t{16} << 20;
+
+/// Timestamps up to this far in the future are ordinary clock skew and are taken as they are.
+inline constexpr std::int64_t kClockSkewMs = 10'000;
+/// A wall clock that is this far ahead of the last run at startup is not trusted at once.
+inline constexpr std::int64_t kClockJumpMs = std::int64_t{24} * 60 * 60 * 1000;
+/// How often the time of the last run is saved.
+inline constexpr std::int64_t kCleanerStateIntervalMs = std::int64_t{10} * 60 * 1000;
+inline constexpr std::uint64_t kCleanerStateBytesMax = std::uint64_t{64} << 20;
+
+}  // namespace braid::storage

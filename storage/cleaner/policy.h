@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::storage {
+
+/// A topic's cleaning settings. The defaults keep everything where it is. A negative limit is no limit.
+struct CleaningPolicy {
+  std::int64_t retention_ms = -1;
+  std::int64_t retention_bytes = -1;
+  std::int64_t relocate_after_ms = -1;
+
+  bool compacts = false;
+  double dirty_ratio_min = 0.5;
+  std::int64_t compaction_lag_ms_min = 0;
+  std::int64_t compaction_lag_ms_max = INT64_MAX;
+  std::int64_t delete_retention_ms = 0;
+
+  std::int64_t segment_ms = INT64_MAX;
+  std::int64_t segment_bytes = INT32_MAX;
+
+  bool operator==(const CleaningPolicy&) const = default;
+};
+
+/// The broker's cleaning settings.
+struct CleanerSettings {
+  std::int64_t initial_delay_ms = 0;       // before the first retention check
+  std::int64_t retention_interval_ms = 0;  // between retention checks
+  std::int64_t backoff_ms = 0;             // between compaction checks
+  std::int64_t grace_ms = 0;
+  bool compaction_enabled = true;
+  std::size_t key_bytes_max = std::size_t{128} << 20;
+  double bytes_per_second_max = 0;  // of relocation and compaction; 0: no limit
+};
+
+/// `time_ms + duration_ms` without overflow. The duration must not be negative.
+constexpr std::int64_t later_by(std::int64_t time_ms, std::int64_t duration_ms) {
+  return time_ms > INT64_MAX - duration_ms ? INT64_MAX : time_ms + duration_ms;
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,145 @@
+#include "storage/cleaner/relocation_plan.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "storage/cleaner/limits.h"
+
+namespace braid::storage {
+namespace {
+
+using Boundaries = std::map<std::size_t, Offset>;
+
+struct FileUse {
+  const SharedFile* file = nullptr;
+  std::int64_t user_bytes = 0;
+  std::int64_t internal_bytes = 0;
+  Boundaries pins = {};  // the spans that will not expire soon
+
+  std::int64_t live_bytes() const { return user_bytes + internal_bytes; }
+};
+using FileUses = std::map<LogPosition, FileUse>;
+
+/// "Soon" is within as long again as the file has existed. Where all topics have one retention, a file with expired
+/// records is older than that retention, so the rest always expires soon and nothing moves.
+bool expires_soon_by_time(const SurveyedPartition& partition, const Span& span, const SharedFile& file,
+                          std::int64_t now_ms) {
+  if (partition.policy.retention_ms < 0) return false;
+  const std::int64_t from_ms = std::min(partition.age_from_ms(span.end, span.timestamp_max), now_ms);
+  const std::int64_t file_age_ms = std::max<std::int64_t>(now_ms - file.created_ms, 0);
+  return later_by(from_ms, partition.policy.retention_ms) <= now_ms + file_age_ms + kCleanerTickMs;
+}
+
+/// The partition is still being written and has at least half of its limit from this span on.
+bool expires_soon_by_size(const SurveyedPartition& partition, std::int64_t bytes_from_span, LogPosition recent_file) {
+  const std::int64_t limit = partition.policy.retention_bytes;
+  return limit >= 0 && partition.spans.back().log_file >= recent_file && 2 * bytes_from_span >= limit;
+}
+
+FileUses measure_files(const Survey& survey, std::span<const SharedFile> files) {
+  FileUses uses;
+  for (const SharedFile& file : files) uses[file.position].file = &file;
+  for (const SurveyedPartition& partition : survey) {
+    for (const Span& span : partition.spans) {
+      const auto use = span.log_file ? uses.find(*span.log_file) : uses.end();
+      if (use == uses.end()) continue;
+      (partition.internal ? use->second.internal_bytes : use->second.user_bytes) += span.bytes + span.framing_bytes;
+    }
+  }
+  return uses;
+}
+
+void find_pins(const Survey& survey, LogPosition recent_file, std::int64_t now_ms, FileUses& sparse) {
+  for (std::size_t index = 0; index < survey.size(); ++index) {
+    const SurveyedPartition& partition = survey[index];
+    if (partition.internal) continue;
+    std::int64_t bytes_from_span = partition.live_bytes();
+    for (const Span& span : partition.spans) {
+      const auto use = span.log_file ? sparse.find(*span.log_file) : sparse.end();
+      if (use != sparse.end() && span.end <= partition.stable_end &&
+          !expires_soon_by_time(partition, span, *use->second.file, now_ms) &&
+          !expires_soon_by_size(partition, bytes_from_span, recent_file))
+        use->second.pins[index] = span.end;
+      bytes_from_span -= span.bytes;
+    }
+  }
+}
+
+/// Only a prefix of a partition can move, so this includes its records in older files.
+std::int64_t bytes_to_move(const Survey& survey, const Boundaries& wanted, const Boundaries& planned) {
+  std::int64_t bytes = 0;
+  for (const auto& [index, boundary] : wanted) {
+    const auto earlier = planned.find(index);
+    const Offset from = earlier != planned.end() ? earlier->second : survey[index].entry.boundary;
+    const std::vector<Span>& spans = survey[index].spans;
+    for (auto span = std::ranges::upper_bound(spans, from, {}, &Span::end);
+         span != spans.end() && span->end <= boundary; ++span)
+      bytes += span->bytes;
+  }
+  return bytes;
+}
+
+std::int64_t space_for(std::int64_t moved_bytes, const Boundaries& moved) {
+  return moved_bytes + static_cast<std::int64_t>(moved.size()) * kRelocationBytesPerPartition;
+}
+
+void raise_boundaries(Boundaries& boundaries, const Boundaries& to) {
+  for (const auto& [index, boundary] : to) boundaries[index] = std::max(boundaries[index], boundary);
+}
+
+bool should_roll(const FileUse& active, DiskPressure pressure) {
+  const std::int64_t dead_bytes = active.file->bytes - active.live_bytes();
+  if (dead_bytes >= std::max({kUrgentRollBytesMin, pressure.available_bytes / 2, active.file->bytes / 4})) return true;
+  return active.user_bytes == 0 && dead_bytes >= std::max(kIdleRollBytesMin, 8 * active.internal_bytes);
+}
+
+}  // namespace
+
+RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
+                               std::int64_t now_ms) {
+  RelocationPlan plan;
+  if (files.empty()) return plan;
+  const auto pays = [&](std::int64_t moved_bytes, std::int64_t freed_bytes) {
+    return moved_bytes < (pressure.eager ? freed_bytes / 4 * 3 : freed_bytes / 2);
+  };
+  const auto fits = [&](std::int64_t bytes, const Boundaries& moved) {
+    return space_for(bytes, moved) <= pressure.available_bytes + pressure.reserve_bytes;
+  };
+  FileUses sparse = measure_files(survey, files);
+  plan.rolls = files.back().active && should_roll(sparse.rbegin()->second, pressure);
+  std::int64_t internal_bytes = 0;
+  for (const auto& [position, use] : sparse) internal_bytes += use.internal_bytes;
+  std::erase_if(sparse, [&](const auto& each) {
+    return each.second.file->active || !pays(each.second.live_bytes(), each.second.file->bytes);
+  });
+  find_pins(survey, files[files.size() - std::min<std::size_t>(files.size(), 2)].position, now_ms, sparse);
+
+  // A move that does not pay for one file may pay for several together.
+  Boundaries postponed;
+  std::int64_t planned_bytes = 0;
+  std::int64_t postponed_bytes = 0;
+  std::int64_t internally_pinned_bytes = 0;
+  for (const auto& [position, use] : sparse) {
+    if (use.user_bytes == 0 && use.internal_bytes > 0) internally_pinned_bytes += use.file->bytes;
+    const std::int64_t bytes = bytes_to_move(survey, use.pins, plan.boundaries);
+    // What does not fit waits for the next round, when other files have been freed.
+    if (planned_bytes > kRelocatedBytesPerRound || !fits(planned_bytes + bytes, use.pins)) continue;
+    if (pays(bytes, use.file->bytes)) {
+      planned_bytes += bytes;
+      raise_boundaries(plan.boundaries, use.pins);
+    } else {
+      raise_boundaries(postponed, use.pins);
+      postponed_bytes += use.file->bytes;
+    }
+  }
+  if (plan.boundaries.empty()) {
+    planned_bytes = bytes_to_move(survey, postponed, {});
+    if (pays(planned_bytes, postponed_bytes) && fits(planned_bytes, postponed)) plan.boundaries = postponed;
+  }
+  plan.needs_reserve = !plan.boundaries.empty() &&
+                       space_for(planned_bytes, plan.boundaries) + kRelocationSlackBytes > pressure.available_bytes;
+  plan.rewrites_internal_topics = pays(internal_bytes, internally_pinned_bytes);
+  return plan;
+}
+
+}  // namespace braid::storage

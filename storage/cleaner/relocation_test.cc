@@ -1,0 +1,136 @@
+#include <gtest/gtest.h>
+
+#include "protocol/testing/document_example.h"
+#include "storage/testing/cleaned_store.h"
+
+namespace braid::storage {
+namespace {
+namespace relocation_test {
+
+constexpr std::int64_t kFileBytes = 128 * 1024;
+
+class Relocation : public CleanedStoreTest {
+ protected:
+  /// Topic 1 gets 95 % of the bytes and topic 2 the rest, with a round of the cleaner each second.
+  void run_mixed_load(const CleaningPolicy& first, const CleaningPolicy& second) {
+    world.create(1, first);
+    world.create(2, second);
+    for (int i = 0; i < 100; ++i) {
+      fill(1, 2, 9500);
+      fill(2, 1, 930);
+      world.clean(1000);
+    }
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Layouts, Relocation, testing::Values(Layout::kCommitLog), layout_test_name);
+
+TEST_P(Relocation, ATrickleOfPermanentRecordsPinsNoFilesAndMovesOnce) {
+  run_mixed_load({.retention_ms = 3000}, {});
+  expect_contents(2, world.appended[2]);
+  EXPECT_LE(world.counters().relocated_bytes, world.view(2).size_bytes);
+  EXPECT_LE(used_bytes(), 2 * (world.view(1).size_bytes + world.view(2).size_bytes) + 3 * kFileBytes);
+
+  for (const char* const derived : {"checkpoint", "consumequeue"}) ASSERT_TRUE(remove_tree(disk, derived).has_value());
+  restart();
+  world.clean();
+  expect_contents(2, world.appended[2]);
+  ASSERT_TRUE(world.store->remove(world.id(2)).has_value());
+  world.clean();
+  EXPECT_TRUE(disk.list(kRelocatedDirectory).value().empty());
+}
+
+TEST_P(Relocation, NothingMovesWithOneRetentionTime) {
+  run_mixed_load({.retention_ms = 3000}, {.retention_ms = 3000});
+  EXPECT_EQ(world.counters().relocated_bytes, 0);
+  EXPECT_LE(used_bytes(), 5 * kFileBytes);
+}
+
+TEST_P(Relocation, NothingMovesWhenSizeLimitsExpireTogether) {
+  run_mixed_load({.retention_bytes = 190'000}, {.retention_bytes = 10'000});
+  EXPECT_EQ(world.counters().relocated_bytes, 0);
+}
+
+TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
+  world.create(1, {{.relocate_after_ms = 100, .segment_bytes = 8000}});
+  fill(1, 20, 1000, 10);
+  ASSERT_TRUE(world.store->start_epoch(world.id(1), LeaderEpoch{3}).has_value());
+  fill(1, 20, 1000, 10);
+  world.clean();
+  EXPECT_EQ(world.store->entry(world.id(1)).boundary.value, 31);
+  restart();
+  const auto epochs = world.view(1).epochs;
+  ASSERT_GE(epochs.size(), 2U);
+  EXPECT_EQ(epochs[0], (EpochStart{LeaderEpoch{0}, Offset{0}}));
+  EXPECT_EQ(epochs[1], (EpochStart{LeaderEpoch{3}, Offset{20}}));
+  for (const auto& [offset, record] : world.appended[1]) {
+    const Offset from = world.store->find_time(world.id(1), record.timestamp);
+    EXPECT_TRUE(world.decode(world.fetch(1, from, record.timestamp).value()).contains(offset)) << offset;
+  }
+  EXPECT_EQ(world.store->truncate(world.id(1), Offset{30}).error(), make_error_code(StorageErrc::offset_out_of_range));
+  for (const int start : {3, 10, 31, 35, 36}) {
+    world.policies[CleanedStore::topic_id(1)] = {.retention_ms = 400 - 10 * start};
+    world.clean();
+    expect_contents(1, world.appended_from(1, start));
+    EXPECT_EQ(world.fetch(1, Offset{start - 1}).error(), make_error_code(StorageErrc::offset_out_of_range));
+  }
+}
+
+TEST_P(Relocation, IsThrottled) {
+  world.cleaner_settings.bytes_per_second_max = 20'000;
+  world.create(1, {{.relocate_after_ms = 0}});
+  fill(1, 10, 5000);
+  world.clean();
+  EXPECT_GE(world.paused_ms, 5000) << "50 kB read and 50 kB written";
+}
+
+TEST_P(Relocation, AMissingCatalogRefusesTheStart) {
+  world.create(1, {{.relocate_after_ms = 0}});
+  fill(1, 3, 10);
+  world.clean();
+  ASSERT_TRUE(world.store->remove(*world.store->catalog_partition()).has_value());
+  world.settle();
+  EXPECT_EQ(world.open().error(), make_error_code(StorageErrc::corrupt));
+}
+
+TEST_P(Relocation, AFullDiskWithOnlyTheActiveFileHeals) {
+  MemoryFileSystem small({.capacity_bytes = 24 << 20});
+  CleanedStore full(small, GetParam());
+  full.commit_log_options = {};
+  full.commit_log_options.new_store = small_store_options().new_store;
+  full.commit_log_options.new_store.file_bytes = 1 << 30;
+  ASSERT_TRUE(full.open().has_value());
+  full.create(1, {{.retention_ms = 1000}});
+  full.create(2, CleaningPolicy{});
+  for (int cycle = 0; cycle < 2; ++cycle) {
+    int batches = 0;
+    while (full.append(1, {{"k", std::string(500'000, 'v')}}) && full.append(2, {{"k", std::string(20'000, 'v')}}))
+      ++batches;
+    EXPECT_GT(batches, 25) << full.messages;
+    full.clean(2000, 6);
+  }
+  EXPECT_EQ(full.consume(2), full.appended[2]);
+}
+
+TEST(RelocationEntry, MatchesTheDocumentAndRejectsEveryTruncation) {
+  const RelocationEntry entry{.key = {CleanedStore::topic_id(1), QueueId{2}},
+                              .start = Offset{5},
+                              .boundary = Offset{5},
+                              .age_mark = {Offset{9}, 1000},
+                              .epochs = {{LeaderEpoch{0}, Offset{5}}}};
+  Bytes documented;
+  for (const auto& line : protocol::hex_examples("docs/formats/relocation.md", "catalog-entry"))
+    documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
+  protocol::Compressor compressor;
+  const auto batch_of = [&](std::size_t size) {
+    const protocol::NewRecord record{.timestamp = 0, .value = ByteView(documented).first(size)};
+    return protocol::build_batch({}, {&record, 1}, compressor, INT32_MAX).value();
+  };
+  EXPECT_EQ(encode_relocation_batch(entry, {}).value(), batch_of(documented.size()));
+  RelocationEntries entries;
+  for (std::size_t size = 0; size <= documented.size(); ++size)
+    EXPECT_EQ(replay_relocation_batch(batch_of(size), entries).has_value(), size == documented.size());
+}
+
+}  // namespace relocation_test
+}  // namespace
+}  // namespace braid::storage

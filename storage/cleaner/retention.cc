@@ -1,0 +1,172 @@
+#include "storage/cleaner/retention.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+namespace braid::storage {
+namespace {
+
+/// Decides for the oldest records of a partition, a span or a batch at a time, whether they are deleted.
+class Expiry {
+ public:
+  Expiry(const SurveyedPartition& partition, std::int64_t now_ms)
+      : partition_(partition), now_ms_(now_ms), left_bytes_(partition.live_bytes()) {
+    // A size that is only an upper bound must not delete anything that precedes it.
+    for (const Span& span : partition.spans)
+      if (!span.dead_bytes) unmeasured_end_ = span.end;
+  }
+
+  bool is_due(const Span& records) const {
+    const CleaningPolicy& policy = partition_.policy;
+    if (records.end > partition_.stable_end) return false;
+    const std::int64_t from_ms = partition_.age_from_ms(records.end, records.timestamp_max);
+    const bool too_old = policy.retention_ms >= 0 && later_by(from_ms, policy.retention_ms) < now_ms_;
+    return too_old || (policy.retention_bytes >= 0 && records.end >= unmeasured_end_ &&
+                       left_bytes_ - records.bytes >= policy.retention_bytes);
+  }
+  bool take(const Span& records) {
+    if (!is_due(records)) return false;
+    left_bytes_ -= records.bytes;
+    return true;
+  }
+
+ private:
+  const SurveyedPartition& partition_;
+  const std::int64_t now_ms_;
+  std::int64_t left_bytes_;
+  Offset unmeasured_end_;
+};
+
+/// A batch without a timestamp is as old as the newest one in its file, as in Kafka.
+Span span_of(const protocol::RecordBatch& batch, const Span& holder) {
+  return {.end = Offset{batch.next_offset()},
+          .bytes = std::ssize(batch.bytes()),
+          .timestamp_max = batch.max_timestamp() < 0 ? holder.timestamp_max : batch.max_timestamp()};
+}
+
+bool needs_age_mark(const SurveyedPartition& partition, std::int64_t now_ms) {
+  const CleaningPolicy& policy = partition.policy;
+  const RelocationEntry& entry = partition.entry;
+  if (policy.retention_ms < 0 && policy.relocate_after_ms < 0 && !policy.compacts) return false;
+  // A mark stays until the records that it covers have been dealt with.
+  const Offset done = policy.retention_ms >= 0 ? entry.start
+                      : policy.compacts        ? std::max(entry.start, entry.compaction.clean_end)
+                                               : entry.boundary;
+  if (entry.age_mark.end > done && entry.age_mark.time_ms <= now_ms) return false;
+  return std::ranges::any_of(partition.spans, [&](const Span& span) {
+    return span.end > done && (span.timestamp_max < 0 || span.timestamp_max > now_ms + kClockSkewMs);
+  });
+}
+
+}  // namespace
+
+void Retention::elapsed(std::int64_t duration_ms) {
+  allowance_bytes_ = std::min(allowance_bytes_ + duration_ms * kScanBytesPerMs, kScanBytesMax);
+}
+
+Result<void> Retention::measure(Survey& survey) {
+  for (SurveyedPartition& partition : survey) {
+    for (std::size_t index = 0; index < partition.spans.size() && allowance_bytes_ > 0; ++index) {
+      if (partition.spans[index].dead_bytes) continue;
+      TRY_DO(access_.contain(measure_span(partition, partition.spans[index]), "measuring the size", partition));
+    }
+  }
+  return protocol::ok();
+}
+
+Result<void> Retention::measure_span(SurveyedPartition& partition, Span span) {
+  std::int64_t dead_bytes = span.bytes;
+  const auto subtract = [&](const protocol::RecordBatch& batch) {
+    dead_bytes -= std::ssize(batch.bytes());
+    allowance_bytes_ -= std::ssize(batch.bytes());
+    return ScanStep::kContinue;
+  };
+  TRY_DO(access_.scan(partition, span.begin, span.end, subtract));
+  return access_.host().on_lane([&] {
+    if (!access_.exists(partition)) return;
+    access_.store().measured(partition.id, {span.begin, dead_bytes});
+    access_.refresh(partition);
+  });
+}
+
+Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
+  std::vector<SurveyedPartition*> marked;
+  for (SurveyedPartition& partition : survey)
+    if (needs_age_mark(partition, now_ms)) marked.push_back(&partition);
+  if (marked.empty()) return protocol::ok();
+  TRY_DO(access_.sync());  // a mark must not cover offsets that a crash could assign again
+  return access_.change_each(marked.size(), [&](std::size_t index) -> Result<LogPosition> {
+    SurveyedPartition& partition = *marked[index];
+    if (!access_.exists(partition)) return LogPosition{0};
+    partition.entry.age_mark = {partition.stable_end, now_ms};
+    return access_.store().commit(partition.id, partition.entry, std::nullopt);
+  });
+}
+
+Result<void> Retention::find_cut(const SurveyedPartition& partition, std::int64_t now_ms, Cut& cut) {
+  Expiry expiry(partition, now_ms);
+  auto span = partition.spans.begin();
+  for (; span != partition.spans.end() && expiry.take(*span); ++span)
+    cut = {span->end, span->dead_bytes.value_or(0) + span->bytes};
+  if (span == partition.spans.end() || allowance_bytes_ <= 0) return protocol::ok();
+
+  FirstBatch& first = first_batches_[partition.id];
+  const bool is_known =
+      first.batch.bytes > 0 && first.start == cut.offset && first.generation == partition.entry.generation;
+  if (is_known && !expiry.is_due(first.batch)) return protocol::ok();
+  CutTracker tracker(partition.spans, span->begin);
+  return access_.scan(partition, span->begin, std::min(span->end, partition.stable_end),
+                      [&](const protocol::RecordBatch& batch) {
+                        first = {cut.offset, partition.entry.generation, span_of(batch, *span)};
+                        allowance_bytes_ -= first.batch.bytes;
+                        // The span as a whole is not due, so its size may be an upper bound for its last batch too.
+                        if (first.batch.end >= span->end && !span->dead_bytes) return ScanStep::kStop;
+                        if (!expiry.take(first.batch)) return ScanStep::kStop;
+                        tracker.pass(batch);
+                        cut = tracker.cut();
+                        return continue_if(allowance_bytes_ > 0);
+                      });
+}
+
+Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
+  if (first_batches_.size() > 2 * survey.size()) first_batches_.clear();  // mostly of removed partitions
+  std::vector<std::pair<SurveyedPartition*, Cut>> cuts;
+  for (std::size_t count = 0, index = first_; count < survey.size(); ++count, ++index) {
+    SurveyedPartition& partition = survey[index % survey.size()];
+    if (partition.policy.retention_ms < 0 && partition.policy.retention_bytes < 0) continue;
+    if (allowance_bytes_ > 0) first_ = (index + 1) % survey.size();
+    Cut cut{.offset = partition.entry.start};
+    TRY_DO(access_.contain(find_cut(partition, now_ms, cut), "retention", partition));
+    if (cut.offset > partition.entry.start) cuts.emplace_back(&partition, cut);
+  }
+  if (cuts.empty()) return protocol::ok();
+
+  const auto trim = [&](std::size_t index) -> Result<LogPosition> {
+    SurveyedPartition& partition = *cuts[index].first;
+    if (!access_.is_current(partition)) return LogPosition{0};
+    access_.refresh(partition);
+    const std::int64_t before_bytes = partition.live_bytes();
+    TRY(const LogPosition position, access_.store().expire(partition.id, cuts[index].second));
+    access_.refresh(partition);
+    access_.counters().expired_bytes += before_bytes - partition.live_bytes();
+    return position;
+  };
+  TRY_DO(access_.change_each(cuts.size(), trim));
+  TRY_DO(access_.sync());
+  return access_.visit_each(cuts.size(),
+                            [&](std::size_t index) { access_.host().start_moved(cuts[index].first->entry.key); });
+}
+
+bool Retention::would_expire(const SurveyedPartition& partition, std::int64_t now_ms) {
+  if (partition.spans.empty()) return false;
+  bool is_due = false;
+  const auto judge = [&](const protocol::RecordBatch& batch) {
+    is_due = Expiry(partition, now_ms).is_due(span_of(batch, partition.spans.front()));
+    return ScanStep::kStop;
+  };
+  return access_.scan(partition, partition.entry.start, partition.stable_end, judge).has_error() || is_due;
+}
+
+}  // namespace braid::storage

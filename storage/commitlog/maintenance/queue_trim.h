@@ -1,0 +1,29 @@
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/state/shard_state.h"
+#include "storage/consumequeue/consume_queue_files.h"
+
+namespace braid::storage {
+
+/// Deletes ConsumeQueue files below the log start, also of partitions that are no longer written. Used by the lane.
+class QueueTrim {
+ public:
+  /// The arguments must outlive this object.
+  QueueTrim(ConsumeQueueFiles& queues, const ShardState& state) : queues_(queues), state_(state) {}
+
+  /// The entry that ends at `entry_end` moved the partition's log start.
+  void trimmed(PartitionId partition, Offset from, Offset to, LogPosition entry_end);
+  /// Null if there is nothing to delete yet.
+  std::unique_ptr<StoreChore> next_chore(LogPosition synced);
+
+ private:
+  ConsumeQueueFiles& queues_;
+  const ShardState& state_;
+  std::map<PartitionId, LogPosition> due_at_;
+};
+
+}  // namespace braid::storage

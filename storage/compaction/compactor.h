@@ -1,0 +1,78 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "protocol/base/bytes.h"
+#include "protocol/base/result.h"
+#include "protocol/records/compression.h"
+#include "protocol/records/decompression.h"
+#include "protocol/records/record_batch.h"
+#include "protocol/records/record_iterator.h"
+#include "storage/compaction/key_map.h"
+#include "storage/types.h"
+
+namespace braid::storage {
+
+/// One pass of log compaction over one partition, by Kafka's rules. It does no I/O: the caller passes the dirty batches
+/// to scan(), and then all batches from the log start to filter(), each in offset order.
+class Compactor {
+ public:
+  struct Options {
+    Offset dirty_begin = {};  // keys below it are already unique
+    std::size_t key_bytes_max = 0;
+    std::int64_t now_ms = 0;
+    std::int64_t delete_horizon_ms = 0;  // when tombstones that this pass is the first to see may be removed
+    std::map<std::int64_t, std::int32_t> last_sequences = {};  // by id of each active producer
+    std::size_t content_bytes_max = std::size_t{32} << 20;     // a batch that decompresses to more is kept whole
+  };
+  explicit Compactor(Options options)
+      : options_(std::move(options)), keys_(options_.key_bytes_max), scanned_end_(options_.dirty_begin) {}
+
+  /// Records the batch's keys. Must not be called once the key map is full, which can happen in the middle of a batch.
+  protocol::Result<void> scan(const protocol::RecordBatch& batch);
+  bool is_full() const { return is_full_; }
+  /// After the pass, keys below this offset are unique.
+  Offset scanned_end() const { return scanned_end_; }
+
+  /// Returns what remains of the batch, valid until the next call, or nothing if it is removed. The last batch of the
+  /// pass and of each producer remain even without records, so that offsets and sequences can be continued.
+  protocol::Result<protocol::ByteView> filter(const protocol::RecordBatch& batch, bool is_last);
+  /// The earliest time at which a remaining tombstone may be removed.
+  std::optional<std::int64_t> next_horizon_ms() const { return next_horizon_ms_; }
+  std::int64_t oversized_batches() const { return oversized_batches_; }
+
+ private:
+  struct Survivors {
+    std::int32_t count = 0;
+    std::int64_t timestamp_max = protocol::kNoTimestamp;
+    bool has_tombstone = false;
+  };
+
+  /// Nothing for an oversized batch.
+  protocol::Result<std::optional<protocol::ByteView>> content_of(const protocol::RecordBatch& batch);
+  bool survives(const protocol::RecordBatch& batch, const protocol::Record& record) const;
+  bool ends_a_producer(const protocol::RecordBatch& batch) const;
+  protocol::Result<Survivors> count_survivors(const protocol::RecordBatch& batch, protocol::ByteView content) const;
+  protocol::Result<void> compress_survivors(const protocol::RecordBatch& batch, protocol::ByteView content,
+                                            std::int64_t base_timestamp);
+  protocol::Result<protocol::ByteView> rewrite(const protocol::RecordBatch& batch, protocol::ByteView content,
+                                               const Survivors& survivors, bool sets_horizon);
+
+  const Options options_;
+  KeyMap keys_;
+  Offset scanned_end_;
+  bool is_full_ = false;
+  std::optional<std::int64_t> next_horizon_ms_;
+  std::int64_t oversized_batches_ = 0;
+  protocol::Decompressor decompressor_;
+  protocol::Compressor compressor_;
+  protocol::Bytes decompressed_;
+  protocol::Bytes records_;
+  protocol::Bytes rewritten_;
+};
+
+}  // namespace braid::storage

@@ -1,0 +1,136 @@
+#include "storage/inspect/inspect_space.h"
+
+#include <algorithm>
+#include <functional>
+#include <initializer_list>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "storage/cleaner/limits.h"
+#include "storage/cleaner/space_report.h"
+#include "storage/inspect/json_row.h"
+#include "storage/inspect/log_source.h"
+#include "storage/inspect/shard_snapshot.h"
+#include "storage/layout/offline_store.h"
+
+namespace braid::storage {
+namespace {
+
+constexpr std::size_t kSpaceColumnWidth = 15;
+constexpr std::size_t kPinningTopicsShown = 3;
+
+Result<void> measure_offline(RelocatingStore& store, PartitionId partition, const Span& span) {
+  std::int64_t dead_bytes = span.bytes;
+  for (Offset next = span.begin; next < span.end;) {
+    TRY(const ReadBatches read, OfflineStore(store).read(partition, next, kCleanerReadBytesMax));
+    for (const ByteView batch : read.batches) {
+      if (next < span.end) dead_bytes -= std::ssize(batch);
+      next = Offset{protocol::RecordBatch(batch).next_offset()};
+    }
+  }
+  store.measured(partition, {span.begin, dead_bytes});
+  return protocol::ok();
+}
+
+SpaceReport load_space(RelocatingStore& store, InspectOutput& out) {
+  std::vector<SharedFile> files = store.layout().shared_files();
+  for (SharedFile& file : files) {
+    const Result<SharedFile> loaded = file.active ? file : store.layout().load(file);
+    if (loaded.has_error()) out.note(log_file_path(file.position) + ": " + loaded.error().message());
+    if (loaded.has_value()) file = *loaded;
+  }
+  Survey survey;
+  for (const PartitionId id : store.layout().store().partitions()) {
+    SurveyedPartition partition{.id = id, .topic_name = std::string(store.view(id).name), .entry = store.entry(id)};
+    out.progress(partition.name());
+    for (const Span& span : store.spans(id)) {
+      if (span.dead_bytes) continue;
+      if (const auto measured = measure_offline(store, id, span); measured.has_error())
+        out.note("the live bytes of " + partition.name() + " are an upper bound: " + measured.error().message());
+    }
+    partition.spans = store.spans(id);
+    survey.push_back(std::move(partition));
+  }
+  return report_space(survey, files);
+}
+
+std::string space_columns(std::initializer_list<std::string> cells, const std::string& last) {
+  std::string line;
+  for (const std::string& cell : cells)
+    line.append(std::max(kSpaceColumnWidth, cell.size() + 1) - cell.size(), ' ').append(cell);
+  return line + "  " + last;
+}
+
+std::string pinning_topics(const SpaceReport::LogFile& use) {
+  std::vector<std::pair<std::int64_t, std::string>> largest;
+  largest.reserve(use.topics.size());
+  for (const auto& [name, bytes] : use.topics) largest.emplace_back(bytes, name);
+  std::ranges::sort(largest, std::greater{});
+  std::string text;
+  for (std::size_t i = 0; i < std::min(largest.size(), kPinningTopicsShown); ++i)
+    text += (i == 0 ? ", pinned by " : ", ") + largest[i].second + " (" + std::to_string(largest[i].first) + ")";
+  if (largest.size() > kPinningTopicsShown)
+    text += " and " + std::to_string(largest.size() - kPinningTopicsShown) + " more";
+  return text;
+}
+
+void print_space_text(const SpaceReport& report, InspectOutput& out) {
+  using std::to_string;
+  out.heading(space_columns({"live bytes", "relocated", "dead", "pinned"}, "topic"));
+  for (const auto& [name, use] : report.topics)
+    out.row(space_columns({to_string(use.live_bytes), to_string(use.relocated_bytes), to_string(use.dead_bytes),
+                           to_string(use.pinned_bytes)},
+                          name));
+  if (report.files.empty()) return;
+  out.heading("");
+  out.heading(space_columns({"live bytes", "dead"}, "file"));
+  for (const auto& [position, use] : report.files)
+    out.row(space_columns({to_string(use.live_bytes), to_string(use.dead_bytes())},
+                          log_file_path(position) + (use.file.active ? ", active" : pinning_topics(use))));
+}
+
+void print_space_json(const SpaceReport& report, const std::string& shard, InspectOutput& out) {
+  for (const auto& [name, use] : report.topics) {
+    JsonRow row;
+    row.text("kind", "topic");
+    row.text("topic", name);
+    row.number("live_bytes", use.live_bytes);
+    row.number("relocated_bytes", use.relocated_bytes);
+    row.number("dead_bytes", use.dead_bytes);
+    row.number("pinned_bytes", use.pinned_bytes);
+    out.row(row.line());
+  }
+  for (const auto& [position, use] : report.files) {
+    JsonRow topics;
+    for (const auto& [name, bytes] : use.topics) topics.number(name, bytes);
+    JsonRow row;
+    row.text("kind", "file");
+    row.text("file", path_in(shard, log_file_path(position)));
+    row.flag("active", use.file.active);
+    row.number("live_bytes", use.live_bytes);
+    row.number("dead_bytes", use.dead_bytes());
+    row.member("topics", topics.line());
+    out.row(row.line());
+  }
+}
+
+}  // namespace
+
+InspectSummary inspect_space(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
+  InspectOutput out(format, sink);
+  const auto place = find_place(files, path, out);
+  if (!place) return out.summary();
+  const auto snapshot = ShardSnapshot::open(files, place->shard);
+  if (snapshot.has_error()) {
+    out.finding({.what = snapshot.error().message(), .path = place->shard});
+  } else if (format == InspectFormat::kJson) {
+    print_space_json(load_space((*snapshot)->store(), out), place->shard, out);
+  } else {
+    print_space_text(load_space((*snapshot)->store(), out), out);
+  }
+  return out.summary();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,74 @@
+// The LayoutSpace of the commitlog layout.
+#include "storage/commitlog/commit_log_store.h"
+#include "storage/relocation/layout_space.h"
+
+namespace braid::storage {
+namespace {
+
+std::vector<Span> spans_of(const ShardPartition& partition, LogPosition active_file) {
+  std::vector<Span> all;
+  for (const Slice& slice : partition.slices.living(partition.start.decided())) {
+    all.push_back({.begin = slice.first,
+                   .end = Offset{slice.last.value + 1},
+                   .bytes = slice.bytes,
+                   .framing_bytes = slice.entries * (kEntryHeaderBytes + kEntryAlignmentBytes / 2),
+                   .timestamp_max = slice.timestamp_max,
+                   .place = slice.file >= active_file ? Span::Place::kActive : Span::Place::kSealed,
+                   .log_file = slice.file});
+  }
+  return all;
+}
+
+class CommitLogSpace final : public LayoutSpace {
+ public:
+  CommitLogSpace(CommitLogStore& log, FileSystem& files) : store_(log), files_(files), geometry_{log.file_bytes()} {}
+
+  LogStore& store() const override { return store_; }
+  FileSystem& file_system() const override { return files_; }
+  bool contains(PartitionId partition) const override { return store_.state().partition(partition) != nullptr; }
+  std::vector<Span> spans(PartitionId partition) const override {
+    return spans_of(*store_.state().partition(partition), geometry_.file_of(store_.progress().written));
+  }
+  bool begins_below(PartitionId partition, Offset start) const override {
+    const auto living = store_.state().partition(partition)->slices.living(start);
+    return !living.empty() && living.front().first < start;
+  }
+
+  std::vector<SharedFile> shared_files() const override {
+    const LogPosition written = store_.progress().written;
+    std::vector<SharedFile> all;
+    for (const LogPosition file : store_.state().files()) {
+      if (file >= written) break;
+      const bool active = file == geometry_.file_of(written);
+      all.push_back({.position = file, .bytes = active ? geometry_.place_in_file(written) : 0, .active = active});
+    }
+    return all;
+  }
+
+  Result<SharedFile> load(const SharedFile& file) const override {
+    TRY(const std::unique_ptr<File> opened, files_.open(log_file_path(file.position), {.read_ahead = false}));
+    TRY(const std::uint64_t size, opened->size());
+    EntryHeaderBytes bytes{};
+    TRY_DO(opened->read(kSuperblockBytes, bytes));
+    const ReadHeader first = read_header(bytes, store_.identity().seed, geometry_.entry_after(file.position));
+    const std::int64_t created_ms = first.fault == HeaderFault::kNone ? first.header.append_time : 0;
+    return SharedFile{.position = file.position, .bytes = static_cast<std::int64_t>(size), .created_ms = created_ms};
+  }
+
+  void roll() override { store_.roll(); }
+  std::int64_t reserve_bytes() const override { return store_.space_reserve().held_bytes(); }
+  Result<void> release_reserve() override { return store_.space_reserve().release(); }
+
+ private:
+  CommitLogStore& store_;
+  FileSystem& files_;
+  const LogGeometry geometry_;
+};
+
+}  // namespace
+
+std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store, FileSystem& files) {
+  return std::make_unique<CommitLogSpace>(store, files);
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "storage/env/file_system.h"
+#include "storage/log_store.h"
+#include "storage/relocation/span.h"
+
+namespace braid::storage {
+
+class CommitLogStore;
+class PartitionStore;
+struct OpenedStore;
+
+/// A CommitLog file.
+struct SharedFile {
+  LogPosition position = {};
+  std::int64_t bytes = 0;
+  std::int64_t created_ms = 0;
+  bool active = false;
+};
+
+/// How a storage layout uses the disk: what cleaning needs beyond LogStore. Called on the lane.
+class LayoutSpace {
+ public:
+  virtual ~LayoutSpace() = default;
+  virtual LogStore& store() const = 0;
+  /// The shard's directory.
+  virtual FileSystem& file_system() const = 0;
+  virtual bool contains(PartitionId partition) const = 0;
+  /// The files that hold live records of the partition, whole: the first span may begin below the log start.
+  virtual std::vector<Span> spans(PartitionId partition) const = 0;
+  /// True if the first of spans() begins below `start`. Does not allocate.
+  virtual bool begins_below(PartitionId partition, Offset start) const = 0;
+  /// The files that partitions share, oldest first. Only the active file has its size, until load() is called.
+  virtual std::vector<SharedFile> shared_files() const { return {}; }
+  /// Any thread. Reads the size and the creation time of a sealed file from the disk.
+  virtual Result<SharedFile> load(const SharedFile& file) const { return file; }
+  /// Starts a new shared file soon, so that the active one can be freed.
+  virtual void roll() {}
+  /// The disk space that release_reserve() would make available.
+  virtual std::int64_t reserve_bytes() const { return 0; }
+  /// Any thread. Producers are refused until the store has been able to restore its reserve.
+  virtual Result<void> release_reserve() { return protocol::ok(); }
+};
+
+/// The arguments must outlive the result.
+std::unique_ptr<LayoutSpace> space_of(CommitLogStore& store, FileSystem& files);
+std::unique_ptr<LayoutSpace> space_of(PartitionStore& store, FileSystem& files);
+std::unique_ptr<LayoutSpace> space_of(const OpenedStore& opened, FileSystem& files);
+
+}  // namespace braid::storage

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::storage {
+
+/// Trims of the wrapped store in one turn of the lane: well below a millisecond.
+inline constexpr std::size_t kDeferredTrimsPerTurn = 256;
+
+/// Open files of relocated segments, however many there are.
+inline constexpr std::size_t kOpenRelocatedFilesMax = 32;
+/// Segments whose read position is remembered, at about 1 KiB each.
+inline constexpr std::size_t kRelocatedReadersMax = 1024;
+
+/// Batches are written to a segment in pieces of this size, and fsynced at this interval, so that the CommitLog's own
+/// fsync never waits behind a large writeback.
+inline constexpr std::size_t kRelocatedWriteBytes = std::size_t{256} << 10;
+inline constexpr std::int64_t kRelocatedSyncBytes = std::int64_t{4} << 20;
+
+/// A relocated segment takes a quarter of its partition, within these bounds. Retention frees whole segments, so this
+/// limits both the dead bytes and the number of files.
+inline constexpr std::int64_t kRelocatedSegmentBytesMin = std::int64_t{1} << 20;
+inline constexpr std::int64_t kRelocatedSegmentBytesMax = std::int64_t{1} << 30;
+
+/// The catalog is rewritten when it has this many entries more than two for each partition.
+inline constexpr std::int64_t kCatalogSlackEntries = 256;
+inline constexpr std::size_t kCatalogReadBytes = std::size_t{1} << 20;
+
+}  // namespace braid::storage

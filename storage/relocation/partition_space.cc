@@ -1,0 +1,39 @@
+// The LayoutSpace of the partition layout.
+#include "storage/partition/partition_store.h"
+#include "storage/relocation/layout_space.h"
+
+namespace braid::storage {
+namespace {
+
+class PartitionSpace final : public LayoutSpace {
+ public:
+  PartitionSpace(PartitionStore& log, FileSystem& files) : store_(log), files_(files) {}
+
+  LogStore& store() const override { return store_; }
+  FileSystem& file_system() const override { return files_; }
+  bool contains(PartitionId partition) const override { return store_.contains(partition); }
+
+  std::vector<Span> spans(PartitionId partition) const override {
+    std::vector<Span> all;
+    for (const SegmentInfo& segment : store_.segments(partition)) all.push_back(span_of(segment, Span::Place::kSealed));
+    if (!all.empty()) all.back().place = Span::Place::kActive;
+    return all;
+  }
+
+  bool begins_below(PartitionId partition, Offset start) const override {
+    const std::shared_ptr<const SegmentList> segments = store_.segment_files(partition);
+    return !segments->empty() && segments->front()->info().base < start;
+  }
+
+ private:
+  PartitionStore& store_;
+  FileSystem& files_;
+};
+
+}  // namespace
+
+std::unique_ptr<LayoutSpace> space_of(PartitionStore& store, FileSystem& files) {
+  return std::make_unique<PartitionSpace>(store, files);
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,100 @@
+#include "storage/relocation/relocated_files.h"
+
+#include <charconv>
+#include <optional>
+#include <vector>
+
+#include "protocol/base/hex.h"
+
+namespace braid::storage {
+namespace {
+
+std::optional<PartitionKey> parse_relocated_directory(const std::string& name) {
+  constexpr std::size_t kIdDigits = 32;
+  if (name.size() <= kIdDigits + 1) return std::nullopt;
+  PartitionKey key;
+  for (std::size_t i = 0; i < key.topic.bytes.size(); ++i)
+    std::from_chars(&name[2 * i], &name[2 * i + 2], key.topic.bytes[i], 16);
+  std::from_chars(&name[kIdDigits + 1], name.data() + name.size(), key.queue.value);
+  return relocated_directory(key).ends_with("/" + name) ? std::optional(key) : std::nullopt;
+}
+
+Result<std::vector<DirectoryEntry>> list_if_present(FileSystem& files, std::string_view directory) {
+  auto entries = files.list(directory);
+  if (entries.has_error() && is_missing(entries.error())) return std::vector<DirectoryEntry>{};
+  return entries;
+}
+
+}  // namespace
+
+std::string relocated_directory(const PartitionKey& key) {
+  return std::string(kRelocatedDirectory) + "/" + protocol::to_hex(std::as_bytes(std::span(key.topic.bytes))) + "-" +
+         std::to_string(key.queue.value);
+}
+
+std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segment) {
+  return segment_stem(relocated_directory(key), segment.info.base) + "." + std::to_string(segment.generation);
+}
+
+Result<std::set<PartitionKey>> RelocatedFiles::list_partitions() {
+  TRY(const std::vector<DirectoryEntry> entries, list_if_present(files_, kRelocatedDirectory));
+  std::set<PartitionKey> keys;
+  for (const DirectoryEntry& entry : entries)
+    if (const auto key = parse_relocated_directory(entry.name)) keys.insert(*key);
+  return keys;
+}
+
+std::shared_ptr<Segment> RelocatedFiles::reader_of(const std::string& stem, const SegmentInfo& info) {
+  const std::lock_guard lock(mutex_);
+  if (readers_.size() >= kRelocatedReadersMax) readers_.clear();
+  std::shared_ptr<Segment>& reader = readers_[stem];
+  if (reader == nullptr || reader->info() != info) reader = std::make_shared<Segment>(cache_, stem, info);
+  return reader;
+}
+
+Result<ReadBatches> RelocatedFiles::read(const PartitionKey& key, const RelocatedSegment& segment,
+                                         const ReadRequest& request) {
+  if (request.from >= request.end) return ReadBatches{};
+  const std::shared_ptr<Segment> reader = reader_of(relocated_stem(key, segment), segment.info);
+  TRY(ReadBatches found, read_segments({&reader, 1}, request));
+  if (!found.batches.empty() || !request.timestamp_min) return found;
+  // No batch here is late enough. The last one tells the caller where to continue.
+  return read_segments({&reader, 1}, {Offset{segment.info.end.value - 1}, request.end, request.bytes_max});
+}
+
+Result<void> RelocatedFiles::sync(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
+  for (const RelocatedSegment& segment : segments) {
+    for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix}) {
+      TRY(const std::unique_ptr<File> file,
+          files_.open(relocated_stem(key, segment) + suffix, {.mode = OpenMode::kCreate}));
+      TRY_DO(file->sync());
+    }
+  }
+  TRY_DO(files_.sync_directory(relocated_directory(key)));
+  TRY_DO(files_.sync_directory(kRelocatedDirectory));
+  return files_.sync_directory("");
+}
+
+Result<void> RelocatedFiles::remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed) {
+  const std::string directory = relocated_directory(key);
+  std::set<std::string> stems;
+  for (const RelocatedSegment& segment : listed) stems.insert(relocated_stem(key, segment));
+  TRY(const std::vector<DirectoryEntry> entries, list_if_present(files_, directory));
+  for (const DirectoryEntry& entry : entries) {
+    const std::string path = directory + "/" + entry.name;
+    const std::string stem = path.substr(0, path.rfind('.'));
+    if (stems.contains(stem)) continue;
+    TRY_DO(remove_tree(files_, path));
+    decltype(readers_)::node_type closed;  // outside the lock: the last close of a deleted file frees its blocks
+    const std::lock_guard lock(mutex_);
+    closed = readers_.extract(stem);
+  }
+  if (listed.empty()) return remove_tree(files_, directory);
+  TRY(const std::unique_ptr<File> last,
+      files_.open(relocated_stem(key, listed.back()) + kLogSuffix, {.mode = OpenMode::kWrite}));
+  TRY(const std::uint64_t size, last->size());
+  const auto committed = static_cast<std::uint64_t>(listed.back().info.bytes);
+  return size > committed ? last->truncate(committed) : protocol::ok();
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "storage/relocation/limits.h"
+#include "storage/segment/segment.h"
+
+namespace braid::storage {
+
+inline constexpr std::string_view kRelocatedDirectory = "relocated";
+
+/// Identifies a partition across restarts.
+struct PartitionKey {
+  TopicId topic = {};
+  QueueId queue = {};
+  auto operator<=>(const PartitionKey&) const = default;
+};
+
+struct RelocatedSegment {
+  std::uint32_t generation = 0;  // part of the file name, so that compaction never overwrites a live file
+  SegmentInfo info = {};
+};
+
+/// "relocated/<topic id in hex>-<partition>"
+std::string relocated_directory(const PartitionKey& key);
+/// The path of the segment's files without their suffix.
+std::string relocated_stem(const PartitionKey& key, const RelocatedSegment& segment);
+
+/// The directory of relocated segments. Every call waits for the disk. Any thread may read; only the cleaner writes.
+class RelocatedFiles {
+ public:
+  /// The file system must outlive this object.
+  explicit RelocatedFiles(FileSystem& files) : files_(files), cache_(files, kOpenRelocatedFilesMax) {}
+
+  FileSystem& file_system() { return files_; }
+  FileCache& cache() { return cache_; }
+  /// The partitions that have a directory.
+  Result<std::set<PartitionKey>> list_partitions();
+  Result<ReadBatches> read(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
+
+  /// Makes the segments and the directories above them durable.
+  Result<void> sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);
+  /// Deletes the partition's other files, and bytes beyond the end of its last segment.
+  Result<void> remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed);
+
+ private:
+  std::shared_ptr<Segment> reader_of(const std::string& stem, const SegmentInfo& info);
+
+  FileSystem& files_;
+  FileCache cache_;
+  std::mutex mutex_;
+  /// Recently read segments by stem. They keep the position and the read-ahead of a sequential reader.
+  std::map<std::string, std::shared_ptr<Segment>> readers_;
+};
+
+}  // namespace braid::storage

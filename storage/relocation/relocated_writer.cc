@@ -1,0 +1,82 @@
+#include "storage/relocation/relocated_writer.h"
+
+#include <algorithm>
+#include <boost/system/errc.hpp>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "storage/errors.h"
+#include "storage/segment/limits.h"
+
+namespace braid::storage {
+
+RelocatedWriter::RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max)
+    : files_(files), entry_(entry), segment_bytes_max_(segment_bytes_max), segments_(entry.segments) {
+  for (const RelocatedSegment& segment : segments_) earlier_bytes_ += segment.info.bytes;
+}
+
+Result<void> RelocatedWriter::append(ByteView batch) {
+  const std::optional<BatchSummary> summary = summarize_batch(batch);
+  if (!summary) return make_error_code(StorageErrc::corrupt);
+  if (open_ == nullptr || !fits_last_segment(*summary)) TRY_DO(open_segment(*summary));
+  buffer_.insert(buffer_.end(), batch.begin(), batch.end());
+  written_bytes_ += summary->bytes;
+  return buffer_.size() >= kRelocatedWriteBytes ? write_buffer() : protocol::ok();
+}
+
+Result<std::vector<RelocatedSegment>> RelocatedWriter::finish() {
+  TRY_DO(close_segment());
+  return std::move(segments_);
+}
+
+bool RelocatedWriter::fits_last_segment(const BatchSummary& batch) const {
+  const SegmentInfo& last = segments_.back().info;
+  const std::int64_t share =
+      std::clamp((earlier_bytes_ + written_bytes_) / 4, kRelocatedSegmentBytesMin, kRelocatedSegmentBytesMax);
+  return last.bytes + std::ssize(buffer_) + batch.bytes <= std::min(share, segment_bytes_max_) &&
+         batch.last().value - last.base.value <= kSegmentSpanMax;
+}
+
+Result<void> RelocatedWriter::open_segment(const BatchSummary& first) {
+  // A segment that retention has reached must be able to expire, and a compacted one must stay clean.
+  if (open_ == nullptr && !segments_.empty() && fits_last_segment(first) &&
+      segments_.back().info.base >= std::max(entry_.start, entry_.compaction.clean_end)) {
+    open_ =
+        std::make_shared<Segment>(files_.cache(), relocated_stem(entry_.key, segments_.back()), segments_.back().info);
+    TRY_DO(open_->recover());
+    return protocol::ok();
+  }
+  TRY_DO(close_segment());
+  for (const std::string& directory : {std::string(kRelocatedDirectory), relocated_directory(entry_.key)}) {
+    const auto made = files_.file_system().make_directory(directory);
+    if (made.has_error() && made.error() != boost::system::errc::file_exists) return made.error();
+  }
+  segments_.push_back({entry_.generation, {.base = first.base, .end = first.base}});
+  TRY(open_, Segment::create(files_.cache(), relocated_stem(entry_.key, segments_.back()), first.base));
+  return protocol::ok();
+}
+
+Result<void> RelocatedWriter::write_buffer() {
+  if (buffer_.empty()) return protocol::ok();
+  std::vector<ByteView> batches;
+  for (ByteView rest = buffer_; !rest.empty(); rest = rest.subspan(batches.back().size()))
+    batches.push_back(rest.first(static_cast<std::size_t>(summarize_batch(rest)->bytes)));
+  const std::int64_t before_bytes = segments_.back().info.bytes;
+  TRY_DO(open_->append(batches));
+  buffer_.clear();
+  segments_.back().info = open_->info();
+  const bool sync_due = before_bytes / kRelocatedSyncBytes != segments_.back().info.bytes / kRelocatedSyncBytes;
+  return sync_due ? open_->sync_log() : protocol::ok();
+}
+
+Result<void> RelocatedWriter::close_segment() {
+  if (open_ == nullptr) return protocol::ok();
+  TRY_DO(write_buffer());
+  TRY_DO(open_->flush());
+  open_ = nullptr;
+  return protocol::ok();
+}
+
+}  // namespace braid::storage

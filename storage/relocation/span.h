@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "storage/segment/segment_format.h"
+#include "storage/types.h"
+
+namespace braid::storage {
+
+/// The live records that one partition has in one file. The cleaner sees every layout as a list of these.
+struct Span {
+  enum class Place : std::uint8_t { kRelocated, kSealed, kActive };
+
+  Offset begin = {};
+  Offset end = {};
+  std::int64_t bytes = 0;  // of whole batches
+  /// Of the batches before `begin` in the same file. While it is unknown, `bytes` includes them.
+  std::optional<std::int64_t> dead_bytes = 0;
+  std::int64_t framing_bytes = 0;  // of the CommitLog entry headers around `bytes`; an estimate
+  std::int64_t timestamp_max = 0;
+  Place place = Place::kSealed;
+  std::optional<LogPosition> log_file = {};  // set if the file is shared with other partitions
+};
+
+inline Span span_of(const SegmentInfo& segment, Span::Place place) {
+  return {.begin = segment.base,
+          .end = segment.end,
+          .bytes = segment.bytes,
+          .timestamp_max = segment.timestamp_max,
+          .place = place};
+}
+
+/// An offset at which a partition is cut, with the size of the batches before it in the same file, if known.
+struct Cut {
+  Offset offset = {};
+  std::optional<std::int64_t> dead_bytes = {};
+};
+
+}  // namespace braid::storage
