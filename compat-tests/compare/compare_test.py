@@ -61,12 +61,12 @@ class Runs(CompareTest):
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "2", "--rounds", "1")
         self.assertTrue(results["complete"])
-        self.assertEqual(len(results["metrics"]), 23)
+        self.assertEqual(len(results["metrics"]), 25)
         for metric in results["metrics"]:
             self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             self.assertIn(metric["title"], ended.stdout)
         self.assertIn("Verdict: commitlog against partition", ended.stdout)
-        self.assertIn("[11/11", ended.stderr)
+        self.assertIn("[12/12", ended.stderr)
 
         self.assertGreater(medians(results, "files", 70)["partition"], 3 * 70)
         self.assertGreater(medians(results, "fsyncs_per_ack", 70)["partition"], 0.5)
@@ -75,6 +75,8 @@ class Runs(CompareTest):
         self.assertTrue(tiny["commitlog"] > 300 and 0 < tiny["partition"] < 1, tiny)
         if results["machine"]["file_system"] == "ext4":
             self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
+            lagging = medians(results, "lagging_disk_reads", 70)
+            self.assertGreater(lagging["commitlog"], lagging["partition"] + 0.5, "only direct writes bypass the page cache")
 
         page, readme = self.directory / PAGE, self.directory / "README.md"
         page.parent.mkdir()

@@ -29,6 +29,7 @@ constexpr Case kCases[] = {
      .prepare = [](Trial& trial) { return rehearse(trial, trial.options.workload); },
      .measure = measure_custom,
      .writes_each_round = true},
+    {.name = "lagging", .measure = measure_lagging, .writes_each_round = true},
     {.name = "warm", .prepare = prepare_warm, .measure = measure_warm},
     {.name = "cold-one", .prepare = [](Trial& trial) { return trial.use_data_set(); }, .measure = measure_cold_one},
     {.name = "cold-all", .prepare = [](Trial& trial) { return trial.use_data_set(); }, .measure = measure_cold_all},

@@ -54,7 +54,8 @@ Outcome<std::string> kafka_version(const std::string& home) {
 }
 
 Settings kafka_tuning(const Stage& stage) {
-  Settings tuning{{"num.io.threads", std::to_string(std::clamp(4 * core_count(), 8, 64))},  // each fsync blocks one
+  constexpr int kIoThreadsMin = 16;  // each fsync blocks one, and the partition layout runs this many at once
+  Settings tuning{{"num.io.threads", std::to_string(std::clamp(4 * core_count(), kIoThreadsMin, 64))},
                   {"num.recovery.threads.per.data.dir", std::to_string(2 * core_count())},
                   {"socket.receive.buffer.bytes", "-1"},  // sized by the kernel instead of 100 KiB
                   {"socket.send.buffer.bytes", "-1"},

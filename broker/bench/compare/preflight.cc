@@ -24,7 +24,8 @@ std::uint64_t disk_bytes_per_broker(const CompareOptions& options) {
       volumes += each.writes_each_round ? static_cast<std::uint64_t>(options.rounds) : 1;
     most = std::max(most, volumes * volume + partitions * kBytesPerPartition);
   }
-  return most + kPreallocatedBytes + tail_displacement_bytes(options);
+  // The case "lagging" displaces the tail in every round.
+  return most + kPreallocatedBytes + static_cast<std::uint64_t>(options.rounds) * tail_displacement_bytes(options);
 }
 
 Outcome<> prepare_directory(const std::string& directory) {

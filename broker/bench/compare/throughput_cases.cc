@@ -97,6 +97,17 @@ Outcome<Samples> measure_custom(Trial& trial) {
                  {"custom_p99", result.end_to_end.value_or(timed.latencies).percentile_ms(99)}};
 }
 
+Outcome<Samples> measure_lagging(Trial& trial) {
+  trial.data_set.reset();
+  TRY_DO(trial.use_data_set());
+  TRY_DO(trial.broker.settle(trial.deadline));
+  prefault_free_memory(trial.options.quota.bytes);
+  const std::uint64_t before = trial.broker.process().statistics().read_bytes;
+  TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
+  const std::uint64_t from_disk = trial.broker.process().statistics().read_bytes - before;
+  return Samples{{"lagging_rate", read.mib_per_second()}, {"lagging_disk_reads", ratio(from_disk, read.bytes)}};
+}
+
 Outcome<Samples> measure_warm(Trial& trial) {
   TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
   return Samples{{"warm_rate", read.mib_per_second()}};

@@ -16,6 +16,8 @@ Outcome<Samples> measure_durable_writes(Trial& trial);
 Outcome<Samples> measure_bulk_writes(Trial& trial);
 Outcome<Samples> measure_tail(Trial& trial);
 Outcome<Samples> measure_custom(Trial& trial);
+/// Replaces the data set, because only the first read shows whether writing it filled the page cache.
+Outcome<Samples> measure_lagging(Trial& trial);
 Outcome<Samples> measure_warm(Trial& trial);
 Outcome<Samples> measure_cold_one(Trial& trial);
 Outcome<Samples> measure_cold_all(Trial& trial);

@@ -18,8 +18,11 @@ constexpr Metric kMetrics[] = {
      "Four connections pipeline 16 KiB batches with acks=1. Acknowledgements do not wait for an fsync."},
     {"tail_rate", "tail", kResult, "Tail reads", "MiB/s", kHigher,
      "One consumer follows all partitions during bulk writes. This is the rate at which records reach it."},
+    {"lagging_rate", "lagging", kResult, "Lagging reads", "MiB/s", kHigher,
+     "One consumer is the first to read recent records of all partitions, after they have left the broker's memory. "
+     "The page cache is as the writes left it."},
     {"warm_rate", "warm", kResult, "Warm reads", "MiB/s", kHigher,
-     "One consumer reads older records of all partitions. The files are in the page cache."},
+     "One consumer reads older records of all partitions. An earlier read has brought the files into the page cache."},
     {"cold_one_rate", "cold-one", kResult, "Cold read of one partition", "MiB/s", kHigher,
      "One partition is read after the files were evicted from the page cache. Its share of the data shrinks as "
      "partitions are added, so latency dominates at high counts."},
@@ -52,6 +55,9 @@ constexpr Metric kMetrics[] = {
     {"bulk_write_amplification", "bulk", kCause, "Bytes written per byte, bulk", "bytes/byte", kLower,
      "Large batches fill whole pages in both layouts. The shared log also writes its ConsumeQueues, and zeroes new "
      "blocks in advance to keep fsyncs cheap."},
+    {"lagging_disk_reads", "lagging", kCause, "Bytes read per byte, lagging", "bytes/byte", kLower,
+     "The shared log is written with direct I/O, so the first consumer that falls behind reads from the disk. Segments "
+     "are written through the page cache and stay there while memory lasts."},
     {"cold_one_read_amplification", "cold-one", kCause, "Bytes read per byte, one partition", "bytes/byte", kLower,
      "A partition is scattered over the shared log, so reading it takes many small reads that include parts of its "
      "neighbours. A segment is contiguous, though read-ahead may fetch more than is needed."},
