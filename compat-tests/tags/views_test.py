@@ -251,6 +251,32 @@ class SameAnswers(WithSource):
         delete_records(self.client, "orders", 1500)
         eventually(lambda: not [*self.shard.glob("index/*"), *self.shard.glob("tags/*")], "the expiry")
 
+    def check_with_old_and_rebuilt_indexes(self):
+        self.check()
+        self.stop()
+        (self.shard / "index.checkpoint").write_bytes(b"corrupt")
+        self.start()
+        self.restart()
+        self.check()
+        self.assertEqual(self.notes, "")
+
+    @unittest.skipUnless(LAYOUT == "commitlog", "only this layout relocates")
+    def test_after_relocation(self):
+        self.configure("commitlog.relocate.after.ms", "1")
+        eventually(lambda: any(path.stat().st_size for path in self.shard.glob("relocated/*/*.log")), "the relocation")
+        self.configure("commitlog.relocate.after.ms", "-1")
+        self.fill(10)
+        self.check_with_old_and_rebuilt_indexes()
+
+    def test_after_compaction(self):
+        for key, value in {"segment.ms": "1", "max.compaction.lag.ms": "1", "min.cleanable.dirty.ratio": "0", "cleanup.policy": "compact"}.items():
+            self.configure(key, value)
+        self.append([Row("last", {}, 10**7)])
+        latest = {each.key: at for at, each in self.model[0].items()}
+        self.model[0] = {at: each for at, each in self.model[0].items() if latest[each.key] == at}
+        eventually(lambda: len(self.consume("orders")) == len(latest), "the compaction")
+        self.check_with_old_and_rebuilt_indexes()
+
     def test_a_recreated_source_inherits_nothing(self):
         self.assertEqual(delete_topics(self.client, "orders", *self.views), [0, 0, 0])
         self.model.clear()

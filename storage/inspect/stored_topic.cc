@@ -8,12 +8,15 @@
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/errors.h"
+#include "storage/inspect/shard_snapshot.h"
+#include "storage/layout/offline_store.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
 
-/// The read path of a CommitLogStore over its files alone.
+/// The read path of a CommitLogStore over its files alone. It skips the writes of a recovery, which would take longer
+/// than a look-up.
 class CommitLogSnapshot {
  public:
   CommitLogSnapshot(FileSystem& files, const Identity& identity, ShardReading reading)
@@ -78,10 +81,30 @@ Result<std::vector<ReadablePartition>> open_commit_log_topic(FileSystem& shard, 
   return partitions;
 }
 
+Result<std::vector<ReadablePartition>> open_recovered_topic(FileSystem& shard, std::string_view name) {
+  TRY(const std::shared_ptr<ShardSnapshot> snapshot, ShardSnapshot::open(shard, ""));
+  std::vector<ReadablePartition> partitions;
+  for (const PartitionId id : snapshot->store().partitions()) {
+    const PartitionView view = snapshot->store().view(id);
+    if (view.name != name) continue;
+    const auto read = [=](const ReadRequest& request) {
+      OfflineStore store(snapshot->store());
+      return store.retry([&]() -> Result<ReadBatches> {
+        TRY(const ReadPlan plan, store->plan_read(id, request));
+        return store->read(plan);
+      });
+    };
+    partitions.push_back({view.topic, view.queue, {view.start, view.end}, read});
+  }
+  return partitions;
+}
+
 }  // namespace
 
 Result<std::vector<ReadablePartition>> open_stored_topic(FileSystem& shard, std::string_view name) {
-  TRY(auto partitions, open_commit_log_topic(shard, name));
+  const auto relocated = shard.list(kRelocatedDirectory);
+  const bool has_segments = detect_layout(shard) != Layout::kCommitLog || !is_missing(relocated.error());
+  TRY(auto partitions, has_segments ? open_recovered_topic(shard, name) : open_commit_log_topic(shard, name));
   std::ranges::sort(partitions, {}, &ReadablePartition::queue);
   return partitions;
 }
