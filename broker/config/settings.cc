@@ -26,6 +26,16 @@ void refuse_what_is_missing(const Config& config, ConfigProblems& problems) {
   }
 }
 
+/// 0 is easily mistaken for "no limit". Kafka rejects it too. Only the most precise key that is set counts.
+void reject_zero_retention(const Config& config, ConfigProblems& problems) {
+  for (const std::string_view key : {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}) {
+    if (!config.given(key)) continue;
+    if (config.integer(key) == 0)
+      problems.add(problem_with(config, key, "must be at least 1, or -1 for no limit: 0 would delete every record"));
+    return;
+  }
+}
+
 std::map<std::string, std::int64_t, std::less<>> address_overrides(const Config& config, ConfigProblems& problems) {
   constexpr std::string_view kKey = "max.connections.per.ip.overrides";
   std::map<std::string, std::int64_t, std::less<>> overrides;
@@ -126,6 +136,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   DerivedSettings derived;
   BrokerSettings& settings = derived.settings;
   refuse_what_is_missing(config, derived.problems);
+  reject_zero_retention(config, derived.problems);
 
   const auto roles = config.list("process.roles");
   if (std::ranges::find(roles, "broker") == roles.end())

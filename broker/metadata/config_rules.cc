@@ -53,6 +53,9 @@ Reason topic_reason(const OwnConfigs& own, const Config& broker) {
 }
 
 Reason broker_reason(const OwnConfigs& own) {
+  if (const auto retention = own.find("log.retention.ms");
+      retention != own.end() && parse_integer(retention->second) == 0)
+    return "log.retention.ms must be at least 1, or -1 for no limit: 0 would delete every record";
   Config altered;
   for (const auto& [key, value] : own) altered.set({key, value, ConfigOrigin::kThisBroker, {}});
   ConfigProblems problems;

@@ -32,6 +32,8 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
     const storage::PartitionView view = store_.view(partition->place().stored);
     const bool usable = partition->producers().decode(view.kept_state);
     if (!usable) warn_of_incomplete_state(*partition, std::nullopt);
+    // Batches after the saved state have been deleted, so its sequences would reject a producer's next batch.
+    if (view.kept_as_of < view.start) partition->producers().clear();
     const Offset next = usable ? std::max(view.kept_as_of, view.start) : view.start;
     if (next < view.end) replays.push_back({.partition = partition, .next = next, .end = view.end});
   }

@@ -12,7 +12,7 @@ import time
 import unittest
 
 from altered_test import BROKER, TOPIC, alter
-from braid_process import Broker, eventually, run
+from braid_process import Broker, eventually, run, start_in_vain
 from disk_test import small_disk
 from group_calls import GroupClient, refusal
 from http_test import get
@@ -23,7 +23,7 @@ LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 MIB = 1 << 20
 LIST_OFFSETS, DESCRIBE_LOG_DIRS = 2, 35
 EARLIEST = -2
-STORAGE_ERROR = 56
+INVALID_REQUEST, STORAGE_ERROR = 42, 56
 NOW_MS = int(time.time() * 1000) - 60_000
 LARGE = record_batch(value=b"x" * 190_000, timestamp=NOW_MS)
 SMALL = record_batch(value=b"y" * 10_000, timestamp=NOW_MS)
@@ -106,6 +106,23 @@ class Cleaning(unittest.TestCase):
             eventually(lambda: not refusal(client.committed, "g", "t", [0]), "the coordinator")
             self.assertEqual(client.committed("g", "t", [0]), {0: 4})
             self.assertEqual((size_of(client, "t"), produce(client, "t", 0).offset), (0, 10))
+
+    def test_a_broker_wide_retention_of_zero_is_rejected(self):
+        with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+            self.assertEqual(alter(client, BROKER, "", "log.retention.ms", "0"), INVALID_REQUEST)
+        for unit in ("ms", "minutes", "hours"):
+            result = start_in_vain("--override", "listeners=PLAINTEXT://127.0.0.1:0", "--override", f"log.retention.{unit}=0")
+            self.assertIn("0 would delete every record", result.stderr)
+
+    def test_an_idempotent_producer_continues_after_its_records_expired_and_the_broker_was_killed(self):
+        for sequence in range(3):
+            with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+                if sequence == 0:
+                    create_topic(broker.port, "t", 1, [("retention.ms", "1")])
+                self.assertEqual(produce(client, "t", 0, batch=record_batch(producer=5, sequence=sequence)).error, 0)
+                eventually(lambda end=sequence + 1: offset_at(client, "t", EARLIEST) == end, "retention")
+                if sequence == 0:
+                    self.assertEqual(broker.stop(), 0)  # saves the producer state
 
     def write_and_clean(self):
         """Leaves 60 batches in "kept" and offsets 55 to 59 in "table", and kills the broker."""

@@ -202,6 +202,10 @@ void Cleaner::advance_grace_period(std::int64_t elapsed_ms) {
 // If this fails, the worst outcome is another grace period after a restart.
 void Cleaner::save_state() {
   saved_at_ms_ = tick_at_ms_;
+  if (const std::int64_t jump_ms = clock_.wall_now().milliseconds - now_ms(); jump_ms > kClockSkewMs)
+    host_.report(Severity::kWarning,
+                 "the clock has jumped forward by " + std::to_string(jump_ms / 1000) +
+                     " seconds; retention and compaction are late by as much until the broker is restarted");
   if (const auto saved = grace_.save(files_, now_ms()); saved.has_error())
     host_.report(Severity::kWarning, "cannot write " + std::string(kCleanerStatePath) + ": " + saved.error().message());
 }

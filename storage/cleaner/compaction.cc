@@ -30,7 +30,7 @@ class PartitionCompaction {
   };
 
   bool is_older(Offset end, std::int64_t timestamp, std::int64_t age_ms) const {
-    return age_ms == 0 || later_by(partition_.age_from_ms(end, timestamp), age_ms) <= now_ms_;
+    return age_ms == 0 || later_by(partition_.age_from_ms(end, timestamp, now_ms_), age_ms) <= now_ms_;
   }
   /// The age of the batch at `from`, or 0 if there is none.
   Result<std::int64_t> load_age_ms(Offset from);
@@ -46,7 +46,7 @@ class PartitionCompaction {
 Result<std::int64_t> PartitionCompaction::load_age_ms(Offset from) {
   std::int64_t from_ms = now_ms_;
   const auto judge = [&](const protocol::RecordBatch& batch) {
-    from_ms = partition_.age_from_ms(Offset{batch.next_offset()}, batch.max_timestamp());
+    from_ms = partition_.age_from_ms(Offset{batch.next_offset()}, batch.max_timestamp(), now_ms_);
     return ScanStep::kStop;
   };
   TRY_DO(access_.scan(partition_, from, partition_.stable_end, judge));

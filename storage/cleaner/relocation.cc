@@ -45,7 +45,7 @@ Result<void> RelocationRun::copy(SurveyedPartition& partition, Offset boundary) 
   CutTracker tracker(partition.spans, entry.boundary);
   const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
     const Offset end{batch.next_offset()};
-    if (end > boundary && later_by(partition.age_from_ms(end, batch.max_timestamp()), after_ms) > now_ms_)
+    if (end > boundary && later_by(partition.age_from_ms(end, batch.max_timestamp(), now_ms_), after_ms) > now_ms_)
       return ScanStep::kStop;
     if (!prepared_) TRY_DO(access_.prepare_segments());
     prepared_ = true;

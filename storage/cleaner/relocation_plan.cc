@@ -25,7 +25,7 @@ using FileUses = std::map<LogPosition, FileUse>;
 bool expires_soon_by_time(const SurveyedPartition& partition, const Span& span, const SharedFile& file,
                           std::int64_t now_ms) {
   if (partition.policy.retention_ms < 0) return false;
-  const std::int64_t from_ms = std::min(partition.age_from_ms(span.end, span.timestamp_max), now_ms);
+  const std::int64_t from_ms = std::min(partition.age_from_ms(span.end, span.timestamp_max, now_ms), now_ms);
   const std::int64_t file_age_ms = std::max<std::int64_t>(now_ms - file.created_ms, 0);
   return later_by(from_ms, partition.policy.retention_ms) <= now_ms + file_age_ms + kCleanerTickMs;
 }

@@ -21,7 +21,7 @@ class Expiry {
   bool is_due(const Span& records) const {
     const CleaningPolicy& policy = partition_.policy;
     if (records.end > partition_.stable_end) return false;
-    const std::int64_t from_ms = partition_.age_from_ms(records.end, records.timestamp_max);
+    const std::int64_t from_ms = partition_.age_from_ms(records.end, records.timestamp_max, now_ms_);
     const bool too_old = policy.retention_ms >= 0 && later_by(from_ms, policy.retention_ms) < now_ms_;
     return too_old || (policy.retention_bytes >= 0 && records.end >= unmeasured_end_ &&
                        left_bytes_ - records.bytes >= policy.retention_bytes);

@@ -79,6 +79,22 @@ TEST_P(TopicRetention, ClockJumpsWhileRunningDeleteNothing) {
   for (const int topic : {1, 2}) expect_contents(topic, world.appended[topic]);
 }
 
+TEST_P(TopicRetention, AStartWithTheClockBehindDoesNotAgeRecords) {
+  world.create(1, {{.retention_ms = 2 * kHourMs}});
+  fill(1, 3, 10);
+  world.wall_ms -= 8 * kHourMs;
+  restart();
+  world.clean();
+  world.wall_ms += 8 * kHourMs;
+  world.clean(kHourMs);
+  EXPECT_NE(world.messages.find("jumped forward by 28800 seconds"), std::string::npos) << world.messages;
+  restart();
+  world.clean();
+  expect_contents(1, world.appended[1]);
+  world.clean(2 * kHourMs);
+  expect_contents(1, {});
+}
+
 TEST_P(TopicRetention, AClockJumpAcrossARestartStartsAGracePeriod) {
   world.cleaner_settings.grace_ms = kHourMs;
   world.create(1, {{.retention_ms = kHourMs}});

@@ -13,8 +13,10 @@ std::int64_t SurveyedPartition::live_bytes() const {
   return bytes;
 }
 
-std::int64_t SurveyedPartition::age_from_ms(Offset end, std::int64_t timestamp_max) const {
+std::int64_t SurveyedPartition::age_from_ms(Offset end, std::int64_t timestamp_max, std::int64_t now_ms) const {
   const std::int64_t stated_ms = timestamp_max < 0 ? INT64_MAX : timestamp_max;
+  // A mark that was made while the clock was behind must not age records once the clock has been corrected.
+  if (stated_ms <= now_ms) return stated_ms;
   return end <= entry.age_mark.end ? std::min(stated_ms, entry.age_mark.time_ms) : stated_ms;
 }
 

@@ -28,7 +28,7 @@ struct SurveyedPartition {
   std::string name() const;
   std::int64_t live_bytes() const;
   /// The time from which the age of records counts, given their end offset and their greatest timestamp.
-  std::int64_t age_from_ms(Offset end, std::int64_t timestamp_max) const;
+  std::int64_t age_from_ms(Offset end, std::int64_t timestamp_max, std::int64_t now_ms) const;
 };
 
 using Survey = std::vector<SurveyedPartition>;
