@@ -79,6 +79,7 @@ class Load {
         random_(seed),
         durability_(mode == "sync" || mode == "unsynced" ? Durability::kSynced : Durability::kWritten),
         early_(mode == "early"),
+        unsynced_(mode == "unsynced"),
         threads_(store, clock_, [this] { lane_.tell(); }) {}
 
   /// Until the process is killed; false: the store failed.
@@ -106,7 +107,7 @@ class Load {
       const auto found = store_.find(kTopic, QueueId{number});
       if (!found) return false;
       const PartitionView view = store_.view(*found);
-      if (random_.chance(1, 400) && view.end.value > kKept)
+      if (!unsynced_ && random_.chance(1, 400) && view.end.value > kKept)
         static_cast<void>(store_.trim(*found, Offset{view.end.value - kKept}).has_value());
       const Bytes batch = batch_at(number, view.end.value);
       const LeaderEpoch epoch = view.epochs.empty() ? LeaderEpoch{0} : view.epochs.back().epoch;
@@ -119,7 +120,7 @@ class Load {
                                                .tag_hashes = tags,
                                                .durability = durability_,
                                                .now = clock_.wall_now(),
-                                               .segments = {.bytes = 256 << 10}},
+                                               .segments = {.bytes = unsynced_ ? 1 << 30 : 256 << 10}},
                                               *room);
       pending_.push_back({number, appended});
     }
@@ -148,6 +149,7 @@ class Load {
   SplitMix random_;
   const Durability durability_;
   const bool early_;
+  const bool unsynced_;  // no trims or rolls: they would record the lost batches in the catalog
   TestClock clock_;
   TestLane lane_;
   std::deque<Pending> pending_;

@@ -39,7 +39,8 @@ class KafkaFormat(unittest.TestCase):
         files = sorted(root.glob("shard-0/t-0/0*"))
         self.assertEqual(len(files), 9)
         dumped = dump(files)
-        self.assertEqual(dumped.stderr, "")
+        # The tool starts each file at offset -1, so it reports this for every segment whose base offset is not 0.
+        self.assertEqual(re.sub(r"Non-consecutive offsets in \S+/0*(\d+)\.log\n  -1 is followed by \1\n", "", dumped.stderr), "")
         self.assertEqual(dumped.stdout.count("isvalid: true"), BATCHES)
         self.assertEqual([int(offset) for offset in re.findall(r"^\| offset: (\d+)", dumped.stdout, re.MULTILINE)], list(range(BATCHES * RECORDS)))
         for suffix, entry_bytes, line in ((".index", 8, "\noffset: "), (".timeindex", 12, "\ntimestamp: ")):

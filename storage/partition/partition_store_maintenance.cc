@@ -19,9 +19,6 @@ class MaintenanceTask final : public StoreChore {
   const std::function<Result<void>()> body_;
 };
 
-/// For work whose only purpose is to shorten the next recovery.
-Result<void> unless_disk_full(const Result<void>& result) { return is_disk_full(result) ? protocol::ok() : result; }
-
 }  // namespace
 
 PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& options, std::unique_ptr<FileLock> lock)
@@ -46,7 +43,7 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
     store->add(partition.log);
     if (partition.changed) store->catalog_writer_.mark_changed(partition.log);
   }
-  TRY_DO(unless_disk_full(store->catalog_writer_.checkpoint()));
+  TRY_DO(store->writer_.start());
   TRY_DO(store->budget_.measure());
   store->recovery_read_bytes_ = store->files_.read_bytes();
   store->recovered_bytes_ = store->size_bytes();
@@ -58,7 +55,8 @@ Result<void> PartitionStore::close() {
   const Result<void> drained = writer_.drain();
   if (drained.has_error()) return progress().failed ? drained : protocol::ok();  // what is left was never acknowledged
   while (catalog_writer_.has_obsolete()) TRY_DO(catalog_writer_.delete_obsolete());
-  return unless_disk_full(catalog_writer_.set_run_state(RunState::kClosed));
+  const Result<void> closed = catalog_writer_.set_run_state(RunState::kClosed);
+  return is_disk_full(closed) ? protocol::ok() : closed;  // the next open then recovers
 }
 
 std::int64_t PartitionStore::size_bytes() const {

@@ -271,16 +271,29 @@ TEST_F(PartitionStoreTest, AFullDiskRefusesProducersAndCanBeEmptied) {
 TEST_F(PartitionStoreTest, StartsAndReadsOverQuotaAndResumesAfterwards) {
   fill(4);
   files.plan({.operation = Operation::kWrite, .for_ever = true, .error = EDQUOT});
-  expect_ok(open());
   fill(1);
   EXPECT_TRUE(store->progress().waits_for_space);
+  expect_ok(open());
   EXPECT_EQ(append().error(), make_error_code(StorageErrc::disk_full));
   EXPECT_EQ(read()->batches.size(), 4U);
   files.clear_faults();
   expect_ok(work(2s));
   fill(1);
   expect_ok(lose_power());
-  EXPECT_EQ(read()->batches.size(), 6U);
+  EXPECT_EQ(read()->batches.size(), 5U);
+}
+
+TEST_F(PartitionStoreTest, AcceptedBatchesWaitForSpace) {
+  files.plan({.operation = Operation::kWrite,
+              .path_prefix = "orders-0/00000000000000000006",
+              .for_ever = true,
+              .error = ENOSPC});
+  fill(5);
+  EXPECT_TRUE(store->progress().waits_for_space);
+  files.clear_faults();
+  expect_ok(work(2s));
+  expect_ok(lose_power());
+  EXPECT_EQ(read()->batches.size(), 5U);
 }
 
 /// Fails the n-th call of a workload. False if the workload has fewer calls.

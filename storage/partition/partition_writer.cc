@@ -9,6 +9,12 @@
 
 namespace braid::storage {
 
+Result<void> PartitionWriter::start() {
+  const std::lock_guard lock(write_mutex_);
+  groups_.emplace_back();
+  return write_queued();
+}
+
 Progress PartitionWriter::progress() const {
   const LogPosition synced{synced_.load()};  // first, so that it is not above the written position
   return {.written = LogPosition{written_.load()},

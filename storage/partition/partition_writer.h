@@ -34,6 +34,9 @@ class PartitionWriter final : public ConcurrentWork {
   };
   explicit PartitionWriter(const Parts& parts) : parts_(parts) {}
 
+  /// Records in the catalog that the store is open. This finds an exceeded quota before any batch is accepted.
+  Result<void> start();
+
   // As in LogStore.
   Progress progress() const;
   void request_sync() { sync_wanted_ = true; }
