@@ -55,6 +55,14 @@ Result<void> PartitionWriter::write_queued() {
   // Before the queue is taken, so that the sync covers everything appended before the request.
   bool must_sync = sync_wanted_.exchange(false) || waits_for_space_;
   groups_.splice(groups_.end(), parts_.queue.take());
+  const auto needs_sync = [](const WriteGroup& group) { return group.has_sync_writes || !group.changes.empty(); };
+  if (must_sync || std::ranges::any_of(groups_, needs_sync)) {
+    // The periodic flush is brought forward, or one offset commit would cost an fsync per asynchronous partition.
+    std::unique_lock lock(unsynced_mutex_);
+    const std::size_t backlog = unsynced_.size();
+    lock.unlock();
+    if (backlog > parts_.options.separate_syncs_max) TRY_DO(sync(SyncReason::kPeriodic));
+  }
   for (; !groups_.empty(); groups_.pop_front()) {
     Result<void> written = write_group(groups_.front());
     if (is_disk_full(written)) {
@@ -63,7 +71,7 @@ Result<void> PartitionWriter::write_queued() {
     }
     if (is_disk_full(written)) break;
     TRY_DO(written);
-    must_sync = must_sync || groups_.front().has_sync_writes || !groups_.front().changes.empty();
+    must_sync = must_sync || needs_sync(groups_.front());
     has_news_ = true;
   }
   const bool waits = !groups_.empty();
