@@ -141,7 +141,7 @@ class Views(WithSource):
     def test_an_index_avoids_reading_other_records(self):
         self.create_source(configs={})
         for batch in range(60):
-            self.append([Row("k", {"tag": "paid" if batch == 30 else "new"}, value=bytes(2000))] * 50)
+            self.append([Row("k", {"tag": "paid" if batch in (10, 30, 31) else "new"}, value=bytes(2000))] * 50)
         self.configure("tag.header", "tag")
         self.create_views("paid")
         self.restart()
@@ -150,7 +150,7 @@ class Views(WithSource):
             return int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{self.broker.process.pid}/io").read_text())[1])
         for name in self.views if LAYOUT == "commitlog" else ["queue-0"]:
             before = read_bytes()
-            self.assertEqual(len(self.consume(name)), 50)
+            self.assertEqual(len(self.consume(name)), 150)
             self.assertLess(read_bytes() - before, 1_000_000, name)
 
     def test_a_waiting_fetch_sees_a_match_and_the_deletion_of_its_view(self):

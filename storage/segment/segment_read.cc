@@ -8,6 +8,23 @@
 #include "storage/segment/segment.h"
 
 namespace braid::storage {
+namespace {
+
+/// How many of `budget` bytes, from `first` on, can hold batches that begin below `end`. An index look-up asks for a
+/// few records in the middle of a file. The search is skipped if the range probably exceeds the budget, as in a Fetch.
+std::size_t bytes_to_read(Segment& segment, const SegmentInfo& state, const LocatedBatch& first, Offset end,
+                          std::size_t budget) {
+  if (first.batch.end >= end) return static_cast<std::size_t>(first.batch.bytes);
+  const std::size_t available = std::min(budget, static_cast<std::size_t>(state.bytes - first.position));
+  if (end >= state.end) return available;
+  const std::int64_t record_bytes = state.bytes / (state.end.value - state.base.value);
+  if (static_cast<std::size_t>(record_bytes * (end.value - first.batch.base.value)) >= available) return available;
+  const auto last = segment.locate(Offset{end.value - 1});
+  if (last.has_error() || !*last) return available;  // the read returns the batches before the damage
+  return std::min(available, static_cast<std::size_t>((*last)->position + (*last)->batch.bytes - first.position));
+}
+
+}  // namespace
 
 /// The CRC does not cover the base offset, so it is checked against the neighbouring batch.
 bool Segment::follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch) {
@@ -66,7 +83,7 @@ Result<SegmentRead> Segment::read(const ReadRequest& request, protocol::Recycled
   if (first->batch.base >= request.end || (begin > 0 && first_bytes > budget)) return SegmentRead::kStopped;
 
   TRY(const std::shared_ptr<File> file, open_log());
-  out.resize(begin + std::max(first_bytes, std::min(budget, static_cast<std::size_t>(state.bytes - first->position))));
+  out.resize(begin + std::max(first_bytes, bytes_to_read(*this, state, *first, request.end, budget)));
   const auto count = file->read(static_cast<std::uint64_t>(first->position), MutableBytes(out).subspan(begin));
   ByteView rest = ByteView(out).subspan(begin, count.has_value() ? *count : 0);
   Cursor at{first->batch.base, first->position};
