@@ -212,6 +212,17 @@ class Cleaning(unittest.TestCase):
             fill("third")
             self.assertLessEqual(set(kept) - {-1}, set(batches_of(client, "kept")))
 
+    @unittest.skipUnless(LAYOUT == "commitlog", "the partition layout frees only whole segments")
+    def test_a_full_disk_heals_after_a_restart_and_a_lower_size_limit(self):
+        with small_disk(48) as disk:
+            with Broker({**QUICK, "log.dirs": disk}) as broker, GroupClient(broker.port) as client:
+                create_topic(broker.port, "t", 1)
+                eventually(lambda: produce(client, "t", 0, batch=LARGE).error == STORAGE_ERROR, "a full disk")
+            with Broker({**QUICK, "log.dirs": disk}) as broker, GroupClient(broker.port) as client:
+                self.assertEqual(alter(client, TOPIC, "t", "retention.bytes", str(len(LARGE))), 0)
+                for _ in range(60):
+                    eventually(lambda: produce(client, "t", 0, batch=LARGE).error == 0, "space")
+
     @unittest.skipUnless(LAYOUT == "commitlog", "version 1 has one layout")
     def test_a_version_1_directory_keeps_its_records_until_the_grace_period_is_ended(self):
         fixture = pathlib.Path(__file__).resolve().parents[1] / "upgrade/fixtures/version_1.tar.xz"

@@ -49,7 +49,13 @@ FileUses measure_files(const Survey& survey, std::span<const SharedFile> files) 
   return uses;
 }
 
-void find_pins(const Survey& survey, LogPosition recent_file, std::int64_t now_ms, FileUses& sparse) {
+/// A size limit deletes records only while new ones arrive, which they cannot on a full disk.
+bool can_keep_writing(DiskPressure pressure, const SharedFile& file) {
+  return !pressure.eager || (pressure.reserve_bytes > 0 && pressure.available_bytes >= file.bytes);
+}
+
+void find_pins(const Survey& survey, LogPosition recent_file, DiskPressure pressure, std::int64_t now_ms,
+               FileUses& sparse) {
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
     if (partition.internal) continue;
@@ -58,7 +64,8 @@ void find_pins(const Survey& survey, LogPosition recent_file, std::int64_t now_m
       const auto use = span.log_file ? sparse.find(*span.log_file) : sparse.end();
       if (use != sparse.end() && span.end <= partition.stable_end &&
           !expires_soon_by_time(partition, span, *use->second.file, now_ms) &&
-          !expires_soon_by_size(partition, bytes_from_span, recent_file))
+          (!can_keep_writing(pressure, *use->second.file) ||
+           !expires_soon_by_size(partition, bytes_from_span, recent_file)))
         use->second.pins[index] = span.end;
       bytes_from_span -= span.bytes;
     }
@@ -112,7 +119,7 @@ RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile>
   std::erase_if(sparse, [&](const auto& each) {
     return each.second.file->active || !pays(each.second.live_bytes(), each.second.file->bytes);
   });
-  find_pins(survey, files[files.size() - std::min<std::size_t>(files.size(), 2)].position, now_ms, sparse);
+  find_pins(survey, files[files.size() - std::min<std::size_t>(files.size(), 2)].position, pressure, now_ms, sparse);
 
   // A move that does not pay for one file may pay for several together.
   Boundaries postponed;

@@ -34,6 +34,7 @@ class GrowReserve final : public StoreChore {
  public:
   GrowReserve(FileSystem& files, std::int64_t bytes) : files_(files), bytes_(static_cast<std::uint64_t>(bytes)) {}
   bool succeeded() const { return succeeded_; }
+  std::int64_t found_bytes() const { return found_bytes_; }
 
  private:
   Result<void> work() override {
@@ -45,6 +46,7 @@ class GrowReserve final : public StoreChore {
   Result<void> grow() {
     TRY(const std::unique_ptr<File> file, files_.open(kReservePath, {.mode = OpenMode::kCreate}));
     TRY(const std::uint64_t size, file->size());
+    found_bytes_ = static_cast<std::int64_t>(size);
     if (size >= bytes_) return protocol::ok();
     TRY(const DiskSpace space, files_.space());
     if (space.available_bytes + size < 2 * bytes_) return file_error(ENOSPC);
@@ -55,6 +57,7 @@ class GrowReserve final : public StoreChore {
 
   FileSystem& files_;
   const std::uint64_t bytes_;
+  std::int64_t found_bytes_ = 0;
   bool succeeded_ = false;
 };
 
@@ -78,6 +81,7 @@ std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, pro
       size_bytes_ = bytes;
       restored_releases_.store(releases);
     } else {
+      size_bytes_ = done.found_bytes();  // after a restart on a full disk, what the last run reserved
       retry_at_ = now + std::chrono::milliseconds(kDiskFullRetryMs);
     }
   });
