@@ -75,6 +75,34 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
   }
 }
 
+TEST_P(Relocation, ManyPartitionsShareOneSyncAndSurviveAPowerLoss) {
+  constexpr int kTopics = kRelocatedSyncedSinglyMax + 1;
+  for (int topic = 0; topic < kTopics; ++topic) {
+    world.create(topic, {{.relocate_after_ms = 0}});
+    fill(topic, 1, 10);
+  }
+  const std::uint64_t syncs = disk.calls(Operation::kSync);
+  world.clean();
+  EXPECT_LT(disk.calls(Operation::kSync) - syncs, kRelocatedSyncedSinglyMax);
+  disk.restart({CutVariant::kDropUnsynced});
+  restart();
+  for (int topic = 0; topic < kTopics; ++topic) {
+    EXPECT_EQ(world.store->entry(world.id(topic)).boundary.value, 1);
+    expect_contents(topic, world.appended[topic]);
+  }
+}
+
+TEST_P(Relocation, DeletesTheConsumeQueueFilesOfAnIdlePartition) {
+  ASSERT_TRUE(
+      world.store->create({CleanedStore::topic_id(1), "t1", QueueId{0}, Offset{kQueueFileUnits - 20}}).has_value());
+  fill(1, 40, 10);
+  ASSERT_EQ(disk.list("consumequeue/t1/0").value().size(), 2U);
+  world.policies[CleanedStore::topic_id(1)].relocate_after_ms = 0;
+  world.clean();
+  EXPECT_EQ(disk.list("consumequeue/t1/0").value().size(), 1U);
+  EXPECT_EQ(world.consume(1), world.appended[1]);
+}
+
 TEST_P(Relocation, IsThrottled) {
   world.cleaner_settings.bytes_per_second_max = 20'000;
   world.create(1, {{.relocate_after_ms = 0}});
