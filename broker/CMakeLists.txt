@@ -54,6 +54,21 @@ braid_precompile(broker DEPS braid_boost HEADERS
 
 add_subdirectory(bench)
 
+braid_embed(braid_explorer_assets
+  kExplorerPage http/explorer/web/index.html
+  kExplorerStyle http/explorer/web/style.css
+  kExplorerLogo http/explorer/web/logo.svg
+  kExplorerApi http/explorer/web/api.js
+  kExplorerApp http/explorer/web/app.js
+  kExplorerComponents http/explorer/web/components.js
+  kExplorerFormat http/explorer/web/format.js
+  kExplorerGroups http/explorer/web/groups.js
+  kExplorerLogMap http/explorer/web/log_map.js
+  kExplorerRecords http/explorer/web/records.js
+  kExplorerStorage http/explorer/web/storage.js
+  kExplorerTopics http/explorer/web/topics.js
+  kExplorerTrace http/explorer/web/trace.js)
+
 set(folders
   .
   logging runtime config metrics
@@ -64,13 +79,14 @@ set(folders
   coordinator/groups
   api api/cluster api/configs api/data api/groups api/topics
   net
-  http
+  http http/explorer
   cli)
 braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
   DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core PkgConfig::libsystemd)
 target_link_libraries(braid_broker PRIVATE braid_bench)
+target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
 add_dependencies(braid_broker braid_revision)
 braid_program(braid SOURCES main.cc DEPS braid_broker)
 

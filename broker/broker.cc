@@ -14,6 +14,7 @@
 #include "broker/cleaner/log_cleaner.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/http/explorer/explorer.h"
 #include "broker/http/http_server.h"
 #include "broker/http/metrics_snapshot.h"
 #include "broker/http/status_pages.h"
@@ -109,6 +110,7 @@ struct Broker::Wiring final : StatusSource {
   std::uint64_t limits_applied = 0;
   std::vector<std::unique_ptr<Listener>> listeners;
   std::unique_ptr<StatusPages> pages;
+  std::unique_ptr<Explorer> explorer_pages;
   std::vector<std::unique_ptr<HttpServer>> http;  // one per address
   std::size_t next_loop = 0;
   bool stopping = false;
@@ -246,10 +248,15 @@ std::string Broker::Wiring::open_http() {
     log(LogLevel::kWarning, "http", *problem + "; set http.listener to serve metrics elsewhere");
     return {};
   }
+  const bool on_loopback = std::ranges::all_of(
+      std::get<Acceptors>(bound), [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
+  explorer_pages =
+      std::make_unique<Explorer>(explorer_sources(parts->node, data->store(), relocating.get()), on_loopback);
   pages = std::make_unique<StatusPages>(*this, loops.front()->context(), parts->workers);
   for (auto& acceptor : std::get<Acceptors>(bound))
-    http.emplace_back() = std::make_unique<HttpServer>(
-        std::move(acceptor), [this](const std::string& target) { return pages->answer(target); });
+    http.emplace_back() = std::make_unique<HttpServer>(std::move(acceptor), [this](const HttpRequest& request) {
+      return Explorer::handles(request) ? explorer_pages->respond(request) : pages->answer(request.target);
+    });
   return {};
 }
 
@@ -311,6 +318,8 @@ void Broker::Wiring::log_banner() const {
   for (const auto& server : http)
     log(LogLevel::kInfo, "http", "monitoring at http://" + server->bound_address(),
         {{"paths", "/healthz /readyz /metrics /public_metrics"}});
+  if (!http.empty() && explorer_pages->enabled())
+    log(LogLevel::kInfo, "http", "explorer at http://" + http.front()->bound_address() + "/");
 }
 
 int Broker::Wiring::run() {

@@ -38,6 +38,8 @@ Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
   made.version(http_version);
   made.set(http::field::content_type, reply.content_type);
   made.set(http::field::cache_control, "no-store");
+  made.set("X-Content-Type-Options", "nosniff");
+  made.set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
   made.body() = std::move(reply.body);
   made.keep_alive(keep_alive);
   made.prepare_payload();
@@ -107,9 +109,9 @@ asio::awaitable<void> HttpServer::serve(tcp::socket socket) {
     std::optional<HttpReply> reply = refusal(parser, read_error);
     keep_alive = !reply && parser.keep_alive();
     if (!reply) {
-      const std::string target(parser.get().target());
+      const HttpRequest request{std::string(parser.get().target()), std::string(parser.get()[http::field::host])};
       stream.expires_never();  // our own time; the answer's has a bound again
-      auto answering = handler_(target);
+      auto answering = handler_(request);
       reply = co_await std::move(answering);
     }
     const std::shared_ptr<const void> ticket = std::move(reply->ticket);

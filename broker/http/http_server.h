@@ -12,6 +12,11 @@
 
 namespace braid::broker {
 
+struct HttpRequest {
+  std::string target;  // path and query, not decoded
+  std::string host;    // the Host header; empty if there is none
+};
+
 /// What is answered to one HTTP request.
 struct HttpReply {
   unsigned status = 200;
@@ -24,8 +29,8 @@ struct HttpReply {
 /// acceptor; outlives that loop's run.
 class HttpServer {
  public:
-  /// `target`: path and query as they came, alive until the answer is there. On the server's loop.
-  using Handler = std::function<boost::asio::awaitable<HttpReply>(const std::string& target)>;
+  /// The request lives until the response is ready. Called on the server's loop.
+  using Handler = std::function<boost::asio::awaitable<HttpReply>(const HttpRequest& request)>;
 
   /// The acceptor listens already.
   HttpServer(boost::asio::ip::tcp::acceptor acceptor, Handler handler);

@@ -31,7 +31,7 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "cleaner", "coordinator", "api", "api/data",
-               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http",
+               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "http/explorer",
                "bench/host", "bench/client", "bench/workload", "bench/report", "bench/compare", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout",

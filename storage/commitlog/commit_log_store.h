@@ -18,6 +18,7 @@
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/commitlog/maintenance/store_chores.h"
 #include "storage/commitlog/maintenance/tag_backfill.h"
+#include "storage/commitlog/read/log_browser.h"
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
 #include "storage/commitlog/state/shard_state.h"
@@ -105,6 +106,7 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
 
   /// Live log files, for tests and for those who ask where the bytes are.
   const ShardState& state() const { return state_; }
+  LogBrowser browser() { return {geometry_, identity_.seed, tail_, log_files_, queues_}; }
   const Identity& identity() const { return identity_; }
   SpaceReserve& space_reserve() { return space_reserve_; }
   /// Starts a new log file soon, so that the active one can be freed. The closed file stays shorter than file_bytes().

@@ -59,6 +59,8 @@ class Segment {
 
   SegmentInfo info() const;
   const std::string& log_path() const { return log_.path(); }
+  /// For tools that show the index. Its entries are unverified; reads use locate().
+  SparseIndex& offset_index() { return offsets_; }
 
   /// Appends whole batches at the offsets in their headers, which must not be below info().end. The segment must stay
   /// within kSegmentSpanMax bytes and offsets. After an error nothing was appended and the call may be repeated.

@@ -1,0 +1,103 @@
+#include "broker/http/explorer/explorer.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "broker/config/value.h"
+#include "broker/http/explorer/host_check.h"
+#include "broker/http/explorer/limits.h"
+#include "broker/http/explorer/response.h"
+#include "broker/http/explorer/routes.h"
+#include "embedded/braid_explorer_assets.h"
+
+namespace braid::broker {
+namespace {
+
+struct Route {
+  std::string_view path;
+  RouteHandler* handler;
+};
+
+constexpr std::array kRoutes{
+    Route{"/api/v1/broker", get_broker},
+    Route{"/api/v1/topics", get_topics},
+    Route{"/api/v1/partitions", get_partitions},
+    Route{"/api/v1/segments", get_segments},
+    Route{"/api/v1/commitlog/files", get_log_files},
+    Route{"/api/v1/commitlog/entries", get_log_entries},
+    Route{"/api/v1/records", get_records},
+    Route{"/api/v1/trace", get_trace},
+    Route{"/api/v1/groups", get_groups},
+    Route{"/api/v1/offsets", get_offsets},
+};
+
+struct Asset {
+  std::string_view path;
+  const std::string_view* content;
+  std::string_view type = "text/javascript; charset=utf-8";
+};
+
+constexpr std::array kAssets{
+    Asset{"/", &embedded::kExplorerPage, "text/html; charset=utf-8"},
+    Asset{"/assets/style.css", &embedded::kExplorerStyle, "text/css; charset=utf-8"},
+    Asset{"/assets/logo.svg", &embedded::kExplorerLogo, "image/svg+xml"},
+    Asset{"/assets/api.js", &embedded::kExplorerApi},
+    Asset{"/assets/app.js", &embedded::kExplorerApp},
+    Asset{"/assets/components.js", &embedded::kExplorerComponents},
+    Asset{"/assets/format.js", &embedded::kExplorerFormat},
+    Asset{"/assets/groups.js", &embedded::kExplorerGroups},
+    Asset{"/assets/log_map.js", &embedded::kExplorerLogMap},
+    Asset{"/assets/records.js", &embedded::kExplorerRecords},
+    Asset{"/assets/storage.js", &embedded::kExplorerStorage},
+    Asset{"/assets/topics.js", &embedded::kExplorerTopics},
+    Asset{"/assets/trace.js", &embedded::kExplorerTrace},
+};
+
+std::string_view path_of(std::string_view target) { return target.substr(0, target.find('?')); }
+
+HttpReply asset_response(std::string_view path) {
+  const auto* const asset = std::ranges::find(kAssets, path, &Asset::path);
+  if (asset != kAssets.end()) return {.content_type = asset->type, .body = std::string(*asset->content)};
+  std::string message = "unknown path; the API routes are";
+  for (const Route& route : kRoutes) message.append(" ").append(route.path);
+  return error_response(HttpStatus::kNotFound, message);
+}
+
+bool is_enabled(const Config& config, bool on_loopback) {
+  const auto setting = config.value("http.explorer.enable");
+  return setting ? equal_ignoring_case(*setting, "true") : on_loopback;
+}
+
+}  // namespace
+
+Explorer::Explorer(const ExplorerSources& sources, bool on_loopback)
+    : sources_(sources), enabled_(is_enabled(sources.node.config, on_loopback)) {
+  for (const std::string_view name : sources.node.config.list("http.explorer.hosts")) allowed_hosts_.emplace_back(name);
+}
+
+bool Explorer::handles(const HttpRequest& request) {
+  const std::string_view path = path_of(request.target);
+  return path == "/" || path.starts_with("/assets/") || path.starts_with("/api/");
+}
+
+boost::asio::awaitable<HttpReply> Explorer::respond(const HttpRequest& request) {
+  if (!enabled_) co_return error_response(HttpStatus::kNotFound, "the explorer is disabled; see http.explorer.enable");
+  if (!is_allowed_host(request.host, allowed_hosts_))
+    co_return error_response(HttpStatus::kForbidden,
+                             "the Host header must be localhost, an IP address or a name in http.explorer.hosts");
+  const std::string_view target = request.target;
+  const std::string_view path = path_of(target);
+  const auto* const route = std::ranges::find(kRoutes, path, &Route::path);
+  if (route == kRoutes.end()) co_return asset_response(path);
+  if (std::cmp_greater(in_progress_.use_count(), kExplorerRequestsMax))
+    co_return error_response(HttpStatus::kUnavailable, "too many concurrent API requests; try again");
+
+  std::shared_ptr<const void> ticket = in_progress_;
+  auto responding = route->handler(sources_, UrlQuery(target.substr(std::min(path.size() + 1, target.size()))));
+  HttpReply response = co_await std::move(responding);
+  response.ticket = std::move(ticket);
+  co_return response;
+}
+
+}  // namespace braid::broker

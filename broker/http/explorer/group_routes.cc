@@ -1,0 +1,113 @@
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/http/explorer/pacer.h"
+#include "broker/http/explorer/response.h"
+#include "broker/http/explorer/routes.h"
+
+namespace braid::broker {
+namespace {
+
+/// Returns the lag on one topic, and adds its partitions to `page` if there is one.
+std::int64_t topic_lag(const ExplorerSources& sources, const std::string& name,
+                       const DurableGroups::Partitions& offsets, ListPage* page) {
+  const auto image = sources.node.metadata.image();
+  const TopicImage* const topic = image->find(name);
+  if (topic == nullptr) return 0;
+  std::int64_t sum = 0;
+  for (const auto& [index, committed] : offsets) {
+    const Partition* const partition = sources.find(*topic, index);
+    if (partition == nullptr) continue;
+    const std::int64_t end = partition->high_watermark().value;
+    const std::int64_t lag = end - std::clamp<std::int64_t>(committed.offset, 0, end);  // clients can commit any number
+    sum += lag;
+    if (page != nullptr && page->selects_next())
+      page->add({{"topic", name},
+                 {"partition", index},
+                 {"committed_offset", committed.offset},
+                 {"high_watermark", end},
+                 {"lag", lag}});
+  }
+  return sum;
+}
+
+json::object group_json(const std::string& name, const DescribedGroup& group, std::size_t topics, std::int64_t lag) {
+  return {{"name", name},
+          {"state", name_of(group.state)},
+          {"members", group.members.size()},
+          {"topics", topics},
+          {"lag", lag}};
+}
+
+/// The group is looked up again for each topic, because it may be deleted during a yield.
+boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sources, GroupMachine& machine,
+                                                     const std::string& name, Pacer& pacer, ListPage* offsets) {
+  std::size_t topics = 0;
+  std::int64_t lag = 0;
+  std::string topic;
+  while (true) {
+    const DurableGroups::DurableGroup* const group = machine.durable().find(name);
+    if (group == nullptr) break;
+    const auto next = group->offsets.upper_bound(topic);
+    if (next == group->offsets.end()) break;
+    topic = next->first;
+    ++topics;
+    lag += topic_lag(sources, topic, next->second, offsets);
+    if (pacer.due(next->second.size())) co_await pacer.yield();
+  }
+  co_return group_json(name, machine.describe(name), topics, lag);
+}
+
+bool groups_are_loading(const ExplorerSources& sources) {
+  return !std::ranges::all_of(sources.node.groups.logs(), &GroupLog::is_loaded);
+}
+
+}  // namespace
+
+boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, UrlQuery query) {
+  ListPage page(query);
+  const std::string filter = query.text("filter").value_or("");
+  if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
+
+  json::object body;
+  body["loading"] = groups_are_loading(sources);
+  std::map<std::string, GroupMachine*> groups;
+  Pacer pacer;
+  for (const auto& group_log : sources.node.groups.logs()) {
+    if (!group_log->is_loaded()) continue;
+    auto listed = group_log->machine().list();
+    for (ListedGroup& group : listed)
+      if (group.group_id.find(filter) != std::string::npos)
+        groups.emplace(std::move(group.group_id), &group_log->machine());
+    if (pacer.due(listed.size())) co_await pacer.yield();
+  }
+  for (const auto& group : groups) {
+    if (!page.selects_next()) continue;
+    json::object summary = co_await summarize_group(sources, *group.second, group.first, pacer, nullptr);
+    page.add(std::move(summary));
+  }
+  co_return page.finish(std::move(body));
+}
+
+boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, UrlQuery query) {
+  ListPage page(query);
+  const std::string name = query.text("group").value_or("");  // the empty string is a valid group id
+  if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
+
+  for (const auto& group_log : sources.node.groups.logs()) {
+    if (!group_log->is_loaded() || group_log->machine().describe(name).state == GroupState::kDead) continue;
+    Pacer pacer;
+    json::object summary = co_await summarize_group(sources, group_log->machine(), name, pacer, &page);
+    json::object body;
+    body["group"] = std::move(summary);
+    co_return page.finish(std::move(body));
+  }
+  if (groups_are_loading(sources))
+    co_return error_response(HttpStatus::kUnavailable, "groups are still loading; try again");
+  co_return error_response(HttpStatus::kNotFound, "group '" + name + "' does not exist");
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// API responses being built or sent. Requests share the worker threads with fetches, so more are rejected.
+inline constexpr std::size_t kExplorerRequestsMax = 8;
+
+/// Items in one page of a list. The lane serializes the response, so a page must stay small.
+inline constexpr std::int64_t kPageItemsDefault = 50;
+inline constexpr std::int64_t kPageItemsMax = 500;
+inline constexpr std::int64_t kPageRecordsMax = 100;
+
+/// Items of the lists inside an item: as many as a bar in a table can show.
+inline constexpr std::size_t kSegmentsPerPartitionMax = 32;
+inline constexpr std::size_t kTopicsPerFileMax = 10;
+
+/// Log bytes searched for one page of entries. An open map repeats the search every two seconds.
+inline constexpr std::int64_t kEntrySearchBytesMax = 8 << 20;
+
+/// How much of a record is returned. A page of records holds at most about 1 MiB of their bytes.
+inline constexpr std::size_t kListedFieldBytesMax = 1024;
+inline constexpr std::size_t kTracedFieldBytesMax = 64 * 1024;
+inline constexpr std::size_t kShownHeadersMax = 16;
+inline constexpr std::size_t kHeaderFieldBytesMax = 256;
+
+/// Queue units shown on either side of a traced offset.
+inline constexpr std::int64_t kNeighbourUnits = 2;
+
+}  // namespace braid::broker

@@ -1,0 +1,58 @@
+#include "broker/http/explorer/response.h"
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <string>
+#include <utility>
+
+#include "broker/http/explorer/limits.h"
+#include "protocol/base/utf8.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+HttpReply json_response(const json::object& body, HttpStatus status) {
+  HttpReply response{.status = static_cast<unsigned>(status), .content_type = "application/json"};
+  const std::string serialized = json::serialize(body);
+  for (std::string_view rest = serialized; !rest.empty();) {
+    const std::size_t length = protocol::utf8_sequence_bytes(rest);
+    response.body += length == 0 ? "\uFFFD" : rest.substr(0, length);
+    rest.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  response.body += '\n';
+  return response;
+}
+
+HttpReply error_response(HttpStatus status, std::string_view message) {
+  return json_response({{"error", message}}, status);
+}
+
+HttpReply read_error_response(const boost::system::error_code& error) {
+  using storage::StorageErrc;
+  if (error == StorageErrc::unknown_partition || error == StorageErrc::offset_out_of_range)
+    return error_response(HttpStatus::kNotFound, "the records have been deleted");
+  if (error == StorageErrc::not_yet || error == StorageErrc::stale_read)
+    return error_response(HttpStatus::kUnavailable, "the data is being moved or reindexed; try again");
+  return error_response(HttpStatus::kFailed, "cannot read the log: " + error.message());
+}
+
+ListPage::ListPage(UrlQuery& query)
+    : skip_(query.integer("skip").value_or(0)),
+      limit_(query.integer("limit", 1, kPageItemsMax).value_or(kPageItemsDefault)) {}
+
+bool ListPage::selects_next() {
+  const std::int64_t index = total_++;
+  return index >= skip_ && index - skip_ < limit_;
+}
+
+void ListPage::add(json::object item) { items_.emplace_back(std::move(item)); }
+
+HttpReply ListPage::finish(json::object body) {
+  body["total"] = total_;
+  body["skip"] = skip_;
+  body["limit"] = limit_;
+  body["items"] = std::move(items_);
+  return json_response(body);
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <boost/system/error_code.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "broker/http/explorer/query.h"
+#include "broker/http/http_server.h"
+
+namespace braid::broker {
+
+namespace json = boost::json;
+
+enum class HttpStatus : std::uint16_t {
+  kOk = 200,
+  kBadRequest = 400,
+  kForbidden = 403,
+  kNotFound = 404,
+  kFailed = 500,
+  kUnavailable = 503
+};
+
+/// Invalid UTF-8 in strings, which clients can put into names, becomes U+FFFD.
+HttpReply json_response(const json::object& body, HttpStatus status = HttpStatus::kOk);
+HttpReply error_response(HttpStatus status, std::string_view message);
+HttpReply read_error_response(const boost::system::error_code& error);
+
+/// The part of a list that the parameters `skip` and `limit` select.
+class ListPage {
+ public:
+  explicit ListPage(UrlQuery& query);
+
+  /// Counts the next item of the whole list. If this returns true, the caller adds the item.
+  bool selects_next();
+  void add(json::object item);
+  /// The response, with the members of `body` beside the list.
+  HttpReply finish(json::object body = {});
+
+ private:
+  const std::int64_t skip_;
+  const std::int64_t limit_;
+  std::int64_t total_ = 0;
+  json::array items_;
+};
+
+}  // namespace braid::broker

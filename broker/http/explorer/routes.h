@@ -1,0 +1,20 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+
+#include "broker/http/explorer/query.h"
+#include "broker/http/explorer/sources.h"
+#include "broker/http/http_server.h"
+
+namespace braid::broker {
+
+/// Serves one route of docs/http_api.md, on the lane. The sources must outlive the request.
+using RouteHandler = boost::asio::awaitable<HttpReply>(const ExplorerSources& sources, UrlQuery query);
+
+RouteHandler get_broker, get_topics, get_partitions, get_segments;  // topic_routes.cc
+RouteHandler get_log_files, get_log_entries;                        // log_routes.cc
+RouteHandler get_records;                                           // record_route.cc
+RouteHandler get_trace;                                             // trace_route.cc
+RouteHandler get_groups, get_offsets;                               // group_routes.cc
+
+}  // namespace braid::broker

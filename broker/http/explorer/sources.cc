@@ -1,0 +1,51 @@
+#include "broker/http/explorer/sources.h"
+
+#include "broker/http/explorer/response.h"
+
+namespace braid::broker {
+
+ExplorerSources explorer_sources(const Node& node, storage::LogStore& store, storage::RelocatingStore* relocation) {
+  return {node, dynamic_cast<storage::CommitLogStore*>(&store), dynamic_cast<storage::PartitionStore*>(&store),
+          relocation};
+}
+
+const Partition* ExplorerSources::find(const TopicImage& topic, std::int64_t index) const {
+  return node.shard.find(node.metadata.image()->stored_topic(topic).id, static_cast<std::int32_t>(index));
+}
+
+std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, const Partition& partition) const {
+  std::vector<StoredSegment> found;
+  if (topic.settings->view) return found;
+  if (relocation != nullptr) {
+    const storage::RelocationEntry entry = relocation->entry(partition.place().stored);
+    for (const storage::RelocatedSegment& segment : entry.segments) {
+      const std::string stem = storage::relocated_stem(entry.key, segment);
+      const auto open = [&cache = relocation->relocated_files().cache(), stem, info = segment.info] {
+        return std::make_shared<storage::Segment>(cache, stem, info);
+      };
+      found.push_back({stem + storage::kLogSuffix, segment.info, true, open});
+    }
+  }
+  if (partition_logs != nullptr) {
+    const auto list = partition_logs->segment_files(partition.place().stored);
+    for (const auto& segment : *list)
+      found.push_back({segment->log_path(), segment->info(), false, [segment] { return segment; }});
+  }
+  std::erase_if(found, [](const StoredSegment& segment) { return segment.info.bytes == 0; });
+  return found;
+}
+
+std::optional<HttpReply> ExplorerSources::validate(const UrlQuery& query, const std::optional<std::string>& topic,
+                                                   std::optional<std::int64_t> partition) const {
+  if (const auto problem = query.problem()) return error_response(HttpStatus::kBadRequest, *problem);
+  if (!topic) return std::nullopt;
+  const auto image = node.metadata.image();
+  const TopicImage* const known = image->find(*topic);
+  if (known == nullptr) return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' does not exist");
+  if (partition && find(*known, *partition) == nullptr)
+    return error_response(HttpStatus::kNotFound,
+                          "topic '" + *topic + "' has no partition " + std::to_string(*partition));
+  return std::nullopt;
+}
+
+}  // namespace braid::broker

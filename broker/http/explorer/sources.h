@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/api/node.h"
+#include "broker/http/explorer/query.h"
+#include "broker/http/http_server.h"
+#include "storage/commitlog/commit_log_store.h"
+#include "storage/partition/partition_store.h"
+#include "storage/relocation/relocating_store.h"
+#include "storage/segment/segment.h"
+
+namespace braid::broker {
+
+/// A segment of the partition layout, or a relocated one of either layout.
+struct StoredSegment {
+  std::string file;
+  storage::SegmentInfo info;
+  bool relocated = false;
+  std::function<std::shared_ptr<storage::Segment>()> open;  // any thread
+};
+
+/// The parts of the broker that the API reads. Unlike Kafka handlers it looks behind LogStore, because the layout is
+/// what it shows. Used on the lane.
+struct ExplorerSources {
+  const Node& node;
+  storage::CommitLogStore* commit_log = nullptr;  // one of the two layouts is set
+  storage::PartitionStore* partition_logs = nullptr;
+  storage::RelocatingStore* relocation = nullptr;
+
+  /// For a view, the partition of its source. Null if it does not exist.
+  const Partition* find(const TopicImage& topic, std::int64_t index) const;
+  /// The non-empty segments of a result of find(), oldest first. A view has none.
+  std::vector<StoredSegment> segments(const TopicImage& topic, const Partition& partition) const;
+  /// The error response if the query has a problem, or if a given topic or partition does not exist.
+  std::optional<HttpReply> validate(const UrlQuery& query, const std::optional<std::string>& topic,
+                                    std::optional<std::int64_t> partition = {}) const;
+};
+
+/// `store` is the layout's own store, and `relocation` the wrapper around it, if any. All must outlive the result.
+ExplorerSources explorer_sources(const Node& node, storage::LogStore& store, storage::RelocatingStore* relocation);
+
+}  // namespace braid::broker

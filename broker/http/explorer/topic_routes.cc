@@ -1,0 +1,149 @@
+#include <algorithm>
+#include <functional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/http/explorer/limits.h"
+#include "broker/http/explorer/pacer.h"
+#include "broker/http/explorer/response.h"
+#include "broker/http/explorer/routes.h"
+#include "broker/http/explorer/serialization.h"
+#include "broker/runtime/build_info.h"
+
+namespace braid::broker {
+namespace {
+
+struct TopicTotals {
+  const TopicImage* topic = nullptr;
+  std::int64_t offsets = 0;
+  std::int64_t size_bytes = 0;
+};
+
+json::object broker_json(const ExplorerSources& sources) {
+  const auto image = sources.node.metadata.image();
+  return {{"version", version()},
+          {"node_id", sources.node.facts.node_id},
+          {"cluster_id", sources.node.facts.cluster_id},
+          {"layout", sources.commit_log != nullptr ? "commitlog" : "partition"},
+          {"flush_mode", image->broker->text("flush.mode")},
+          {"topics", image->by_name.size()},
+          {"partitions", image->partition_count}};
+}
+
+json::value own_setting(const TopicImage& topic, std::string_view key) {
+  const auto found = topic.configs.find(key);
+  if (found == topic.configs.end()) return nullptr;
+  return json::string(found->second);
+}
+
+json::object topic_json(const TopicTotals& totals) {
+  const TopicImage& topic = *totals.topic;
+  return {{"name", topic.name},
+          {"id", protocol::to_text(topic.id)},
+          {"partitions", topic.partition_count},
+          {"offsets", totals.offsets},
+          {"size_bytes", totals.size_bytes},
+          {"internal", is_internal_topic(topic.name)},
+          {"tag_header", own_setting(topic, "tag.header")},
+          {"key_index", topic.settings->indexes_keys},
+          {"view_source", own_setting(topic, "view.source")}};
+}
+
+HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
+  std::int64_t size_bytes = 0;
+  for (const TopicTotals& totals : topics) {
+    size_bytes += totals.size_bytes;
+    if (page.selects_next()) page.add(topic_json(totals));
+  }
+  return page.finish({{"size_bytes", size_bytes}});
+}
+
+json::object partition_json(const ExplorerSources& sources, const TopicImage& topic, const Partition& partition) {
+  const storage::PartitionView view = sources.node.shard.view(partition);
+  const std::vector<StoredSegment> segments = sources.segments(topic, partition);
+  json::array newest;
+  for (const StoredSegment& segment : std::span(segments).last(std::min(segments.size(), kSegmentsPerPartitionMax)))
+    newest.emplace_back(segment_json(segment));
+  return {{"topic", topic.name},
+          {"partition", partition.place().index},
+          {"start_offset", view.start.value},
+          {"high_watermark", partition.high_watermark().value},
+          {"size_bytes", topic.settings->view ? 0 : view.size_bytes},
+          {"segment_count", segments.size()},
+          {"segments", std::move(newest)}};
+}
+
+}  // namespace
+
+boost::asio::awaitable<HttpReply> get_broker(const ExplorerSources& sources, UrlQuery query) {
+  if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
+  co_return json_response(broker_json(sources));
+}
+
+boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, UrlQuery query) {
+  ListPage page(query);
+  const auto name = query.text("topic");
+  const std::string filter = query.text("filter").value_or("");
+  const std::string order = query.text("sort").value_or("name");
+  if (order != "name" && order != "size") query.reject("parameter sort must be name or size");
+  if (const auto rejection = sources.validate(query, name)) co_return *rejection;
+
+  const auto image = sources.node.metadata.image();
+  std::vector<TopicTotals> topics;
+  Pacer pacer;
+  for (const auto& topic : image->by_name) {
+    if ((name && topic->name != *name) || topic->name.find(filter) == std::string::npos) continue;
+    TopicTotals totals{.topic = topic.get()};
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      if (pacer.due()) co_await pacer.yield();
+      const Partition* const partition = sources.find(*topic, index);
+      if (partition == nullptr) continue;
+      const storage::PartitionView view = sources.node.shard.view(*partition);
+      totals.offsets += partition->high_watermark().value - view.start.value;
+      if (!topic->settings->view) totals.size_bytes += view.size_bytes;
+    }
+    topics.push_back(totals);
+  }
+  if (order == "size") std::ranges::stable_sort(topics, std::greater{}, &TopicTotals::size_bytes);
+  co_return topics_response(topics, page);
+}
+
+boost::asio::awaitable<HttpReply> get_partitions(const ExplorerSources& sources, UrlQuery query) {
+  ListPage page(query);
+  const auto name = query.text("topic");
+  const auto only = query.text("only");
+  if (only && *only != "segmented") query.reject("parameter only must be segmented");
+  if (const auto rejection = sources.validate(query, name)) co_return *rejection;
+
+  const auto image = sources.node.metadata.image();
+  Pacer pacer;
+  for (const auto& topic : image->by_name) {
+    if (name && topic->name != *name) continue;
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      if (pacer.due()) co_await pacer.yield();
+      const Partition* const partition = sources.find(*topic, index);
+      if (partition == nullptr || (only && sources.segments(*topic, *partition).empty())) continue;
+      if (page.selects_next()) page.add(partition_json(sources, *topic, *partition));
+    }
+  }
+  co_return page.finish();
+}
+
+boost::asio::awaitable<HttpReply> get_segments(const ExplorerSources& sources, UrlQuery query) {
+  ListPage page(query);
+  query.require("topic");
+  query.require("partition");
+  const auto name = query.text("topic");
+  const auto index = query.integer("partition", 0, INT32_MAX);
+  if (const auto rejection = sources.validate(query, name, index)) co_return *rejection;
+
+  const auto image = sources.node.metadata.image();
+  const TopicImage& topic = *image->find(*name);
+  for (const StoredSegment& segment : sources.segments(topic, *sources.find(topic, *index)))
+    if (page.selects_next()) page.add(segment_json(segment));
+  co_return page.finish();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,75 @@
+// Typed access to /api/v1, which docs/http_api.md describes.
+
+/**
+ * @typedef {Record<string, string>} Query
+ * @typedef {Record<string, string | number | null | undefined>} QueryValues
+ * @typedef {{version: string, node_id: number, layout: string, flush_mode: string, topics: number, partitions: number}} Broker
+ * @typedef {{name: string, partitions: number, offsets: number, size_bytes: number, internal: boolean,
+ *   tag_header: string | null, key_index: boolean, view_source: string | null}} Topic
+ * @typedef {{file: string, base_offset: number, end_offset: number, size_bytes: number, relocated: boolean}} Segment
+ * @typedef {{topic: string, partition: number, start_offset: number, high_watermark: number, size_bytes: number,
+ *   segment_count: number, segments: Segment[]}} Partition
+ * @typedef {{file: string, position: number, end_position: number, live_bytes: number, topics: {topic: string, size_bytes: number}[]}} LogFile
+ * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
+ *   base_offset: number, end_offset: number, live: boolean}} Entry
+ * @typedef {{encoding: "utf8" | "hex", data: string, size_bytes: number, truncated: boolean} | null} Bytes
+ * @typedef {{partition: number, offset: number, timestamp: number, key: Bytes, value: Bytes, header_count: number,
+ *   headers: {key: Bytes, value: Bytes}[]}} KafkaRecord
+ * @typedef {{offset: number, position: number, size_bytes: number, tag_hash: number}} Unit
+ * @typedef {{file: string, file_position: number, flushed: boolean, units: Unit[]}} QueueStep
+ * @typedef {{file: string, file_position: number, position: number, size_bytes: number}} EntryStep
+ * @typedef {{file: string, offset: number, file_position: number}} IndexStep
+ * @typedef {{base_offset: number, end_offset: number, records: number, size_bytes: number, compression: string,
+ *   leader_epoch: number, producer_id: number, crc: number}} Batch
+ * @typedef {{topic: string, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
+ *   batch: Batch, record: KafkaRecord}} Trace
+ * @typedef {{name: string, state: string, members: number, topics: number, lag: number}} Group
+ * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
+ */
+
+/**
+ * @template T
+ * @typedef {{items: T[], total: number, skip: number, limit: number}} Page
+ */
+
+/**
+ * @typedef {{
+ *   broker: Broker,
+ *   topics: Page<Topic> & {size_bytes: number},
+ *   partitions: Page<Partition>,
+ *   segments: Page<Segment>,
+ *   "commitlog/files": Page<LogFile>,
+ *   "commitlog/entries": {items: Entry[], next: {before: number} | null},
+ *   records: {items: KafkaRecord[], next: {cursor: string} | null, used_index: boolean, read_bytes: number},
+ *   trace: Trace,
+ *   groups: Page<Group> & {loading: boolean},
+ *   offsets: Page<GroupOffset> & {group: Group},
+ * }} Responses
+ */
+
+const TIMEOUT_MS = 30_000;
+
+/**
+ * Encodes the values that are set, with a leading "?" if there are any.
+ * @param {QueryValues} values
+ */
+export function queryString(values) {
+  const pairs = Object.entries(values).map(([name, value]) => [name, String(value ?? "")]).filter(([, value]) => value !== "");
+  return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : "";
+}
+
+/**
+ * Rejects with an Error whose message can be shown to the user.
+ * @template {keyof Responses} Route
+ * @param {Route} route
+ * @param {QueryValues} values
+ * @returns {Promise<Responses[Route]>}
+ */
+export async function get(route, values = {}) {
+  const response = await fetch(`api/v1/${route}${queryString(values)}`, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((cause) => {
+    throw new Error("The broker is not responding.", { cause });
+  });
+  if (response.ok) return response.json();
+  const isJson = response.headers.get("Content-Type") === "application/json";
+  throw new Error(isJson ? (await response.json()).error : `HTTP ${response.status} ${response.statusText}`);
+}

@@ -1,0 +1,47 @@
+// Consumer groups and their lag.
+
+import { get } from "./api.js";
+import { badge, bar, card, form, html, link, pager, stats, table, topicLink } from "./components.js";
+import { colour, count } from "./format.js";
+
+/** @import { Query } from "./api.js" */
+
+/** @param {Query} query */
+export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
+
+/** @param {Query} query */
+export async function groupsPage(query) {
+  const page = await get("groups", { filter: query.filter, skip: query.skip });
+  const largest = Math.max(...page.items.map((group) => group.lag));
+  return [card("Consumer groups", page.loading ? "Some groups are still loading." : "Lag is the distance from the committed offsets to the high watermarks.",
+    table(page.items, [
+      ["Group", (group) => link("offsets", { group: group.name }, group.name || "(empty name)")],
+      ["State", (group) => badge(group.state)],
+      ["Members", (group) => count(group.members), "number"],
+      ["Topics", (group) => count(group.topics), "number"],
+      ["Lag", (group) => count(group.lag), "number"],
+      ["Relative lag", (group) => bar(largest, [{ value: group.lag, background: "var(--accent)" }])],
+    ], query.filter ? "No group matches this filter." : "There are no consumer groups yet."),
+    pager("groups", query, page))];
+}
+
+/** @param {Query} query */
+export async function offsetsPage(query) {
+  const page = await get("offsets", { group: query.group, skip: query.skip });
+  const { name, state, members, lag } = page.group;
+  const largest = Math.max(...page.items.map((item) => item.lag));
+  return [
+    html("h1", {}, name),
+    stats({ State: state, Members: count(members), Partitions: count(page.total), Lag: count(lag) }),
+    card("Committed offsets", "Select an offset to see the records that follow it.",
+      table(page.items, [
+        ["Topic", (item) => topicLink(item.topic)],
+        ["Partition", (item) => String(item.partition), "number"],
+        ["Committed", ({ topic, partition, committed_offset: offset }) => link("records", { topic, partition, offset }, count(offset)), "number"],
+        ["High watermark", (item) => count(item.high_watermark), "number"],
+        ["Lag", (item) => count(item.lag), "number"],
+        ["Relative lag", (item) => bar(largest, [{ value: item.lag, background: colour(item.topic, item.partition) }])],
+      ], "This group has not committed any offsets."),
+      pager("offsets", query, page)),
+  ];
+}

@@ -1,0 +1,216 @@
+"""/api/v1 on both layouts. Every location that the API reports is compared with the bytes on disk."""
+
+import itertools
+import json
+import pathlib
+import re
+import struct
+import unittest
+
+from braid_process import eventually
+from explored_broker import NOW, ExploredBroker, batch
+from group_calls import GroupClient
+from records_on_the_wire import delete_records, delete_topic
+from wire import Client
+
+REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/http_api.md"
+NO_CLEANING = {"log.initial.task.delay.ms": 3_600_000}
+ENTRY_HEADER_BYTES = 88
+STAMPED_BYTES = 16  # The broker sets the base offset and leader epoch.
+# Offsets 2n and 2n + 1 at NOW + n. The tags Aa and BB have the same hash.
+ORDERS = [batch([(b"key-%d" % n, b"x" * 3000, b"Aa"), (b"common", b"%d" % n, b"BB")], NOW + n, compressed=n == 1) for n in range(6)]
+
+
+def field_names(value):
+    if isinstance(value, dict):
+        return set(value) | field_names(list(value.values()))
+    return set().union(*map(field_names, value)) if isinstance(value, list) else set()
+
+
+class EitherLayout:
+    @classmethod
+    def setUpClass(cls):
+        cls.broker = cls.enterClassContext(ExploredBroker({"storage.layout": cls.layout, **NO_CLEANING}))
+        cls.broker.create("orders", 2, {"tag.header": "kind", "index.enable": "true"})
+        cls.broker.produce("orders", 0, *ORDERS)
+        cls.broker.produce("orders", 1, ORDERS[0])
+        cls.broker.create("orders-bb", 2, {"view.source": "orders", "view.tags": "BB"})
+        cls.broker.commit("billing", "orders", {0: 5, 1: 99})
+
+    def found(self, topic="orders", **conditions):
+        return [(each["partition"], each["offset"]) for page in self.broker.pages("records", topic=topic, limit=3, **conditions) for each in page]
+
+    def check_location(self, topic, offset, produced):
+        trace = self.broker.api("trace", topic=topic, partition=0, offset=offset)
+        place, header_bytes = (trace["entry"], ENTRY_HEADER_BYTES) if "entry" in trace else (trace["segment"], 0)
+        stored = self.broker.read_file(place["file"], place["file_position"] + header_bytes, len(produced))
+        self.assertEqual(stored[STAMPED_BYTES:], produced[STAMPED_BYTES:])
+        self.assertEqual((trace["record"]["offset"], trace["batch"]["base_offset"]), (offset, int.from_bytes(stored[:8], "big")))
+        return trace
+
+    def test_topics_report_their_space_and_a_view_takes_none(self):
+        orders, view = self.broker.api("topics", filter="order", sort="size")["items"]
+        self.assertEqual((orders["offsets"], orders["size_bytes"]), (14, sum(map(len, [*ORDERS, ORDERS[0]]))))
+        self.assertEqual((orders["tag_header"], orders["key_index"], view["view_source"], view["size_bytes"]), ("kind", True, "orders", 0))
+        self.assertEqual(self.broker.api("broker")["layout"], self.layout)
+
+    def test_lists_are_paged(self):
+        for skip, expected in ((0, [12]), (1, [2]), (2**63 - 1, [])):
+            page = self.broker.api("partitions", topic="orders", skip=skip, limit=1)
+            self.assertEqual((page["total"], [each["high_watermark"] for each in page["items"]]), (2, expected))
+
+    def test_records_are_found_by_offset_time_key_and_tag(self):
+        self.assertEqual(self.found(), [(0, n) for n in range(12)] + [(1, 0), (1, 1)])
+        self.assertEqual(self.found(partition=0, offset=9), [(0, 9), (0, 10), (0, 11)])
+        self.assertEqual(self.found(partition=0, offset=2**63 - 1), [])
+        self.assertEqual(self.found(since=NOW + 1, until=NOW + 2), [(0, 2), (0, 3), (0, 4), (0, 5)])
+        self.assertEqual(self.found(key="key-0"), [(0, 0), (1, 0)])
+        self.assertEqual(self.found(tag="BB"), [(0, n) for n in range(1, 12, 2)] + [(1, 1)])
+        self.assertEqual(self.found("orders-bb"), self.found(tag="BB"))
+
+    def test_null_empty_binary_and_long_fields_are_distinguished(self):
+        self.broker.create("fields")
+        self.broker.produce("fields", 0, batch([(None, b"", None), (b"\xff\0", b"v" * 2000, b"")]))
+        first, second = self.broker.api("records", topic="fields")["items"]
+        self.assertEqual((first["key"], first["value"]["data"], first["headers"][0]["value"]), (None, "", None))
+        self.assertEqual(second["key"], {"encoding": "hex", "data": "ff00", "size_bytes": 2, "truncated": False})
+        self.assertEqual(second["value"], {"encoding": "utf8", "data": "v" * 1024, "size_bytes": 2000, "truncated": True})
+        self.assertEqual(self.found("fields", key=b"\xff\0"), [(0, 1)])
+
+    def test_a_trace_leads_to_the_stored_batch(self):
+        for offset in range(12):
+            self.check_location("orders", offset, ORDERS[offset // 2])
+        trace = self.check_location("orders-bb", 3, ORDERS[1])
+        self.assertEqual((trace["topic"], trace["batch"]["compression"], trace["record"]["value"]["data"]), ("orders", "gzip", "1"))
+
+    def test_a_trace_follows_compaction(self):
+        self.broker = self.enterContext(ExploredBroker({"storage.layout": self.layout}))
+        self.broker.create("table", 1, {"cleanup.policy": "compact", "segment.ms": "1", "max.compaction.lag.ms": "1", "min.cleanable.dirty.ratio": "0"})
+        batches = [batch([(key, b"%d" % n, None)], NOW - 9000 + 1000 * n) for n, key in enumerate((b"a", b"b", b"b", b"c"))]
+        self.broker.produce("table", 0, *batches)
+        eventually(lambda: "compacted" in self.broker.request("/api/v1/trace?topic=table&partition=0&offset=1")[1], "offset 1 to be compacted")
+        self.assertEqual(self.found("table"), [(0, 0), (0, 2), (0, 3)])
+        self.assertTrue(self.broker.api("trace", topic="table", partition=0, offset=2)["segment"]["relocated"])
+
+    def test_groups_report_members_and_lag(self):
+        self.assertEqual(self.broker.api("groups", filter="bill")["items"], [{"name": "billing", "state": "Empty", "members": 0, "topics": 1, "lag": 7}])
+        self.assertEqual([(each["committed_offset"], each["lag"]) for each in self.broker.api("offsets", group="billing")["items"]], [(5, 7), (99, 0)])
+        with GroupClient(self.broker.port) as client:
+            client.join("joining", "", 60_000, 60_000)
+            self.assertEqual(self.broker.api("offsets", group="joining")["group"]["members"], 1)
+
+    def test_errors_name_their_cause(self):
+        for target, status, message in (
+                ("records", 400, "topic is required"), ("records?topic=orders&keys=a", 400, "unknown parameter keys"),
+                ("records?topic=orders&since=noon", 400, "since must be an integer"), ("records?topic=orders&since=2&until=1", 400, "later than"),
+                ("records?topic=orders&offset=1", 400, "requires a partition"), ("records?topic=orders&cursor=1", 400, "cursor"),
+                ("records?topic=orders&limit=101", 400, "from 1 to 100"), ("records?topic=__consumer_offsets&tag=a", 400, "tag.header"),
+                ("records?topic=%FF", 404, "does not exist"), ("records?topic=__cluster_metadata", 404, "does not exist"),
+                ("segments?topic=orders&partition=2", 404, "no partition 2"), ("trace?topic=orders&partition=0&offset=12", 404, "high watermark is 12"),
+                ("topics?sort=age", 400, "name or size"), ("offsets?group=nobody", 404, "nobody"), ("nothing", 404, "/api/v1/topics")):
+            with self.subTest(target):
+                actual, body, _ = self.broker.request("/api/v1/" + target)
+                self.assertEqual(actual, status)
+                self.assertIn(message, json.loads(body)["error"])
+
+    def test_the_reference_has_every_route_and_field(self):
+        text = REFERENCE.read_text()
+        examples = re.findall(r"^`GET (\S+)`", text, re.MULTILINE)
+        self.assertCountEqual([each.partition("?")[0] for each in examples], re.findall(r"/api/v1/[\w/]+", self.broker.request("/api/v1")[1]))
+        for target in examples:
+            status, body, _ = self.broker.request(target)
+            self.assertEqual(status, 404 if "commitlog" in target and self.layout == "partition" else 200, target)
+            self.assertEqual(field_names(json.loads(body)) - set(re.findall(r"`(\w+)`", text)), set(), target)
+
+
+class SharedLog(EitherLayout, unittest.TestCase):
+    layout = "commitlog"
+
+    def test_a_trace_shows_the_queue_units(self):
+        queue = self.broker.api("trace", topic="orders", partition=0, offset=1)["queue"]
+        self.assertEqual((queue["file"], queue["file_position"]), ("consumequeue/orders/0/" + "0" * 20, 20))
+        self.assertEqual([(unit["offset"], unit["tag_hash"]) for unit in queue["units"]], [(n, 2112) for n in range(4)])
+
+    def test_a_flushed_unit_is_read_from_its_file(self):
+        with ExploredBroker() as broker:
+            broker.create("long", 1, {"tag.header": "kind"})
+            broker.produce("long", 0, *[batch([(None, None, b"%d" % (n % 2)) for n in range(5000)])] * 50)  # Enough runs to trigger a flush.
+            eventually(lambda: broker.api("trace", topic="long", partition=0, offset=7)["queue"]["flushed"], "the queue to be flushed")
+            queue = broker.api("trace", topic="long", partition=0, offset=7)["queue"]
+            unit = queue["units"][2]
+            self.assertEqual(broker.read_file(queue["file"], queue["file_position"], 20), struct.pack(">qiq", unit["position"], unit["size_bytes"], ord("1")))
+
+    def test_a_trace_follows_relocation(self):
+        self.broker = self.enterContext(ExploredBroker({"storage.layout": self.layout}))
+        self.broker.create("moved", 1, {"commitlog.relocate.after.ms": "1"})
+        self.broker.produce("moved", 0, ORDERS[0])
+        self.broker.await_relocation("moved", 2)
+        self.assertTrue(self.check_location("moved", 1, ORDERS[0])["segment"]["relocated"])
+        self.assertEqual(self.broker.api("topics", topic="moved")["size_bytes"], len(ORDERS[0]))
+
+    def test_pages_of_entries_cover_the_log_across_files_and_the_tail(self):
+        large = batch([(None, b"x" * 300_000, None)])
+        with ExploredBroker({"commitlog.file.bytes": 1 << 20, "commitlog.tail.bytes": 1 << 20, **NO_CLEANING}) as broker:
+            broker.create("large")
+            broker.produce("large", 0, *[large] * 32)
+            for limit in (7, 500):  # The second ends its first page at the bound on searched bytes.
+                pages = list(broker.pages("commitlog/entries", limit=limit))
+                entries = [entry for page in reversed(pages) for entry in page]
+                self.assertGreater(len(pages), 1)
+                self.assertEqual([each["base_offset"] for each in entries if each["topic"] == "large"], list(range(32)))
+                for before, after in itertools.pairwise(entries):
+                    end = before["position"] + before["size_bytes"]
+                    self.assertEqual(after["position"], end if end % (1 << 20) else end + 4096)
+            shares = [topic["size_bytes"] for file in broker.api("commitlog/files")["items"] for topic in file["topics"] if topic["topic"] == "large"]
+            self.assertEqual(shares, [2 * len(large)] + [3 * len(large)] * 10)
+
+    def test_deleted_batches_are_not_live(self):
+        def owners():
+            return [(each["topic"], each["live"]) for each in self.broker.api("commitlog/entries", limit=500)["items"] if each["position"] in positions]
+        self.broker.create("doomed")
+        self.broker.produce("doomed", 0, *ORDERS[:2])
+        positions = [self.broker.api("trace", topic="doomed", partition=0, offset=offset)["entry"]["position"] for offset in (0, 2)]
+        with Client(self.broker.port) as client:
+            delete_records(client, "doomed", 2)
+            self.assertEqual(owners(), [("doomed", False), ("doomed", True)])
+            delete_topic(client, "doomed")
+            eventually(lambda: owners() == [(None, False)] * 2, "the partition to be removed")
+
+
+class PartitionLayout(EitherLayout, unittest.TestCase):
+    layout = "partition"
+
+    def test_a_trace_shows_the_index_entry(self):
+        index = self.broker.api("trace", topic="orders", partition=0, offset=11)["index"]
+        self.assertGreater(index["offset"], 0)
+        self.assertEqual(index["file_position"], sum(map(len, ORDERS[:index["offset"] // 2])))
+
+    def test_segments_are_listed(self):
+        large = batch([(None, b"x" * 400_000, None)])
+        self.broker.create("rolled", 1, {"segment.bytes": str(1 << 20)})
+        self.broker.produce("rolled", 0, *[large] * 3)
+        segments = self.broker.api("segments", topic="rolled", partition=0)["items"]
+        self.assertEqual([(each["base_offset"], each["size_bytes"]) for each in segments], [(0, 2 * len(large)), (2, len(large))])
+        self.assertEqual(self.check_location("rolled", 2, large)["segment"]["file"], segments[1]["file"])
+
+
+class Access(unittest.TestCase):
+    def check_statuses(self, broker, status, headers=None):
+        statuses = [broker.request(target, headers=headers)[0] for target in ("/", "/assets/app.js", "/api/v1/topics", "/metrics")]
+        self.assertEqual(statuses, [status, status, status, 200])
+
+    def test_it_is_on_only_for_loopback_unless_configured(self):
+        for host, enable, status in (("127.0.0.1", None, 200), ("127.0.0.1", "false", 404), ("0.0.0.0", None, 404), ("0.0.0.0", "TRUE", 200)):
+            with self.subTest(host=host, enable=enable), ExploredBroker({"http.listener": f"{host}:0", "http.explorer.enable": enable}) as broker:
+                self.check_statuses(broker, status)
+
+    def test_it_checks_the_host_and_is_read_only(self):
+        with ExploredBroker({"http.explorer.hosts": "broker.test"}) as broker:
+            for host, status in (("localhost:1", 200), ("broker.test", 200), ("other.test", 403), ("", 403)):
+                self.check_statuses(broker, status, {"Host": host})
+            self.assertEqual(broker.request("/api/v1/topics", "DELETE")[0], 405)
+            self.assertIn("default-src 'self'", broker.request("/")[2]["Content-Security-Policy"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,164 @@
+"""Drives the explorer in headless Chromium. With BRAID_SCREENSHOTS=FOLDER it saves a picture of each page."""
+
+import json
+import os
+import random
+import shutil
+import sys
+import unittest
+
+from braid_process import PATIENCE_SECONDS
+from explored_broker import NOW, ExploredBroker, batch
+
+NOT_RUN = 77
+try:
+    from selenium import webdriver
+    from selenium.common.exceptions import StaleElementReferenceException
+    from selenium.webdriver.chrome.service import Service
+    from selenium.webdriver.common.by import By
+    from selenium.webdriver.support.wait import WebDriverWait
+except ImportError:
+    print("not run: python3-selenium is missing")
+    sys.exit(NOT_RUN)
+
+FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
+         "--disable-sync", "--disable-dev-shm-usage", "--no-proxy-server", "--hide-scrollbars",
+         "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+MARKUP = '<b id="parsed">"bold" & more?#</b>'
+
+
+def fill_shop(broker):
+    partitions = {"orders": 3, "payments": 2, "clicks": 2, "shipments": 1}
+    for topic, count in partitions.items():
+        broker.create(topic, count, {"tag.header": "kind", "index.enable": "true"} if topic == "orders" else {})
+    dice = random.Random(1)
+    for n in range(240):
+        topic = dice.choices(list(partitions), list(partitions.values()))[0]
+        records = [(b"customer-%d" % dice.randrange(20), json.dumps({"id": n, "cents": dice.randrange(9999)}).encode(), dice.choice((b"new", b"paid")))
+                   for _ in range(dice.choice((1, 2, 4, 9)))]
+        broker.produce(topic, dice.randrange(partitions[topic]), batch(records, NOW - 240_000 + 1000 * n))
+
+
+class Pages(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        options = webdriver.ChromeOptions()
+        options.binary_location = shutil.which("chromium")
+        for flag in FLAGS + (["--no-sandbox"] if os.geteuid() == 0 else []):
+            options.add_argument(flag)
+        cls.browser = cls.enterClassContext(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
+
+    def tearDown(self):
+        self.browser.get("about:blank")
+        self.assertEqual([line for line in self.browser.get_log("browser") if line["level"] == "SEVERE" and line["source"] != "network"], [])
+
+    def start(self, layout="commitlog"):
+        self.broker = self.enterContext(ExploredBroker({"storage.layout": layout}))
+        self.emulate(1280, "light")
+        return self.broker
+
+    def emulate(self, width, scheme):
+        self.browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {"width": width, "height": 760, "deviceScaleFactor": 1, "mobile": False})
+        self.browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+
+    def until(self, condition, what=""):
+        return WebDriverWait(self.browser, PATIENCE_SECONDS, 0.1, [StaleElementReferenceException]).until(lambda _: condition(), what)
+
+    def evaluate(self, expression):
+        return self.browser.execute_script("return " + expression)
+
+    def count(self, selector):
+        return self.evaluate(f"document.querySelectorAll({json.dumps(selector)}).length")
+
+    def expect(self, text, screenshot=None):
+        self.until(lambda: text in self.evaluate("document.querySelector('[aria-busy=true]') ? '' : document.body.innerText"), text)
+        if screenshot and (folder := os.environ.get("BRAID_SCREENSHOTS")):
+            self.browser.save_screenshot(f"{folder}/{screenshot}.png")
+
+    def open(self, fragment=""):
+        self.browser.get(f"http://127.0.0.1:{self.broker.http_port}/#{fragment}")
+
+    def click(self, target, by=By.LINK_TEXT):
+        self.until(lambda: self.browser.find_element(by, target).click() is None, target)
+
+    def submit(self, name, text):
+        self.browser.find_element(By.NAME, name).send_keys(text + "\n")
+
+    def test_a_block_of_the_map_leads_to_its_record_and_back(self):
+        fill_shop(self.start())
+        self.open()
+        self.expect("ConsumeQueues", "map")
+        entry = [each for each in self.broker.api("commitlog/entries")["items"] if each["live"]][-1]
+        block = f'.map a[data-position="{entry["position"]}"]'
+        self.click(block + " rect", By.CSS_SELECTOR)
+        self.expect(f"{entry['topic']}-{entry['partition']}, offset {entry['end_offset'] - 1}", "trace")
+        self.expect('{"id": 239,')
+        self.click("Show on the map")
+        self.until(lambda: self.count(block + ".selected") == 2, "the entry and its queue unit to be outlined")
+        self.emulate(420, "dark")
+        self.expect("CommitLog", "narrow")
+        self.assertLessEqual(self.evaluate("document.documentElement.scrollWidth"), 420)
+
+    def test_segments_topics_and_search_on_the_partition_layout(self):
+        fill_shop(self.start("partition"))
+        self.open()
+        self.expect("Each partition has its own log", "segments")
+        self.assertEqual(self.count(".bar a"), 8)
+        self.click("Topics")
+        self.expect("tag: kind", "topics")
+        self.click("orders")
+        self.click("Search records")
+        self.expect("customer-", "records")
+        self.assertEqual(self.count("tbody tr"), 25)
+        self.submit("key", "customer-7")
+        self.until(lambda: set(self.evaluate("[...document.querySelectorAll('td:nth-child(4)')].map(cell => cell.innerText)")) == {"customer-7"})
+        self.click("tbody a", By.CSS_SELECTOR)
+        self.expect("Offset index", "segment_trace")
+        self.open("records?topic=orders&until=2001-01-01T00:00")
+        self.expect("No record matches")
+
+    def test_keys_values_headers_and_names_stay_text(self):
+        self.start().create("notes")
+        self.broker.produce("notes", 0, batch([(MARKUP.encode(),) * 3]))
+        self.broker.commit(MARKUP, "notes", {0: 0})
+        self.open("groups")
+        for link, text in ((MARKUP, "Committed offsets"), ("0", "Ordered by partition"), ("0", "Record batch")):
+            self.click(link)
+            self.expect(text)
+            self.expect(MARKUP)
+            self.assertEqual(self.count("#parsed"), 0)
+        self.submit("topic", MARKUP)
+        self.expect("does not exist", "error")
+        self.assertEqual(self.count("#parsed"), 0)
+
+    def test_the_page_follows_relocation_and_notices_a_stopped_broker(self):
+        self.start()
+        self.open()
+        self.expect("CommitLog files", "empty")
+        self.broker.create("archive", 1, {"commitlog.relocate.after.ms": "1"})
+        self.broker.produce("archive", 0, batch([(b"key", b"value", None)]))
+        self.expect("Relocated segments")
+        self.assertEqual(self.broker.stop(), 0)
+        self.expect("The broker is not responding")
+        self.assertEqual(self.count(".bar .relocated"), 1)
+
+    def test_ten_thousand_partitions_keep_pages_small(self):
+        self.start().create("tenants", 10_000)
+        for partition in range(39, 10_000, 40):
+            self.broker.produce("tenants", partition, batch([(None, b"tenant %d" % partition, None)]))
+        self.open()
+        self.expect("10,000", "many")
+        self.assertLess(self.count("*"), 1500)
+        self.click("tenants")
+        self.click("Last")
+        self.expect("9,951–10,000 of 10,000", "partitions")
+        self.assertLess(self.count("*"), 1500)
+        self.click("tenants-9999")
+        self.expect("tenant 9999")
+
+
+if __name__ == "__main__":
+    if not (shutil.which("chromium") and shutil.which("chromedriver")):
+        print("not run: chromium or chromium-driver is missing")
+        sys.exit(NOT_RUN)
+    unittest.main()

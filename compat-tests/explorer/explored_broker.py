@@ -1,0 +1,81 @@
+"""A broker with an HTTP listener, and helpers to fill and query it."""
+
+import contextlib
+import gzip
+import http.client
+import json
+import pathlib
+import re
+import time
+import urllib.parse
+
+from braid_process import PATIENCE_SECONDS, Broker, eventually
+from group_calls import GroupClient
+from records_on_the_wire import batch_around, create_topic, produce, varint
+from wire import Client
+
+NOW = int(time.time()) * 1000
+SETTINGS = {"http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0,
+            "log.retention.check.interval.ms": 100, "log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 0}
+
+
+def field(data):
+    return varint(-1) if data is None else varint(len(data)) + data
+
+
+def batch(records, timestamp=NOW, compressed=False):
+    """Each record is (key, value, tag). The tag goes into the header `kind`."""
+    body = b""
+    for delta, (key, value, tag) in enumerate(records):
+        record = b"\0\0" + varint(delta) + field(key) + field(value) + varint(1) + field(b"kind") + field(tag)
+        body += varint(len(record)) + record
+    return batch_around(gzip.compress(body) if compressed else body, len(records), timestamp, compressed)
+
+
+class ExploredBroker(Broker):
+    def __init__(self, overrides=None):
+        super().__init__({**SETTINGS, **(overrides or {})})
+        self.http_port = int(re.search(r"monitoring at http://\S+:(\d+)", self.log()).group(1))
+
+    def request(self, target, method="GET", headers=None):
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.http_port, timeout=PATIENCE_SECONDS)) as connection:
+            connection.request(method, target, headers=headers or {})
+            response = connection.getresponse()
+            return response.status, response.read().decode(), response.headers
+
+    def api(self, route, **parameters):
+        status, body, _ = self.request(f"/api/v1/{route}?{urllib.parse.urlencode(parameters)}")
+        assert status == 200, (route, parameters, status, body)
+        return json.loads(body)
+
+    def pages(self, route, **parameters):
+        """The items of each page of a route that has `next`."""
+        following = {}
+        while following is not None:
+            page = self.api(route, **parameters, **following)
+            following = page["next"]
+            yield page["items"]
+
+    def create(self, topic, partitions=1, configs=None):
+        create_topic(self.port, topic, partitions, list((configs or {}).items()))
+
+    def produce(self, topic, partition, *batches):
+        with Client(self.port) as client:
+            for each in batches:
+                assert produce(client, topic, partition, batch=each).error == 0
+
+    def commit(self, group, topic, offsets):
+        with GroupClient(self.port) as client:
+            client.find_coordinator(group)
+            eventually(lambda: not self.api("groups")["loading"], "the groups to load")
+            client.commit(group, topic, offsets)
+
+    def await_relocation(self, topic, end):
+        def is_relocated():
+            return any(each["relocated"] and each["end_offset"] >= end for each in self.api("segments", topic=topic, partition=0)["items"])
+        eventually(is_relocated, f"{topic} to be relocated")
+
+    def read_file(self, name, position, size):
+        with pathlib.Path(self.directory.name, "shard-0", name).open("rb") as file:
+            file.seek(position)
+            return file.read(size)
