@@ -4,6 +4,7 @@ install(FILES braid.1 DESTINATION share/man/man1)
 install(FILES braid.service DESTINATION lib/systemd/system)
 install(FILES server.properties DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
+install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/braid RENAME copyright.chart.js OPTIONAL)  # embedded in the program
 install(FILES ../README.md DESTINATION share/doc/braid)
 install(DIRECTORY ../docs DESTINATION share/doc/braid)
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
