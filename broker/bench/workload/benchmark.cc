@@ -52,7 +52,7 @@ Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify&
   TRY_DO(connect_to_any(admin, options));
   NewTopic wanted = options.topic;
   wanted.name = fmt::format("braid-bench-{}-{}", wall_time_ms(), ::getpid());
-  if (options.workload.durable) wanted.configs["flush.messages"] = "1";
+  if (options.workload.durable) wanted.configs["flush.messages"] = std::string("1");
   Outcome<WorkloadResult> result = create_and_run(admin, wanted, options, notify);
   const Outcome<> deleted = admin.delete_own_topic(wanted.name, Deadline(options.timeout_seconds).uninterruptible());
   if (deleted.has_error())
