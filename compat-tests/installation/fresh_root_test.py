@@ -1,6 +1,8 @@
 """The README's commands on a minimal Debian root made by debootstrap, from a `git clone` of HEAD, as a user with sudo.
 
-usage: fresh_root_test.py SUITE [test]      SUITE: bookworm or trixie. `test` also runs `./dev test` there.
+usage: fresh_root_test.py SUITE [test] [unoptimized]
+
+SUITE is bookworm or trixie. `test` also runs `./dev test` there. `unoptimized` compiles with -O0, which is much faster.
 """
 
 import os
@@ -56,6 +58,10 @@ def main(suite, *options):
         builder, server = pathlib.Path(folder, "builder"), pathlib.Path(folder, "server")
         create_root(builder, suite)
         subprocess.run(["cp", "-a", builder, server], check=True)
+        if "unoptimized" in options:
+            compiler = builder / "usr/local/bin/c++"
+            compiler.write_text('#!/bin/sh\nexec /usr/bin/c++ "$@" -O0\n')
+            compiler.chmod(0o755)
 
         inside(builder, "git clone -q /braid.bundle braid; time braid/dev serve --version")
         round_trip(builder, "braid/dev serve")
