@@ -124,6 +124,20 @@ class Cleaning(unittest.TestCase):
                 if sequence == 0:
                     self.assertEqual(broker.stop(), 0)  # saves the producer state
 
+    @unittest.skipUnless(LAYOUT == "commitlog", "needs CommitLog files")
+    def test_verify_accepts_an_older_checkpoint_whose_file_has_been_freed(self):
+        first_file = pathlib.Path(self.directory, "shard-0/commitlog", "0" * 20)
+        with Broker(self.settings) as broker:
+            create_topic(broker.port, "t", 1, [("retention.ms", "1")])
+            self.assertEqual(broker.stop(), 0)  # writes a checkpoint
+        with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+            for _ in range(7):
+                self.assertEqual(produce(client, "t", 0, batch=LARGE).error, 0)
+            eventually(lambda: not first_file.exists(), "the first file to be freed")
+            await_rounds(broker)
+        self.inspect("verify")
+        self.inspect("checkpoint")
+
     def write_and_clean(self):
         """Leaves 60 batches in "kept" and offsets 55 to 59 in "table", and kills the broker."""
         with Broker(self.settings) as broker, GroupClient(broker.port) as client:

@@ -91,7 +91,16 @@ bool is_beyond_log(FileSystem& files, const InspectedPlace& place, const LogSour
   std::set<LogPosition> existing;
   for (const auto& [file, path] : source.paths) existing.insert(file);
   ReadOnlyFiles shard(files, place.shard);
-  return log_ends_before(shard, source.geometry, existing, position);
+  if (!log_ends_before(shard, source.geometry, existing, position)) return false;
+  if (existing.contains(source.geometry.file_of(position))) return true;
+  // The file that an older checkpoint points into may be freed as soon as there is a later checkpoint.
+  for (int slot = 0; slot < 2; ++slot) {
+    const SlotReading other = read_slot(files, place, source, slot);
+    if (other.checkpoint && other.checkpoint->header.position > position &&
+        !log_ends_before(shard, source.geometry, existing, other.checkpoint->header.position))
+      return false;
+  }
+  return true;
 }
 
 }  // namespace braid::storage
