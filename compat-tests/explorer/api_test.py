@@ -148,6 +148,18 @@ class SharedLog(EitherLayout, unittest.TestCase):
         self.assertTrue(self.check_location("moved", 1, ORDERS[0])["segment"]["relocated"])
         self.assertEqual(self.broker.api("topics", topic="moved")["size_bytes"], len(ORDERS[0]))
 
+    def test_a_trace_needs_no_segment_index(self):
+        self.broker = self.enterContext(ExploredBroker({"storage.layout": self.layout}))
+        self.broker.create("moved", 1, {"commitlog.relocate.after.ms": "1"})
+        large = batch([(None, b"x" * 5000, None)])
+        self.broker.produce("moved", 0, *[large] * 4)
+        self.broker.await_relocation("moved", 4)
+        index = self.broker.api("trace", topic="moved", partition=0, offset=3)["index"]
+        self.assertGreater(index["file_position"], 0)
+        pathlib.Path(self.broker.directory.name, "shard-0", index["file"]).unlink()
+        trace = self.broker.api("trace", topic="moved", partition=0, offset=3)
+        self.assertEqual((trace["index"]["file_position"], trace["segment"]["file_position"]), (0, 3 * len(large)))
+
     def test_pages_of_entries_cover_the_log_across_files_and_the_tail(self):
         large = batch([(None, b"x" * 300_000, None)])
         with ExploredBroker({"commitlog.file.bytes": 1 << 20, "commitlog.tail.bytes": 1 << 20, **NO_CLEANING}) as broker:

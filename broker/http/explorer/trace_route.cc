@@ -28,8 +28,9 @@ Result<void> locate_in_segment(const StoredSegment& segment, Offset offset, json
   TRY(const auto located, files->locate(offset));
   if (!located) return make_error_code(storage::StorageErrc::stale_read);
   using IndexEntry = storage::SparseIndex::Entry;
-  TRY(const auto earlier, files->offset_index().below(&IndexEntry::key, offset.value - segment.info.base.value + 1));
-  const IndexEntry nearest = earlier.last.value_or(IndexEntry{});
+  const auto earlier = files->offset_index().below(&IndexEntry::key, offset.value - segment.info.base.value + 1);
+  // Without a usable index, reads begin at the start of the segment.
+  const IndexEntry nearest = earlier.has_value() ? earlier->last.value_or(IndexEntry{}) : IndexEntry{};
   trace["index"] = {{"file", files->offset_index().path()},
                     {"offset", segment.info.base.value + nearest.key},
                     {"file_position", nearest.value}};
