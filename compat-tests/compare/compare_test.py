@@ -97,6 +97,11 @@ class Runs(CompareTest):
         self.assertIn("--rate 2000 --durable", results["command"])
         self.assertEqual(os.listdir(data), [])
 
+    def test_a_topic_is_created_in_each_round_and_all_data_is_removed(self):
+        ended, results = self.compare("--partitions", "20", "--rounds", "2", "--cases", "create")
+        self.assertEqual(len(results["metrics"][0]["rows"][0]["cells"]["partition"]["samples"]), 2)
+        self.assertIn("removing the temporary data", ended.stderr)
+
     def test_a_failed_case_is_reported_and_the_next_one_runs(self):
         ended, results = self.compare("--partitions", "1", "--cell-seconds", "0", "--cases", "bulk", "--batch-bytes", "1",
                                       "--topic-config", "max.message.bytes=5000", status=1)

@@ -27,6 +27,7 @@ class Comparison {
     for (const Stage& stage : stages) {
       TRY(const std::string directory, create_unique_directory(options_.data_parent() + "/braid-compare-data-"));
       const Outcome<> outcome = run_stage(stage, directory);
+      progress("removing the temporary data");
       TRY_DO(remove_tree(directory));
       if (outcome.has_error()) return outcome.error();
       TRY_DO(write_report());

@@ -33,6 +33,18 @@ Outcome<WorkloadResult> run_round(Trial& trial, const Workload& workload) {
   return traffic.run(workload, trial.options.quota, trial.deadline);
 }
 
+/// The partition layout and Kafka remove a deleted topic's directories in the background. That loads the disk, but
+/// takes too little CPU for settle() to notice. Half of the step's time is left for the measurement.
+Outcome<> wait_for_deletions(const Trial& trial) {
+  const double end = seconds_now() + trial.deadline.seconds_left() / 2;
+  const std::string data = trial.broker.data_directory();
+  return trial.deadline.poll("deleted partitions to be removed", [&] {
+    for (const std::string& name : list_names(trial.broker.column() == kKafkaColumn ? data : data + "/shard-0"))
+      if (name.ends_with("-delete")) return seconds_now() > end;
+    return true;
+  });
+}
+
 }  // namespace
 
 Outcome<> rehearse(Trial& trial, const Workload& workload) {
@@ -53,6 +65,7 @@ Outcome<Samples> measure_creation(Trial& trial) {
   if (const std::optional<Topic> previous = std::exchange(trial.topic, std::nullopt)) {
     TRY_DO(trial.broker.admin().delete_own_topic(previous->name, trial.deadline));
     TRY_DO(trial.broker.settle(trial.deadline));
+    TRY_DO(wait_for_deletions(trial));
   }
   const double begin = seconds_now();
   TRY_DO(trial.create_topic());

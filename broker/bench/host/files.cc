@@ -6,10 +6,14 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <functional>
+#include <future>
+#include <set>
 
 #include "broker/bench/host/units.h"
 
@@ -81,6 +85,21 @@ Outcome<std::string> create_unique_directory(const std::string& prefix) {
 }
 
 Outcome<> remove_tree(const std::string& path) {
+  // With the discard mount option each unlink may wait for the disk, so directories are removed in parallel.
+  constexpr std::size_t kRemovalThreads = 16;
+  std::set<std::filesystem::path, std::greater<>> children_first;
+  for (const FileUsage& file : list_files(path))
+    children_first.insert((std::filesystem::path(path) / file.path).parent_path());
+  const std::vector<std::filesystem::path> folders(children_first.begin(), children_first.end());
+  std::atomic<std::size_t> next{0};
+  const auto remove_folders = [&] {
+    std::error_code ignored;  // the final pass reports what remains
+    for (std::size_t i = next++; i < folders.size(); i = next++) std::filesystem::remove_all(folders[i], ignored);
+  };
+  std::array<std::future<void>, kRemovalThreads> tasks;
+  for (auto& task : tasks) task = std::async(remove_folders);
+  for (auto& task : tasks) task.get();
+
   std::error_code error;
   std::filesystem::remove_all(path, error);
   if (error) return system_failure("cannot remove " + path, error.value());
