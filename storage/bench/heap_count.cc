@@ -19,8 +19,7 @@ bool this_is_maintenance() {
   thread_local const bool answer = [] {
     std::array<char, 16> name{};
     return ::pthread_getname_np(::pthread_self(), name.data(), name.size()) == 0 &&
-               std::string_view(name.data()) == "braid-maint" ||
-           std::string_view(name.data()) == "braid-alloc";
+           (std::string_view(name.data()) == "braid-maint" || std::string_view(name.data()) == "braid-alloc");
   }();
   return answer;
 }
