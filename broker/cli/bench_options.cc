@@ -106,8 +106,21 @@ void add_workload_options(CLI::App& command, bench::Workload& workload) {
       ->default_str("");
 }
 
-/// Applies the defaults of latency mode. Returns a usage error or nothing.
+/// Shrinks the default request so that it holds at most 10 ms of the schedule, or one record.
+void fit_requests_to_rate(const CLI::App& command, bench::ProduceShape& shape) {
+  constexpr double kRequestsPerSecondMin = 100;
+  const auto records =
+      std::max<std::size_t>(1, static_cast<std::size_t>(shape.records_per_second / kRequestsPerSecondMin));
+  const std::size_t bytes = records * shape.batch.record_bytes;
+  if (command.count("--batch-bytes") == 0) shape.batch.batch_bytes = std::min(shape.batch.batch_bytes, bytes);
+  const std::size_t batches = bytes / std::max(shape.batch.batch_bytes, shape.batch.record_bytes);
+  if (command.count("--batches-per-request") == 0)
+    shape.batches_per_request = std::clamp<std::size_t>(batches, 1, shape.batches_per_request);
+}
+
+/// Applies the defaults of --rate and of latency mode. Returns a usage error or nothing.
 std::string finish_workload(const CLI::App& command, bench::Workload& workload) {
+  if (command.count("--rate") > 0) fit_requests_to_rate(command, workload.produce);
   if (workload.mode != bench::Mode::kLatency) return {};
   const bench::ProduceShape& defaults = bench::kLatencyWorkload.produce;
   bench::ProduceShape& shape = workload.produce;

@@ -115,6 +115,11 @@ class Workloads(BenchTest):
         self.assert_fails(bench(self.port, *SMALL, "--replication-factor", "3"), 1, "INVALID_REPLICATION_FACTOR")
         self.assertFalse(has_bench_topic(self.broker))
 
+    def test_a_low_rate_sends_small_requests_and_ends_on_time(self):
+        produced = self.measure(self.port, "--rate", "10", "--seconds", "0.3", "--warm-up", "0")["produced"]
+        self.assertEqual(produced["records"], produced["requests"])
+        self.assertLessEqual(produced["records"], 4)
+
     def start_long_run(self):
         process = self.enterContext(subprocess.Popen([PROGRAM, "bench", "-b", f"127.0.0.1:{self.port}", "--rate", "100", "--warm-up", "600"],
                                                      stderr=subprocess.PIPE, text=True))
