@@ -21,7 +21,7 @@ from wire import text
 
 LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 MIB = 1 << 20
-LIST_OFFSETS, DESCRIBE_LOG_DIRS = 2, 35
+FETCH, LIST_OFFSETS, DESCRIBE_LOG_DIRS = 1, 2, 35
 EARLIEST = -2
 INVALID_REQUEST, STORAGE_ERROR = 42, 56
 NOW_MS = int(time.time() * 1000) - 60_000
@@ -236,6 +236,61 @@ class Cleaning(unittest.TestCase):
                 self.assertEqual(alter(client, TOPIC, "t", "retention.bytes", str(len(LARGE))), 0)
                 for _ in range(60):
                     eventually(lambda: produce(client, "t", 0, batch=LARGE).error == 0, "space")
+
+    @unittest.skipUnless(LAYOUT == "commitlog", "the partition layout keeps free space instead")
+    def test_a_released_reserve_is_kept_from_producers_after_a_restart(self):
+        with small_disk(48) as disk:
+            with Broker({**QUICK, "log.dirs": disk}) as broker, GroupClient(broker.port) as client:
+                for name in ("kept", "t"):
+                    create_topic(broker.port, name, 1)
+                produce(client, "kept", 0, batch=SMALL)
+                eventually(lambda: produce(client, "t", 0, batch=LARGE).error == STORAGE_ERROR, "a full disk")
+            (disk / "shard-0/reserve").write_bytes(b"")
+            with Broker({**QUICK, "log.dirs": disk}) as broker, GroupClient(broker.port) as client:
+                eventually(lambda: produce(client, "t", 0, batch=LARGE).error == STORAGE_ERROR, "a full disk")
+                self.assertGreater(shutil.disk_usage(disk).free, MIB)
+                delete_topic(client, "t")
+                for _ in range(60):
+                    eventually(lambda: produce(client, "kept", 0, batch=LARGE).error == 0, "space")
+                self.assertEqual(batches_of(client, "kept")[0], SMALL[17:])
+
+    @unittest.skipUnless(LAYOUT == "commitlog", "needs CommitLog files")
+    def test_a_failed_allocation_is_not_reported_as_damage(self):
+        with small_disk(16) as disk:
+            settings = {**self.settings, "log.dirs": disk}
+            with Broker(settings) as broker, GroupClient(broker.port) as client:
+                create_topic(broker.port, "t", 1)
+                eventually(lambda: produce(client, "t", 0, batch=LARGE).error == STORAGE_ERROR, "a full disk")
+                self.assertEqual(broker.stop(), 0)
+            with Broker(settings) as broker:
+                self.assertNotIn("bad superblock", broker.log())
+
+    @unittest.skipUnless(LAYOUT == "commitlog", "needs CommitLog files")
+    def test_reads_are_merged_in_a_fetch_with_a_relocated_partition(self):
+        batch, count = record_batch(value=b"z" * 100, timestamp=NOW_MS), 100
+        with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+            create_topic(broker.port, "moved", 1, [("commitlog.relocate.after.ms", "1")])
+            create_topic(broker.port, "t", count)
+            produce(client, "moved", 0, batch=SMALL)
+            for partition in list(range(count)) * 2:
+                produce(client, "t", partition, batch=batch)
+            eventually(lambda: stored_copies(self.directory, SMALL) == 2, "relocation")
+            await_rounds(broker)
+        topics = b"".join(text(name) + struct.pack(">i", size) + b"".join(struct.pack(">iqi", index, 0, MIB) for index in range(size))
+                          for name, size in (("moved", 1), ("t", count)))
+        with Broker(self.settings) as broker, GroupClient(broker.port) as client:
+            def fetch_all(bytes_max):
+                body = client.call(FETCH, 4, struct.pack(">iiiibi", -1, 0, 0, bytes_max, 0, 2) + topics).body
+                return body.count(SMALL[17:]), body.count(batch[17:])
+
+            def read_calls():
+                return int(pathlib.Path(f"/proc/{broker.process.pid}/io").read_text().split("syscr:")[1].split()[0])
+
+            eventually(lambda: fetch_all(MIB) == (1, 2 * count), "all partitions")
+            self.assertEqual([fetch_all(1), fetch_all(len(SMALL) + 3 * len(batch))], [(1, 0), (1, 3)])
+            before = read_calls()
+            fetch_all(MIB)
+            self.assertLess(read_calls() - before, count)
 
     @unittest.skipUnless(LAYOUT == "commitlog", "version 1 has one layout")
     def test_a_version_1_directory_keeps_its_records_until_the_grace_period_is_ended(self):

@@ -98,6 +98,17 @@ std::vector<PartitionId> damaged_queues(RecoveredShard& shard, ConsumeQueueFiles
   return damaged;
 }
 
+/// Finds or restores the reserve before producers can take its space. One that does not fit counts as released.
+Result<void> recover_reserve(SpaceReserve& reserve, std::int64_t log_bytes) {
+  if (reserve.is_released()) return protocol::ok();
+  const std::unique_ptr<StoreChore> task = reserve.next_chore(log_bytes, Instant{});
+  if (task == nullptr) return protocol::ok();
+  task->run();
+  if (task->outcome().has_error()) return task->outcome();
+  task->settle();
+  return reserve.held_bytes() > 0 ? protocol::ok() : reserve.release();
+}
+
 }  // namespace
 
 Result<std::unique_ptr<CommitLogStore>> CommitLogStore::open(FileSystem& files, CommitLogOptions options,
@@ -173,6 +184,7 @@ Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) 
   if (written.has_error()) return written.error();
   marked_end_ = progress_.synced();
   if (progress_.waits_for_space()) return protocol::ok();
+  TRY_DO(recover_reserve(space_reserve_, footprint().bytes));
   if (!identity_.has_log) {
     Identity used = identity_;
     used.has_log = true;

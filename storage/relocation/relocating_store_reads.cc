@@ -107,9 +107,22 @@ Result<ReadBatches> RelocatingStore::read(const ReadPlan& plan) {
 }
 
 ReadResults RelocatingStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
-  if (std::ranges::any_of(plans, is_relocated)) return LogStore::read_many(plans, budget);
-  ReadResults results = inner_.read_many(plans, budget);
-  for (Result<ReadBatches>& result : results) retry_if_relocated(result);
+  ReadResults results;
+  // Consecutive plans of the same kind are read together, so that the budget is spent in request order.
+  for (std::span<const ReadPlan> rest = plans; !rest.empty();) {
+    const bool relocated = is_relocated(rest.front());
+    const std::span<const ReadPlan> group(rest.begin(), std::ranges::find(rest, !relocated, is_relocated));
+    ReadResults part = relocated ? LogStore::read_many(group, budget) : inner_.read_many(group, budget);
+    if (!relocated) {
+      for (Result<ReadBatches>& result : part) retry_if_relocated(result);
+    }
+    if (group.size() == plans.size()) return part;
+    for (std::size_t i = 0; i < group.size(); ++i) {
+      if (part[i].has_value()) apply_budget(*part[i], group[i].request.bytes_max, budget);
+      results.push_back(std::move(part[i]));
+    }
+    rest = rest.subspan(group.size());
+  }
   return results;
 }
 

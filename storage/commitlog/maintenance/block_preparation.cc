@@ -71,9 +71,15 @@ BlockPreparation next_preparation(LogGeometry geometry, LogPosition prepared, st
 }
 
 Result<void> allocate_blocks(FileSystem& files, const BlockPreparation& preparation) {
-  TRY(const std::unique_ptr<File> file, open(files, preparation));
-  TRY_DO(allocate(*file, preparation));
-  if (!makes_file(preparation)) return protocol::ok();
+  TRY(std::unique_ptr<File> file, open(files, preparation));
+  Result<void> allocated = allocate(*file, preparation);
+  if (!makes_file(preparation)) return allocated;
+  if (is_disk_full(allocated)) {
+    // Recovery would report a file without a superblock as damaged.
+    file.reset();
+    TRY_DO(files.remove_file(log_file_path(preparation.superblock.file)));
+  }
+  if (allocated.has_error()) return allocated;
   TRY_DO(write_superblock(*file, preparation, false));
   return files.sync_directory("commitlog");
 }
