@@ -18,7 +18,7 @@ std::string access_problem(const std::string& path, bool is_directory) {
   const int needed = R_OK | W_OK | (is_directory ? X_OK : 0);
   if (::faccessat(AT_FDCWD, path.c_str(), needed, AT_EACCESS) == 0 || errno != EACCES) return {};
   std::string problem =
-      "permission denied: uid " + std::to_string(::geteuid()) + " needs read and write access to " + path;
+      "Permission denied: uid " + std::to_string(::geteuid()) + " needs read and write access to " + path;
   struct stat status{};
   if (::stat(path.c_str(), &status) == 0) problem += ", which belongs to uid " + std::to_string(status.st_uid);
   return problem + "; correct it with chown or chmod";
