@@ -73,6 +73,7 @@ struct MetadataImage {
     const TopicImage* const source = topic.settings->view ? find(topic.settings->view->source) : nullptr;
     return source == nullptr ? topic : *source;
   }
+  const TopicImage& stored_topic(TopicImage&&) const = delete;
   /// The stored_topic() of the topic with this name. Null if there is none.
   const TopicImage* find_stored(std::string_view name) const {
     const TopicImage* const topic = find(name);

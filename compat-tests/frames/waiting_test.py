@@ -39,7 +39,8 @@ class OneConnection(unittest.TestCase):
 
     def test_requests_that_came_while_the_process_was_stopped_are_answered(self):
         idle_ms, count = 2_000, 300  # more than a loop looks at in one turn
-        with Broker({"connections.max.idle.ms": str(idle_ms)}) as broker:
+        # A full backlog would delay each further connect by a second, until the first clients are idle for too long.
+        with Broker({"connections.max.idle.ms": str(idle_ms), "socket.listen.backlog.size": str(count)}) as broker:
             clients = [Client(broker.port) for _ in range(count)]
             self.addCleanup(lambda: [client.close() for client in clients])
             for client in clients:
