@@ -102,7 +102,9 @@ void FetchReader::finish_round(std::size_t bytes_max) {
     }
     const std::size_t bytes = each.outcome.records.size();
     const std::size_t available = each.outcome.has_more ? std::max(bytes, each.request.bytes_max) : bytes;
-    totals_.full = totals_.full || (each.outcome.has_more && totals_.read_bytes + available > bytes_max);
+    // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
+    const bool is_capped = bytes_max < totals_.requested_bytes;
+    totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
     totals_.lagging = totals_.lagging || is_a_segment_behind(each);
     totals_.read_bytes += bytes;
     totals_.available_bytes += available;
