@@ -19,6 +19,9 @@ class Member:
         self.consumer.subscribe(topics)
 
     def poll(self, seconds):
+        # If a poll times out during a rejoin that new metadata caused, kafka-python 3.0 does not resume that rejoin.
+        if self.consumer._coordinator.rejoining:
+            self.consumer._coordinator.request_rejoin()
         for records in self.consumer.poll(timeout_ms=int(seconds * 1000)).values():
             self.inbox += records
 
