@@ -15,7 +15,7 @@ namespace braid::bench {
 // Short forms for these measures, in which any failure ends the program.
 
 template <class T>
-T must(Outcome<T> outcome) {
+T must(Outcome<T> outcome) {  // NOLINT(performance-unnecessary-value-param): moved from unless T is void
   if (outcome.has_error()) {
     std::fprintf(stderr, "bench_broker: %s\n", outcome.error().message.c_str());
     std::exit(1);

@@ -38,9 +38,9 @@ constexpr Case kCases[] = {
      .prepare = [](Trial& trial) { return trial.use_topic(false); },
      .measure = measure_restart,
      .writes_each_round = true},
-    {.name = "retention", .stage = kLifecycle, .measure = measure_retention, .repeats = false},
-    {.name = "relocated", .stage = kLifecycle, .prepare = prepare_relocated, .measure = measure_relocated},
-    {.name = "index", .stage = kLifecycle, .measure = measure_indexes, .repeats = false, .stops_broker = true},
+    {.name = "retention", .measure = measure_retention, .stage = kLifecycle, .repeats = false},
+    {.name = "relocated", .prepare = prepare_relocated, .measure = measure_relocated, .stage = kLifecycle},
+    {.name = "index", .measure = measure_indexes, .stage = kLifecycle, .repeats = false, .stops_broker = true},
 };
 
 }  // namespace

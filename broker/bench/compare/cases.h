@@ -11,10 +11,10 @@ namespace braid::bench {
 /// One experiment of the comparison. To add one, list it in cases.cc and its metrics in report/metrics.cc.
 struct Case {
   std::string_view name;
-  Stage::Kind stage = Stage::Kind::kThroughput;
   Outcome<> (*prepare)(Trial&) = nullptr;         // optional; runs once before the rounds
   Outcome<Samples> (*measure)(Trial&) = nullptr;  // runs one round
-  bool repeats = true;                            // false: it measures sizes, for which one round is enough
+  Stage::Kind stage = Stage::Kind::kThroughput;
+  bool repeats = true;  // false: it measures sizes, for which one round is enough
   bool writes_each_round = false;
   bool stops_broker = false;
 };
