@@ -12,3 +12,7 @@ foreach(loops 1 3)
         ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${kind}_test.py)
   endforeach()
 endforeach()
+# The slow tests are repeated with three loops only in ./dev full.
+foreach(kind admin_scale group_soak overload read_cost serve)
+  set_tests_properties(frames.${kind}_with_3_loops PROPERTIES LABELS full)
+endforeach()

@@ -141,7 +141,7 @@ RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile>
   }
   if (plan.boundaries.empty()) {
     planned_bytes = bytes_to_move(survey, postponed, {});
-    if (pays(planned_bytes, postponed_bytes) && fits(planned_bytes, postponed)) plan.boundaries = postponed;
+    if (pays(planned_bytes, postponed_bytes) && fits(planned_bytes, postponed)) plan.boundaries = std::move(postponed);
   }
   plan.needs_reserve = !plan.boundaries.empty() &&
                        space_for(planned_bytes, plan.boundaries) + kRelocationSlackBytes > pressure.available_bytes;

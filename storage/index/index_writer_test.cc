@@ -48,7 +48,7 @@ struct Subject {
     const std::array batches{ByteView(batch)};
     IndexedPartition extended = state;
     TRY_DO(writer.add({kId, "orders", {Offset{base}, Offset{base + kBatchRecords}}, batches}, extended));
-    state = extended;
+    state = std::move(extended);
     return protocol::ok();
   }
   Result<void> commit() {

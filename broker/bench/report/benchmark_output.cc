@@ -52,7 +52,7 @@ std::string benchmark_text(const BenchOptions& options, const WorkloadResult& re
   if (result.consumed) text += transfer_text("Consumed", *result.consumed);
   text += fmt::format("\n{:<14}", "Latency in ms");
   for (const auto& [name, percent] : kPercentiles) text += fmt::format("{:>10}", name);
-  text += "\n";
+  text += '\n';
   if (result.produced)
     text += latencies_text(options.workload.produce.acks == 0 ? "Socket write" : "Produce", result.produced->latencies);
   if (result.consumed) text += latencies_text("Fetch", result.consumed->latencies);

@@ -6,7 +6,7 @@
 namespace braid::bench {
 
 /// One quantity that `braid compare` measures. Its id is a stable key in results.json.
-struct Metric {
+struct Metric {  // NOLINT(clang-analyzer-optin.performance.Padding): in the reading order of one small table
   enum class Kind { kResult, kCause };
   enum class Better { kHigher, kLower };
 
