@@ -50,10 +50,11 @@ STAGES: dict[str, Callable[[], list[Outcome]]] = {
     "lint.clang": lambda: [step("clang-format and clang-tidy", "./dev", "tidy", "--quick")],
     "fuzz": short_fuzz,
 }
+EVERYDAY = "ctest|suite|lint"  # fuzzing needs a second, instrumented build, so it runs on request and in ./dev full
 
 
 def main(patterns: list[str]) -> int:
-    pattern = "|".join(patterns)
+    pattern = "|".join(patterns) or EVERYDAY
     try:
         stages = [stage for name, stage in STAGES.items() if re.match(pattern, name)]
     except re.error as error:
