@@ -3,6 +3,9 @@ find_package(spdlog REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
 find_package(CLI11 REQUIRED)
 find_package(Threads REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
+pkg_check_modules(cjose REQUIRED cjose)
+pkg_check_modules(re2 REQUIRED re2)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -43,14 +46,15 @@ add_custom_target(braid_revision
 
 # Boost's compiled halves, each in one file without our warnings.
 add_library(braid_boost STATIC boost/asio.cc boost/json.cc)
-target_link_libraries(braid_boost PUBLIC Boost::headers Threads::Threads)
+target_link_libraries(braid_boost PUBLIC Boost::headers OpenSSL::SSL Threads::Threads)
 target_compile_definitions(braid_boost PUBLIC BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
 if(BRAID_SANITIZE)
   target_compile_options(braid_boost PRIVATE -fsanitize=${BRAID_SANITIZE} -fno-omit-frame-pointer)
 endif()
 
 braid_precompile(broker DEPS braid_boost HEADERS
-  boost/asio.hpp boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
+  boost/asio.hpp boost/asio/ssl.hpp boost/beast/core.hpp boost/beast/http.hpp
+  boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
 
 add_subdirectory(bench)
 
@@ -72,12 +76,15 @@ braid_embed(braid_explorer_assets
 set(folders
   .
   logging runtime config metrics
+  transport security/sasl security/acl security/quota
+  cluster/model cluster/controller replication/protocol replication/machine
   partition
-  metadata
+  etcd metadata metadata/shared
+  peer replication/service cluster/service
   indexing
   cleaner
-  coordinator/groups
-  api api/cluster api/configs api/data api/groups api/topics
+  coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions
+  api api/cluster api/configs api/data api/groups api/replicas api/security api/topics api/transactions
   net
   http http/explorer
   cli)
@@ -86,7 +93,7 @@ braid_library(braid_broker
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
   DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core PkgConfig::libsystemd)
 target_link_libraries(braid_broker PRIVATE braid_bench)
-target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
+target_link_libraries(braid_broker PRIVATE braid_explorer_assets ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
 add_dependencies(braid_broker braid_revision)
 braid_program(braid SOURCES main.cc DEPS braid_broker)
 

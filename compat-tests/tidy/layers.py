@@ -30,8 +30,14 @@ PROGRAMS = {
 # Inside broker/ and storage/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
-    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics", "partition", "metadata", "indexing", "cleaner", "coordinator", "api", "api/data",
-               "api/configs", "api/topics", "api/groups", "api/cluster", "net", "http", "http/explorer",
+    "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
+               "transport", "security/sasl", "security/acl", "security/quota",
+               "cluster/model", "cluster/controller", "replication/protocol", "replication/machine",
+               "partition", "etcd", "metadata", "metadata/shared",
+               "peer", "replication/service", "cluster/service", "indexing", "cleaner",
+               "coordinator/runtime", "coordinator/consumer", "coordinator/groups", "coordinator/transactions",
+               "api", "api/data", "api/configs", "api/topics", "api/groups", "api/transactions", "api/replicas", "api/security", "api/cluster",
+               "net", "http", "http/explorer",
                "bench/host", "bench/client", "bench/workload", "bench/report", "bench/compare", "", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout",
