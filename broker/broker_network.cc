@@ -1,0 +1,117 @@
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/post.hpp>
+#include <exception>
+#include <utility>
+
+#include "broker/api/api_table.h"
+#include "broker/broker_wiring.h"
+#include "broker/http/metrics_snapshot.h"
+#include "broker/http/store_figures.h"
+#include "broker/limits.h"
+#include "broker/logging/log.h"
+#include "broker/runtime/process_figures.h"
+
+namespace braid::broker {
+
+namespace asio = boost::asio;
+
+void Broker::Wiring::open_sets() {
+  asio::io_context& first = loops.front()->context();
+  for (const auto& loop : loops) {
+    ConnectionSet::Events events{
+        .closed = [this, &first](const Peer& peer) { asio::post(first, [this, peer] { connection_closed(peer); }); },
+        .drained = [this, &first] { asio::post(first, [this] { set_drained(); }); }};
+    sets.push_back(std::make_unique<ConnectionSet>(loop->context(), settings.connection, served_apis(), facts,
+                                                   parts->node, clock, std::move(events)));
+  }
+}
+
+std::string Broker::Wiring::open_listeners() {
+  const Listener::Target target{
+      .next_loop = [this]() -> asio::io_context& { return loops[next_loop++ % loops.size()]->context(); },
+      .hand_over =
+          [this](asio::io_context& loop, asio::ip::tcp::socket socket, Peer peer) {
+            asio::post(loop, [&set = set_of(loop), moved = std::move(socket), from = std::move(peer)]() mutable {
+              set.add(std::move(moved), std::move(from));
+            });
+          }};
+  for (const ListenerSettings& listener : settings.listeners) {
+    auto bound = listen(loops.front()->context(), listener, settings.listen_backlog);
+    if (auto* problem = std::get_if<std::string>(&bound)) return std::move(*problem);
+    for (auto& acceptor : std::get<Acceptors>(bound))
+      listeners.push_back(std::make_unique<Listener>(listener.name, std::move(acceptor), admission, clock, target));
+    const std::uint16_t port =
+        listener.advertised_port != 0 ? listener.advertised_port : listeners.back()->bound_port();
+    facts.addresses.push_back({listener.name, listener.advertised_host, port});
+  }
+  return {};
+}
+
+std::string Broker::Wiring::open_http() {
+  if (!settings.http) return {};
+  auto bound = listen(loops.front()->context(), settings.http->listener, kHttpBacklog);
+  if (auto* problem = std::get_if<std::string>(&bound)) {
+    if (settings.http->asked_for) return std::move(*problem);
+    // Several brokers on one machine are no fault of theirs, and none was told to serve there.
+    log(LogLevel::kWarning, "http", *problem + "; set http.listener to serve metrics elsewhere");
+    return {};
+  }
+  const bool on_loopback = std::ranges::all_of(
+      std::get<Acceptors>(bound), [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
+  explorer_pages =
+      std::make_unique<Explorer>(explorer_sources(parts->node, data->store(), relocating.get()), on_loopback);
+  pages = std::make_unique<StatusPages>(*this, loops.front()->context(), parts->workers);
+  for (auto& acceptor : std::get<Acceptors>(bound))
+    http.emplace_back() = std::make_unique<HttpServer>(std::move(acceptor), [this](const HttpRequest& request) {
+      return Explorer::handles(request) ? explorer_pages->respond(request) : pages->answer(request.target);
+    });
+  return {};
+}
+
+std::vector<std::string_view> Broker::Wiring::unready_reasons() const {
+  std::vector<std::string_view> reasons;
+  if (parts->shard.failed()) reasons.emplace_back("the storage has failed");
+  if (stopping) reasons.emplace_back("the broker is stopping");
+  return reasons;
+}
+
+bool Broker::Wiring::alive() const { return !parts->shard.failed(); }
+
+void Broker::Wiring::gather(MetricsDetail detail, Done done) {
+  const auto snapshot = std::make_shared<MetricsSnapshot>();
+  snapshot->detail = detail;
+  snapshot->layout = settings.storage_layout;
+  snapshot->tail_bytes_max = settings.storage.tail_bytes;
+  snapshot->running = !stopping;
+  snapshot->footprint = data->footprint();
+  if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
+  snapshot->growing.at = clock.now();
+  asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
+                 [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {
+                   gather_from_loop(0, snapshot, told);
+                 });
+}
+
+/// Each loop adds its own and hands on: nobody touches what is another's.
+void Broker::Wiring::gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot,
+                                      const Done& done) {
+  asio::post(loops[index]->context(), [this, index, snapshot, done] {
+    sets[index]->add_to(snapshot->requests, snapshot->loops.emplace_back());
+    snapshot->growing.loops_ran += thread_ran();
+    if (index + 1 < loops.size()) return gather_from_loop(index + 1, snapshot, done);
+    asio::post(loops.front()->context(), [snapshot, done] { done(snapshot); });
+  });
+}
+
+ConnectionSet& Broker::Wiring::set_of(const asio::io_context& loop) {
+  const auto found = std::ranges::find_if(loops, [&](const auto& each) { return &each->context() == &loop; });
+  return *sets[static_cast<std::size_t>(found - loops.begin())];
+}
+
+void Broker::Wiring::connection_closed(const Peer& peer) {
+  admission.release(peer.address);
+  for (const auto& listener : listeners) listener->resume();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,91 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/broker.h"
+#include "broker/cleaner/log_cleaner.h"
+#include "broker/http/explorer/explorer.h"
+#include "broker/http/http_server.h"
+#include "broker/http/status_pages.h"
+#include "broker/net/admission.h"
+#include "broker/net/connection_set.h"
+#include "broker/net/listener.h"
+#include "broker/node_parts.h"
+#include "broker/partition/data_directory.h"
+#include "broker/runtime/byte_budget.h"
+#include "broker/runtime/loop.h"
+#include "broker/runtime/stop_signals.h"
+
+namespace braid::broker {
+
+/// The parts of a running broker. broker.cc has the startup, broker_network.cc the listeners and status pages, and
+/// broker_shutdown.cc the shutdown.
+///
+/// Members are in the order of construction: whatever runs on a loop is destroyed before it.
+struct Broker::Wiring final : StatusSource {
+  Wiring(BrokerSettings given_settings, const Config& given_config, const protocol::Clock& given_clock);
+  ~Wiring() override;
+
+  std::string open_storage();
+  std::string open_relocated();
+  void take_altered(const Config& altered);
+  void open_sets();
+  std::string open_listeners();
+  std::string open_http();
+  void log_banner() const;
+  int run();
+
+  // On the first loop, which is asked for the pages of monitoring:
+  std::vector<std::string_view> unready_reasons() const override;
+  bool alive() const override;
+  void gather(MetricsDetail detail, Done done) override;
+  void gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot, const Done& done);
+
+  // On the first loop, which accepts and stops:
+  ConnectionSet& set_of(const boost::asio::io_context& loop);
+  void connection_closed(const Peer& peer);
+  void asked_to_stop(int times);
+  void drain();
+  void set_drained();
+  void give_up_what_is_left();
+  void loop_answered();
+  void give_up(const char* why);
+  void storage_failed();
+  void finish();
+  void close_storage();
+
+  const BrokerSettings settings;
+  const Config& config;
+  const protocol::Clock& clock;
+  BrokerFacts facts;  // constant once it serves
+  // What is left in a loop at its end still holds shares of these.
+  ByteBudget request_bytes;
+  ByteBudget fetch_bytes;
+  std::vector<std::unique_ptr<Loop>> loops;
+  std::unique_ptr<DataDirectory> data;
+  std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
+  std::unique_ptr<NodeParts> parts;
+  std::unique_ptr<LogCleaner> cleaner;               // likewise
+  std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
+  Admission admission;
+  std::uint64_t limits_requested = 0;  // updates of the admission limits, whose DNS lookups may finish in any order
+  std::uint64_t limits_applied = 0;
+  std::vector<std::unique_ptr<Listener>> listeners;
+  std::unique_ptr<StatusPages> pages;
+  std::unique_ptr<Explorer> explorer_pages;
+  std::vector<std::unique_ptr<HttpServer>> http;  // one per address
+  std::size_t next_loop = 0;
+  bool stopping = false;
+  std::size_t sets_to_drain = 0;
+  std::size_t loops_to_answer = 0;
+  boost::asio::steady_timer drain_timer;
+  StopSignals signals;
+  int exit_code = 0;
+};
+
+}  // namespace braid::broker
