@@ -1,0 +1,120 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "broker/cluster/model/partition_state.h"
+#include "broker/replication/protocol/stream_message.h"
+#include "protocol/base/result.h"
+#include "storage/types.h"
+
+/// What the Replicator needs from its surroundings. No function here may call back into the Replicator, except
+/// role_changed() and watermarks_changed().
+namespace braid::broker {
+
+struct ReplicatorSettings {
+  std::chrono::milliseconds lag_time_max{30'000};    // replica.lag.time.max.ms
+  std::chrono::milliseconds stream_timeout{10'000};  // a stream that is silent for so long is closed
+  std::int64_t leader_bytes_per_second = 0;          // leader.replication.throttled.rate; 0: unlimited
+  std::int64_t follower_bytes_per_second = 0;        // follower.replication.throttled.rate; 0: unlimited
+  std::size_t unsent_bytes_max = 16 << 20;           // above it, a slow peer is served from the log instead
+  std::size_t chunk_bytes_max = 2 << 20;             // the most catch-up traffic of a class ahead of a live batch
+};
+
+/// Valid until the log changes. It includes changes that are not durable yet, except that `start` may lag.
+struct ReplicaLogView {
+  storage::Offset start = {};
+  storage::Offset end = {};
+  std::span<const storage::EpochStart> epochs = {};  // the last one may have no records
+};
+
+struct CatchUpRange {
+  ReplicaKey key = {};
+  storage::Offset from = {};
+  storage::Offset end = {};  // everything below it is written
+};
+
+/// The outcome of reading a CatchUpRange. After an error or an exhausted budget it is empty and not complete.
+struct CatchUpBatches {
+  std::vector<ReplicaBatch> batches = {};  // the first may begin before `from`
+  bool complete = false;                   // the range has no further batch
+};
+
+/// The local replicas. A change returns the log position at which it is written or fsynced. It fails with
+/// StorageErrc::not_yet if it should be repeated once the log has progressed. Other failures are retried later.
+/// After a crash, a partition reflects a prefix of its changes.
+class ReplicaLogs {
+ public:
+  using Change = protocol::Result<storage::LogPosition>;
+
+  virtual ReplicaLogView view(const ReplicaKey& key) const = 0;
+  /// Validates a leader's batch, appends it at `batch.base` (at or above the end) and applies it to producer state.
+  virtual Change append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) = 0;
+  /// Raises the end to `next.start` if it is lower, and begins `next.epoch` there unless that is the last epoch.
+  virtual Change advance(const ReplicaKey& key, storage::EpochStart next) = 0;
+  /// Drops the records and epochs from `next.start` on, which may equal the end, and then acts like advance().
+  /// A crash must leave either the old or the new epoch at that offset. Producer state is rebuilt.
+  virtual Change truncate(const ReplicaKey& key, storage::EpochStart next) = 0;
+  /// Drops all records, epochs and producer state. The log starts and ends at `next`, which may be below its start.
+  virtual Change reset(const ReplicaKey& key, storage::EpochStart next) = 0;
+  virtual Change trim(const ReplicaKey& key, storage::Offset start) = 0;
+  /// Producer and transaction state as of the log end; empty if there is none.
+  virtual protocol::Bytes producer_snapshot(const ReplicaKey& key) = 0;
+  virtual Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) = 0;
+  /// Requests an fsync of all changes so far, and returns a position that covers them.
+  virtual storage::LogPosition sync() = 0;
+  /// Reads the ranges in order, up to about `bytes_max` in total but at least one batch. Always leads to a later call
+  /// of Replicator::read_finished().
+  virtual void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) = 0;
+
+ protected:
+  ~ReplicaLogs() = default;
+};
+
+/// What clients may do with a local replica. The default value allows nothing.
+struct ReplicaDuty {
+  bool leads = false;            // it serves reads as the leader
+  bool writable = false;         // nothing at all may be appended to a leader's log while this is false
+  bool enough_replicas = false;  // otherwise acks=all is refused with NOT_ENOUGH_REPLICAS
+  bool fsync = true;             // appends must ask for an fsync, whatever the topic's settings say
+  ReplicationMode mode = ReplicationMode::kSync;
+  storage::LeaderEpoch leader_epoch{-1};
+  storage::Offset epoch_start = {};  // a lower high watermark may be below the previous leader's (KIP-207)
+  bool operator==(const ReplicaDuty&) const = default;
+};
+
+struct ReplicaWatermarks {
+  storage::Offset high_watermark = {};    // falls only on a follower, after an election that lost records
+  storage::Offset fully_replicated = {};  // every assigned replica holds the log below it; may fall
+  storage::Offset low_watermark = {};     // on a leader, the lowest log start in the ISR
+  bool operator==(const ReplicaWatermarks&) const = default;
+};
+
+/// Whether a replica is listed in leader.replication.throttled.replicas and follower.replication.throttled.replicas.
+struct ThrottledSides {
+  bool leader = false;
+  bool follower = false;
+};
+
+/// The streams to other brokers, and the rest of this broker.
+class ReplicatorHost {
+ public:
+  /// Copies the message to the peer's stream, which delivers in order or breaks.
+  virtual void send(BrokerId peer, const StreamMessage& message) = 0;
+  virtual std::size_t unsent_bytes(BrokerId peer) const = 0;
+  /// Closes the stream. The Replicator already regards it as disconnected.
+  virtual void close(BrokerId peer, std::string_view reason) = 0;
+  virtual ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const = 0;
+  /// These two may call Replicator::appended() and trimmed().
+  virtual void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) = 0;
+  virtual void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) = 0;
+
+ protected:
+  ~ReplicatorHost() = default;
+};
+
+}  // namespace braid::broker

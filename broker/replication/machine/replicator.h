@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "broker/replication/machine/ports.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// One broker's side of replication, as leader and follower of all its partitions. It has no sockets, files, threads
+/// or clock. The caller reports events and then calls flush(), once for any number of them. One thread.
+class Replicator {
+ public:
+  /// `epoch` is that of this process's committed registration. The ports must outlive this object.
+  Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicatorHost& host, const BrokerStatuses& brokers);
+  ~Replicator();
+
+  void configure(const ReplicatorSettings& settings);
+
+  /// Sends acknowledgements, moves watermarks, starts reads and handles timeouts. Returns when to call it again if no
+  /// event comes first. Its cost does not depend on the number of idle partitions.
+  protocol::Instant flush(protocol::Instant now);
+
+  // -- metadata
+
+  /// Reports the committed state of a partition that is assigned here and exists in the logs. States may be skipped.
+  /// `committed` is a high watermark remembered from before a restart, if any; only the first call uses it.
+  void update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed = {});
+  /// Call it before the partition leaves the logs.
+  void remove(const ReplicaKey& key);
+  /// The caller commits the result of apply_proposal() for each. It need not report the outcome: a proposal is offered
+  /// again until update() makes it obsolete.
+  std::vector<ReplicaProposal> take_proposals(std::size_t count_max);
+  bool has_proposals() const;
+
+  // -- streams
+
+  /// The peer's StreamHello arrived. This replaces an earlier stream, from which nothing more may be delivered.
+  void connected(BrokerId peer, BrokerEpoch epoch);
+  void disconnected(BrokerId peer);
+  /// Returns false if the log has no space yet: deliver the same message again when it has progressed.
+  [[nodiscard]] bool receive(BrokerId peer, const StreamMessage& message);
+
+  // -- the local log
+
+  /// Reports each batch appended to a writable leader, immediately. It ends at `position`.
+  void appended(const ReplicaKey& key, const ReplicaBatch& batch, storage::LogPosition position);
+  /// The start of a leader's log has moved. It must not pass the high watermark.
+  void trimmed(const ReplicaKey& key);
+  void progressed(storage::LogPosition written, storage::LogPosition synced);
+  /// There is one result for each range.
+  void read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results);
+  /// The batch that holds `offset` is corrupt. The replica copies its log again once enough others are in sync.
+  void damaged(const ReplicaKey& key, storage::Offset offset);
+
+  // -- inspection
+
+  /// On a leader: the end of what an in-session follower has acknowledged.
+  std::optional<storage::Offset> follower_end(const ReplicaKey& key, BrokerId follower) const;
+  /// On a follower: how many offsets it is behind the last high watermark that its leader sent.
+  std::int64_t lag(const ReplicaKey& key) const;
+
+ private:
+  struct Parts;
+  const std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,117 @@
+#pragma once
+
+#include <cstdint>
+#include <variant>
+#include <vector>
+
+#include "broker/cluster/model/partition_state.h"
+#include "protocol/base/bytes.h"
+#include "storage/types.h"
+
+/// The messages between two brokers. docs/formats/replication_stream.md has their encoding. Byte views are borrowed.
+namespace braid::broker {
+
+/// One attempt of a leader to replicate a partition to a follower. Messages of other sessions are ignored.
+struct ReplicaSession {
+  ReplicaKey key = {};
+  std::int32_t leader_epoch = 0;
+  std::uint32_t number = 0;
+};
+
+/// One record batch with the offsets [base, end).
+struct ReplicaBatch {
+  storage::Offset base = {};
+  storage::Offset end = {};
+  storage::LeaderEpoch epoch = {};
+  protocol::ByteView bytes = {};  // its own base offset and leader epoch fields may be unset
+};
+
+/// Catch-up traffic is paced separately for each class, so that no class waits for a slower one.
+enum class CatchUpClass : std::uint8_t { kInSync, kLagging, kThrottled };
+
+/// The first message in each direction.
+struct StreamHello {
+  std::int16_t version = 0;
+  protocol::ByteView cluster_id = {};
+  BrokerId sender = kNoBroker;
+  BrokerEpoch sender_epoch = 0;
+  BrokerId receiver = kNoBroker;
+};
+
+/// Shows that an idle stream works.
+struct StreamHeartbeat {};
+
+/// Leader: opens a session, and describes its log so that the follower can truncate.
+struct StreamOpen {
+  ReplicaSession session = {};
+  storage::Offset start = {};
+  storage::Offset end = {};
+  std::vector<storage::EpochStart> epochs = {};
+};
+
+/// Follower: its log is now a prefix of the leader's that ends at `end`. -1 asks for a StreamReset.
+struct StreamOpened {
+  ReplicaSession session = {};
+  storage::Offset end = {};
+};
+
+/// Follower: asks for a new session.
+struct StreamReopen {
+  ReplicaSession session = {};
+};
+
+/// Leader: the next batch. It may begin above the follower's log end if the log is compacted.
+struct StreamAppend {
+  ReplicaSession session = {};
+  ReplicaBatch batch = {};
+};
+
+/// Leader: there are no more records below `next.start`, and the log continues there in `next.epoch`.
+struct StreamAdvance {
+  ReplicaSession session = {};
+  storage::EpochStart next = {};
+};
+
+/// Leader: the follower discards its log and continues at `next`.
+struct StreamReset {
+  ReplicaSession session = {};
+  storage::EpochStart next = {};
+};
+
+/// Leader: producer and transaction state as of the follower's log end.
+struct StreamProducers {
+  ReplicaSession session = {};
+  protocol::ByteView snapshot = {};
+};
+
+/// Leader: its watermarks.
+struct StreamCommit {
+  ReplicaSession session = {};
+  storage::Offset start = {};
+  storage::Offset high_watermark = {};
+  storage::Offset fully_replicated = {};
+};
+
+/// Follower: it has adopted the leader's epoch, and holds [start, end) as durably as the partition requires.
+struct StreamAck {
+  ReplicaSession session = {};
+  storage::Offset start = {};
+  storage::Offset end = {};
+};
+
+/// Leader: ends a chunk of catch-up traffic. The next one of this class waits for a StreamChunkAck.
+struct StreamChunkEnd {
+  CatchUpClass traffic = CatchUpClass::kInSync;
+  std::uint32_t throttled_bytes = 0;  // those that count against the follower's rate limit
+};
+
+struct StreamChunkAck {
+  CatchUpClass traffic = CatchUpClass::kInSync;
+};
+
+/// The index of an alternative is its type on the wire.
+using StreamMessage =
+    std::variant<StreamHello, StreamHeartbeat, StreamOpen, StreamOpened, StreamReopen, StreamAppend, StreamAdvance,
+                 StreamReset, StreamProducers, StreamCommit, StreamAck, StreamChunkEnd, StreamChunkAck>;
+
+}  // namespace braid::broker
