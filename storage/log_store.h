@@ -46,6 +46,7 @@ struct PartitionView {
   std::span<const EpochStart> epochs;  // rising; of records that are there
   Offset kept_as_of;                   // keep_state()'s, or the start
   ByteView kept_state;
+  Offset compacted_end = {};  // compaction has removed the aborted records below it
 };
 
 /// acks are due when the log is synced beyond the entry, or when it is written: see flush_policy.h for who asks what.

@@ -74,6 +74,10 @@ ErrorCode of_partition(PartitionErrc error) {
       return ErrorCode::kOutOfOrderSequenceNumber;
     case PartitionErrc::old_producer_epoch:
       return ErrorCode::kInvalidProducerEpoch;
+    case PartitionErrc::invalid_transaction_state:
+      return ErrorCode::kInvalidTxnState;
+    case PartitionErrc::old_coordinator_epoch:
+      return ErrorCode::kTransactionCoordinatorFenced;
     case PartitionErrc::fenced_leader_epoch:
       return ErrorCode::kFencedLeaderEpoch;
     case PartitionErrc::unknown_leader_epoch:

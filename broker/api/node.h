@@ -16,6 +16,7 @@ namespace braid::broker {
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
+class TransactionCoordinator;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
 struct Node {
@@ -33,6 +34,7 @@ struct Node {
   GroupCoordinator& groups;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches
+  TransactionCoordinator* transactions = nullptr;
 };
 
 }  // namespace braid::broker

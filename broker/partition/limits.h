@@ -22,4 +22,8 @@ inline constexpr std::size_t kFetchQueuedShareBytes = std::size_t{1} << 20;
 inline constexpr std::size_t kRestoreRoundBytes = std::size_t{8} << 20;
 inline constexpr std::size_t kRestorePartitionsMax = 4096;
 
+/// A replica can undo this many uncommitted batches of producers in memory, at about 250 bytes each. A truncation that
+/// goes further back rebuilds the producer state from the log.
+inline constexpr std::size_t kReversibleBatchesMax = 4096;
+
 }  // namespace braid::broker

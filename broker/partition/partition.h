@@ -75,6 +75,9 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   void changed();
   void removed();
 
+  /// read_committed readers see the records below it. After DeleteRecords it may be below the log start.
+  storage::Offset last_stable_offset() const;
+
   ProducerTable& producers() { return producers_; }
   const ProducerTable& producers() const { return producers_; }
   storage::FlushCount& flush_count() { return flush_count_; }

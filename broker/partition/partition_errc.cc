@@ -14,6 +14,10 @@ class PartitionErrcCategory final : public boost::system::error_category {
         return "the batch's sequence does not follow the producer's last one";
       case PartitionErrc::old_producer_epoch:
         return "the producer has a newer epoch";
+      case PartitionErrc::invalid_transaction_state:
+        return "the batch is not part of the producer's ongoing transaction";
+      case PartitionErrc::old_coordinator_epoch:
+        return "the producer has a newer transaction coordinator";
       case PartitionErrc::fenced_leader_epoch:
         return "the client's leader epoch is older than the partition's";
       case PartitionErrc::unknown_leader_epoch:

@@ -9,6 +9,8 @@ namespace braid::broker {
 enum class PartitionErrc {
   out_of_order_sequence = 1,  // OUT_OF_ORDER_SEQUENCE_NUMBER(45)
   old_producer_epoch,         // INVALID_PRODUCER_EPOCH(47)
+  invalid_transaction_state,  // INVALID_TXN_STATE(48)
+  old_coordinator_epoch,      // TRANSACTION_COORDINATOR_FENCED(52)
   fenced_leader_epoch,        // FENCED_LEADER_EPOCH(74)
   unknown_leader_epoch,       // UNKNOWN_LEADER_EPOCH(75)
 };

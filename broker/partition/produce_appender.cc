@@ -27,7 +27,6 @@ protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& par
     }
   }
   const storage::Appended appended = shard_.append(partition, batch, now_, reservation_, tag_hashes);
-  if (producer) partition.producers().stored(*producer, appended.base, appended.end_position, shard_.age_now());
   for (TopicCounters* const counters : {&shard_.counters(), &partition.counters()}) {
     counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);
     counters->bytes_in += batch.size();

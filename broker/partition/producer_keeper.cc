@@ -1,6 +1,7 @@
 #include "broker/partition/producer_keeper.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 
@@ -15,6 +16,7 @@ using storage::Offset;
 
 constexpr std::size_t kKeepIntervalBytes = std::size_t{32} << 20;  // a start reads about so much again: 0.1 s
 constexpr std::size_t kKeptBytesPerTurn = std::size_t{256} << 10;  // below a millisecond of the lane
+constexpr std::size_t kAppendedBytesPerKeptByte = 4;               // a very large state is saved less often
 
 void warn_of_incomplete_state(const Partition& partition, std::optional<Offset> damaged) {
   log(LogLevel::kWarning, "partition", "producer state may be incomplete",
@@ -38,7 +40,11 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
     if (next < view.end) replays.push_back({.partition = partition, .next = next, .end = view.end});
   }
   replay_producers(store_, replays, now, patience == Patience::kWaits);
-  for (Partition* const partition : partitions) expire(*partition, now);
+  for (Partition* const partition : partitions) {
+    const storage::PartitionView view = store_.view(partition->place().stored);
+    partition->producers().commit(partition->high_watermark());
+    partition->producers().prune({now.milliseconds - expiration_ms_}, std::max(view.start, view.compacted_end));
+  }
 
   std::vector<Partition*> postponed;
   for (const ProducerReplay& replay : replays) {
@@ -53,12 +59,32 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
   return postponed;
 }
 
-void ProducerKeeper::appended(Partition& partition, std::size_t bytes) {
+void ProducerKeeper::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place,
+                              const AgeClock& clock) {
+  if (const protocol::RecordBatch header(batch); header.has_producer_id())
+    partition.producers().apply(header, place.base, place.end_position, clock.now(), expects_truncation_);
   if (!partition.UnkeptHook::is_linked()) changed_.push_back(partition);
-  appended_bytes_ += bytes;
-  if (appended_bytes_ < kKeepIntervalBytes) return;
-  appended_bytes_ = 0;
+  appended_bytes_ += batch.size();
+  if (appended_bytes_ < std::max(kKeepIntervalBytes, kAppendedBytesPerKeptByte * kept_bytes_)) return;
+  appended_bytes_ = kept_bytes_ = 0;
   due_.splice(due_.end(), changed_);
+}
+
+void ProducerKeeper::truncated(Partition& partition, WallTime now) {
+  if (!partition.producers().roll_back(store_.view(partition.place().stored).end))
+    restore(std::array{&partition}, now, Patience::kGoesOn);
+  keep(partition, now);  // the truncation may have dropped the saved state
+}
+
+void ProducerKeeper::reset(Partition& partition, protocol::ByteView state) {
+  if (!partition.producers().decode(state)) warn_of_incomplete_state(partition, std::nullopt);
+  save(partition);
+}
+
+void ProducerKeeper::prune(Partition& partition, Offset below, WallTime now) {
+  if (!partition.producers().prune({now.milliseconds - expiration_ms_}, below)) return;
+  partition.UnkeptHook::unlink();
+  due_.push_back(partition);  // the store's copy shrinks too
 }
 
 void ProducerKeeper::expire(Partition& partition, WallTime now) const {
@@ -68,6 +94,7 @@ void ProducerKeeper::expire(Partition& partition, WallTime now) const {
 void ProducerKeeper::turn(WallTime now) {
   std::size_t bytes = 0;
   while (!due_.empty() && bytes < kKeptBytesPerTurn) bytes += 1 + keep(due_.front(), now);
+  kept_bytes_ = std::max(kept_bytes_, bytes);
 }
 
 void ProducerKeeper::keep_all(WallTime now) {
@@ -76,10 +103,17 @@ void ProducerKeeper::keep_all(WallTime now) {
 }
 
 std::size_t ProducerKeeper::keep(Partition& partition, WallTime now) {
-  partition.UnkeptHook::unlink();
   expire(partition, now);
-  const protocol::Bytes state = partition.producers().size() == 0 ? protocol::Bytes{} : partition.producers().encode();
-  store_.keep_state(partition.place().stored, store_.view(partition.place().stored).end, state);
+  return save(partition);
+}
+
+std::size_t ProducerKeeper::save(Partition& partition) {
+  partition.UnkeptHook::unlink();
+  const ProducerTable& producers = partition.producers();
+  const std::optional<Offset> unsaved = producers.reversible_from();
+  if (unsaved) changed_.push_back(partition);
+  const protocol::Bytes state = producers.encode();
+  store_.keep_state(partition.place().stored, unsaved.value_or(store_.view(partition.place().stored).end), state);
   return state.size();
 }
 

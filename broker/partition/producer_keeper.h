@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
+#include "broker/runtime/age_clock.h"
 #include "protocol/base/clock.h"
 #include "storage/log_store.h"
 
@@ -25,7 +26,17 @@ class ProducerKeeper {
 
   void set_expiration(std::int64_t expiration_ms) { expiration_ms_ = expiration_ms; }
 
-  void appended(Partition& partition, std::size_t bytes);
+  /// In a cluster: batches above the high watermark are applied so that truncated() can undo them.
+  void expect_truncation() { expects_truncation_ = true; }
+
+  /// Applies any appended batch to the partition's producer state, on leaders and followers alike.
+  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place, const AgeClock& clock);
+  /// The store has truncated the partition. Waits for the disk only if committed batches of a producer were removed.
+  void truncated(Partition& partition, protocol::WallTime now);
+  /// The store has emptied the partition. `state` is the leader's ProducerTable::encode_below() of the new log start.
+  void reset(Partition& partition, protocol::ByteView state);
+  /// Frees expired producers, and the aborted transactions below an offset that is durably deleted or compacted.
+  void prune(Partition& partition, storage::Offset below, protocol::WallTime now);
   /// Forgets who was silent too long.
   void expire(Partition& partition, protocol::WallTime now) const;
 
@@ -39,12 +50,15 @@ class ProducerKeeper {
                                         boost::intrusive::constant_time_size<false>>;
 
   std::size_t keep(Partition& partition, protocol::WallTime now);
+  std::size_t save(Partition& partition);
 
   storage::LogStore& store_;
   std::int64_t expiration_ms_;
   Unkept changed_;  // since the store kept what they know
   Unkept due_;
   std::size_t appended_bytes_ = 0;
+  std::size_t kept_bytes_ = 0;  // the most that one turn has saved in this round
+  bool expects_truncation_ = false;
 };
 
 }  // namespace braid::broker

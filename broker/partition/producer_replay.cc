@@ -71,13 +71,15 @@ class ProducerReplayer {
   /// Returns whether the partition needs another round.
   bool apply(const storage::ReadBatches& read, ProducerReplay& replay) const {
     if (read.batches.empty()) replay.next = replay.end;  // compaction removed the rest
+    ProducerTable& producers = replay.partition->producers();
+    const Offset committed = replay.partition->high_watermark();
     for (const protocol::ByteView bytes : read.batches) {
       const protocol::RecordBatch batch(bytes);
       replay.next = Offset{batch.next_offset()};
-      const std::optional<ProducerBatch> producer = ProducerBatch::of(batch);
-      if (producer && !batch.control())
-        replay.partition->producers().stored(*producer, Offset{batch.base_offset()}, storage::LogPosition{0}, now_);
+      if (batch.has_producer_id())
+        producers.apply(batch, Offset{batch.base_offset()}, storage::LogPosition{0}, now_, replay.next > committed);
     }
+    producers.commit(committed);
     return replay.next < replay.end;
   }
 

@@ -137,18 +137,6 @@ TEST(ProducerTable, ExpiresWhoWasSilentSinceATime) {
   EXPECT_EQ(to.table.list().front().producer, ProducerId{1});
 }
 
-TEST(ProducerTable, ForgetsBatchesThatWereCutAway) {
-  Stored to;
-  to.send(batch_of(1, 0, 2));
-  to.send(batch_of(1, 2, 2));
-  to.send(batch_of(2, 0, 1));
-  to.table.cut(Offset{2});
-  EXPECT_EQ(to.table.size(), 1U);
-  to.end = 2;
-  EXPECT_EQ(to.send(batch_of(1, 2, 2)), "stored at 2");
-  EXPECT_EQ(to.send(batch_of(1, 0, 2)), "again 0");
-}
-
 TEST(ProducerTable, ListsProducersByRisingId) {
   Stored to;
   to.send(batch_of(9, 0, 1, 2));
@@ -208,7 +196,7 @@ TEST(ProducerTable, TakesNothingFromBytesThatAreNotItsOwn) {
     bytes[at] = std::byte{to_value};
     return bytes;
   };
-  EXPECT_FALSE(table.decode(changed(0, 2))) << "another format";
+  EXPECT_FALSE(table.decode(changed(0, 3))) << "another format";
   EXPECT_FALSE(table.decode(changed(1, 0xFF))) << "more producers than bytes";
   EXPECT_FALSE(table.decode(changed(4, 2))) << "bytes behind the last";
   EXPECT_FALSE(table.decode(changed(5 + 18, 6))) << "six batches";

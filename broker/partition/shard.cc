@@ -194,7 +194,7 @@ storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, 
              .bytes = batch.size(),
              .waiter = nullptr,
              .start_moved = false});
-  producer_keeper_.appended(partition, batch.size());
+  producer_keeper_.appended(partition, batch, appended, age_clock_);
   appended_ = appended.end_position;
   const std::int64_t records = appended.end.value - appended.base.value;
   const protocol::Instant done = clock_.now();

@@ -90,6 +90,7 @@ class Shard {
     producer_keeper_.expire(partition, age_now());
     return partition.producers();
   }
+  ProducerKeeper& producer_keeper() { return producer_keeper_; }
   /// By it producers are too long silent, and offsets too old.
   protocol::WallTime age_now() const { return age_clock_.now(); }
 

@@ -50,6 +50,7 @@ PartitionView RelocatingStore::view(PartitionId partition) const {
   if (layout_->begins_below(partition, tracked->inner_cut.offset))
     result.size_bytes -= tracked->inner_cut.dead_bytes.value_or(0);
   if (tracked->entry == nullptr) return result;
+  result.compacted_end = tracked->entry->compaction.clean_end;
   if (!tracked->owns_start()) {
     result.start = std::max(result.start, tracked->entry->start);
     return result;
