@@ -15,13 +15,11 @@
 #include <iostream>
 
 #include "broker/cli/exit_code.h"
+#include "broker/cli/offline_metadata.h"
 #include "broker/cli/output.h"
-#include "broker/metadata/metadata_topic.h"
-#include "broker/metadata/state.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"
 #include "protocol/base/printable.h"
-#include "protocol/records/record_iterator.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/inspect/json_row.h"
 #include "storage/layout/conversion.h"
@@ -41,25 +39,9 @@ void report_conversion(std::string_view line) { std::cerr << "braid convert: " <
 
 /// Each topic's segment.bytes and related settings, from the store's metadata log.
 Result<std::map<storage::TopicId, storage::SegmentPolicy>> load_segment_policies(storage::LogStore& store) {
-  MetadataState state{Config()};
-  for (const storage::PartitionId partition : store.partitions()) {
-    const storage::PartitionView view = store.view(partition);
-    if (view.name != kMetadataTopic) continue;
-    for (storage::Offset next = view.start; next < view.end;) {
-      TRY(const storage::ReadBatches read, storage::OfflineStore(store).read(partition, next, 1));
-      const protocol::RecordBatch batch(read.batches.front());
-      protocol::RecordIterator records(batch, batch.body());
-      while (true) {
-        TRY(const std::optional<protocol::Record> record, records.next());
-        if (!record) break;
-        TRY_DO(state.replay(record->value.value_or(protocol::ByteView{})));
-      }
-      next = storage::Offset{batch.next_offset()};
-    }
-  }
-  state.settle();
+  TRY(const StoredMetadata stored, load_offline_metadata(store));
   std::map<storage::TopicId, storage::SegmentPolicy> policies;
-  const std::shared_ptr<const MetadataImage> image = state.image();
+  const std::shared_ptr<const MetadataImage> image = stored.state().image();
   for (const auto& topic : image->by_id) policies.emplace(topic->id, topic->settings->segments);
   return policies;
 }

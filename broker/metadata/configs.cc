@@ -54,32 +54,27 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
 
 asio::awaitable<ConfigObjection> Configs::alter(ConfigWish wish) {
   ConfigObjection objection;
+  bool differs = false;
   const auto alter_it = [&] {
     ChangedConfigs changed = planned(wish);
     objection = std::move(changed.objection);
     if (!objection.none()) return MetadataDecision{};
     const auto image = metadata_.state().image();
-    return records_of_difference(wish, *image->own_configs(wish.type, wish.name), changed.configs);
+    MetadataDecision records = records_of_difference(wish, *image->own_configs(wish.type, wish.name), changed.configs);
+    differs = !records.empty();
+    return records;
   };
   const auto committed = co_await metadata_.commit(alter_it);
-  if (!objection.none()) co_return objection;
-  bool durable = committed.has_value();
-  if (durable && committed->value > 0) {  // else nothing was to be changed
-    act(wish);
-    log_config_change(wish);
-    durable = co_await shard_.reached(storage::Durability::kSynced, *committed);
-  }
-  if (!durable) objection = {ErrorCode::kKafkaStorageError, "The disk is full or has failed."};
+  if (committed.has_error())
+    objection = {commit_error_code(committed.error()), commit_error_message(committed.error())};
+  if (objection.none() && differs) log_config_change(wish);
   co_return objection;
 }
 
-void Configs::act(const ConfigWish& wish) {
-  const auto image = metadata_.state().image();
-  const auto apply_settings = [&](const TopicImage& topic) { shard_.set_settings(topic.id, topic.settings); };
-  if (wish.type == ConfigResource::kTopic) apply_settings(*image->find(wish.name));
-  if (wish.type != ConfigResource::kBroker) return;
-  for (const auto& topic : image->by_name) apply_settings(*topic);
-  broker_altered_(*image->broker);
+void Configs::on_broker_altered(std::function<void(const Config&)> altered) {
+  metadata_.listen([notify = std::move(altered)](const MetadataChange& change) {
+    if (change.before.broker != change.after.broker) notify(*change.after.broker);
+  });
 }
 
 }  // namespace braid::broker

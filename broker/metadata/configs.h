@@ -13,11 +13,11 @@ namespace braid::broker {
 /// what it decides, and makes it act. The lane's.
 class Configs {
  public:
-  /// Both outlive it.
-  Configs(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(metadata) {}
+  /// The log must outlive this object.
+  explicit Configs(MetadataLog& metadata) : metadata_(metadata) {}
 
   /// Called when this broker's configuration has been altered, but for what topics take from it, which they have.
-  void on_broker_altered(std::function<void(const Config&)> altered) { broker_altered_ = std::move(altered); }
+  void on_broker_altered(std::function<void(const Config&)> altered);
 
   /// What alter() would object to now.
   ConfigObjection preview(const ConfigWish& wish) const { return planned(wish).objection; }
@@ -27,11 +27,8 @@ class Configs {
 
  private:
   ChangedConfigs planned(const ConfigWish& wish) const;
-  void act(const ConfigWish& wish);
 
-  Shard& shard_;
   MetadataLog& metadata_;
-  std::function<void(const Config&)> broker_altered_ = [](const Config&) {};
 };
 
 }  // namespace braid::broker

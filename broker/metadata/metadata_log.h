@@ -2,97 +2,71 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
+#include "broker/metadata/metadata_change.h"
+#include "broker/metadata/metadata_errc.h"
 #include "broker/metadata/state.h"
 #include "broker/partition/shard.h"
-#include "broker/runtime/published.h"
-#include "protocol/records/compression.h"
-#include "protocol/records/record_batch_builder.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 
-/// What a state machine decides: records that make it so. None: nothing changes.
-using MetadataDecision = std::vector<MetadataRecord>;
+class AppliedMetadata;
+class MetadataBackend;
 
-/// Topics, their configurations and producer-id blocks, as an internal partition of the shard's own log: records are
-/// appended, replayed at once, and answered when they are synced. The record decides that a topic exists; the store's
-/// partitions follow it, and a start makes the two agree. All of it is the lane's but image().
+/// The broker's metadata and the only way to change it. The records decide that a topic exists, and the store's
+/// partitions follow them. Everything runs on the lane unless it says otherwise.
 class MetadataLog {
  public:
-  /// Both outlive it.
+  /// The shard and the config must outlive this object.
   MetadataLog(Shard& shard, const Config& broker);
+  ~MetadataLog();
 
-  /// Before anything is served, with the shard's threads running: reads what there is, makes the log where there is
-  /// none, opens the topics' partitions, finishes what an end in the middle left undone. The text says why the broker
-  /// can't start; empty: it can.
+  /// Replaces the single broker's back end, before start(). It must stay alive while the lane runs.
+  void use_backend(MetadataBackend& backend) { backend_ = &backend; }
+  /// For back ends.
+  AppliedMetadata& applied() { return *applied_; }
+
+  /// Loads or creates the metadata and reconciles the store's partitions with it. The shard's threads must be running.
+  /// Returns why the broker cannot start, or nothing.
   boost::asio::awaitable<std::string> start(std::string_view cluster_id_if_new);
 
+  /// Whether this broker is configured as a member of a cluster. Any thread.
+  bool clustered() const { return clustered_; }
   /// Any thread.
-  std::shared_ptr<const MetadataImage> image() const { return image_.load(); }
-  const MetadataState& state() const { return state_; }
-  /// The partition that the records are in, once started. The lane's.
-  const Partition& log() const { return *log_; }
-  /// Any thread, once started. They are raised only by a start.
+  std::shared_ptr<const MetadataImage> image() const;
+  /// During a decision, this includes the earlier decisions that will be committed together with it.
+  const MetadataState& state() const;
+  /// The local partition that holds the records, once started.
+  const Partition& log() const;
+  /// A single broker's leader epoch, which only a restart raises. Any thread, once started.
   std::int32_t leader_epoch(const protocol::Uuid& topic, std::int32_t partition) const;
 
-  /// Calls `decide` and makes what it decides so; again when the log had no room at first, as the world may have
-  /// changed meanwhile. Where the records end in the log; disk_full, failed.
-  template <class Decide>
-  boost::asio::awaitable<protocol::Result<storage::LogPosition>> commit(Decide decide);
+  /// Calls `decide` on the latest metadata and commits its records atomically. Returns once they are durable and
+  /// applied here, and local replicas have been created or removed; later changes may have been applied too.
+  ///
+  /// `decide` must read state(), not image(), and runs again after a conflict. Fails with disk_full, failed or a
+  /// MetadataErrc. After `unavailable`, the change takes effect before this broker's next decision, or never.
+  boost::asio::awaitable<protocol::Result<void>> commit(DecideMetadata decide);
+  /// Waits until everything that was committed before this call is applied here. Fails like commit().
+  boost::asio::awaitable<protocol::Result<void>> catch_up();
 
-  /// Says everything again, so that no old file of the log is kept for it. False: there is no room now, and nothing was
-  /// written.
+  /// Calls `listener` for each change after start(), whichever broker made it, once local replicas have been updated.
+  void listen(MetadataListener listener);
+
+  /// Rewrites the live records, so that they pin no old log file. False if that is not possible now.
   bool renew();
-  /// About what that is.
-  std::int64_t live_bytes() const { return compacted_bytes_ + bytes_since_compaction_; }
-
-  /// Makes the partitions [first, end) of a topic. Where they are durable; disk_full, failed.
-  boost::asio::awaitable<protocol::Result<storage::LogPosition>> create_partitions(MetadataImage::TopicPointer topic,
-                                                                                   std::int32_t first,
-                                                                                   std::int32_t end);
-  /// All of a topic that is gone from the image.
-  boost::asio::awaitable<protocol::Result<storage::LogPosition>> remove_partitions(MetadataImage::TopicPointer topic);
+  /// The approximate size of the live records.
+  std::int64_t live_bytes() const;
 
  private:
-  protocol::Result<storage::LogPosition> append(std::span<const MetadataRecord> records);
-  protocol::Result<void> replay_all();
-  protocol::Result<void> replay_batch(const protocol::RecordBatch& batch);
-  boost::asio::awaitable<protocol::Result<void>> open_log(std::string_view cluster_id_if_new);
-  boost::asio::awaitable<protocol::Result<void>> make_agree();
-  void compact_if_worth_it();
-  void compact();
-  /// How many of these, one at least, are one batch of those that say everything again: an entry is in one log file.
-  std::size_t piece_of(std::span<const MetadataRecord> records) const;
-  void publish() { image_.publish(state_.image()); }
-
-  Shard& shard_;
-  MetadataState state_;
-  Published<MetadataImage> image_;
-  std::map<std::pair<protocol::Uuid, std::int32_t>, std::int32_t> leader_epochs_;  // above 0; constant once started
-  Partition* log_ = nullptr;
-  protocol::Compressor compressor_;
-  std::int64_t bytes_since_compaction_ = 0;
-  std::int64_t compacted_bytes_ = 0;
-  bool compacting_ = false;
+  const bool clustered_;
+  const std::unique_ptr<AppliedMetadata> applied_;
+  const std::unique_ptr<MetadataBackend> local_backend_;
+  MetadataBackend* backend_;
 };
-
-template <class Decide>
-boost::asio::awaitable<protocol::Result<storage::LogPosition>> MetadataLog::commit(Decide decide) {
-  while (true) {
-    const MetadataDecision decision = decide();
-    if (decision.empty()) co_return storage::LogPosition{0};
-    protocol::Result<storage::LogPosition> appended = append(decision);
-    if (appended.has_value() || appended.error() != make_error_code(storage::StorageErrc::not_yet)) co_return appended;
-    co_await shard_.moved();
-  }
-}
 
 }  // namespace braid::broker

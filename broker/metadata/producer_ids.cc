@@ -1,7 +1,5 @@
 #include "broker/metadata/producer_ids.h"
 
-#include "storage/errors.h"
-
 namespace braid::broker {
 
 using protocol::ProducerId;
@@ -17,8 +15,6 @@ boost::asio::awaitable<Result<ProducerId>> ProducerIds::next() {
     };
     const auto committed = co_await metadata_.commit(take_block);
     if (committed.has_error()) co_return committed.error();
-    const bool synced = co_await shard_.reached(storage::Durability::kSynced, *committed);
-    if (!synced) co_return make_error_code(storage::StorageErrc::failed);
     if (next_ != block_end_) break;  // another request has brought a block meanwhile; this one is wasted
     next_ = begin;
     block_end_ = begin + kBlock;

@@ -13,14 +13,13 @@ namespace braid::broker {
 /// leaves, so that a crash wastes ids and repeats none. The lane's.
 class ProducerIds {
  public:
-  /// Both outlive it.
-  ProducerIds(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(metadata) {}
+  /// The log must outlive this object.
+  explicit ProducerIds(MetadataLog& metadata) : metadata_(metadata) {}
 
-  /// disk_full, failed.
+  /// Fails like MetadataLog::commit().
   boost::asio::awaitable<protocol::Result<protocol::ProducerId>> next();
 
  private:
-  Shard& shard_;
   MetadataLog& metadata_;
   std::int64_t next_ = 0;
   std::int64_t block_end_ = 0;

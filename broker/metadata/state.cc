@@ -79,12 +79,19 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
   return make_error_code(Errc::malformed);
 }
 
+Result<void> MetadataState::replay_all(std::span<const MetadataRecord> records) {
+  for (const MetadataRecord& record : records) TRY_DO(replay(record));
+  settle();
+  return protocol::ok();
+}
+
 MetadataImage& MetadataState::changed_image() {
   if (image_.use_count() > 1) image_ = std::make_shared<MetadataImage>(*image_);
   return *image_;
 }
 
 void MetadataState::put(TopicImage topic) {
+  changed_topics_.insert(topic.id);
   MetadataImage& image = changed_image();
   if (const TopicImage* before = image.find(topic.id))
     image.partition_count -= static_cast<std::size_t>(before->partition_count);
@@ -121,6 +128,7 @@ Result<void> MetadataState::replay_removal(Reader& in, Arena& arena) {
   image.partition_count -= static_cast<std::size_t>(topic->partition_count);
   image.by_name.erase(topic->name);
   image.by_id.erase(topic->id);
+  changed_topics_.insert(topic->id);
   if (topic->settings->view) image.views.erase(topic->name);
   image.by_metric_name.erase(topic->name);
   return protocol::ok();

@@ -4,6 +4,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -28,6 +30,10 @@ class MetadataState {
   /// Applies one record. Errc::malformed, Errc::unsupported_version: it is none that this program knows, and a start
   /// must not go on without it.
   protocol::Result<void> replay(protocol::ByteView record);
+  /// Replays the records and settles.
+  protocol::Result<void> replay_all(std::span<const MetadataRecord> records);
+  /// The topics that were created, changed or deleted since the last call.
+  std::set<protocol::Uuid> take_changed_topics() { return std::exchange(changed_topics_, {}); }
 
   std::shared_ptr<const MetadataImage> image() const { return image_; }
   const std::string& cluster_id() const { return cluster_id_; }
@@ -45,9 +51,10 @@ class MetadataState {
   protocol::Result<void> replay_removal(protocol::Reader& in, protocol::Arena& arena);
   protocol::Result<void> replay_config(protocol::Reader& in, protocol::Arena& arena);
 
-  const std::shared_ptr<const Config> started_with_;
+  std::shared_ptr<const Config> started_with_;
   std::shared_ptr<const TopicSettings> plain_settings_;  // of topics that say nothing themselves
   bool broker_altered_ = false;                          // since settle()
+  std::set<protocol::Uuid> changed_topics_;
   std::string cluster_id_;
   std::int64_t next_producer_id_ = 0;
   std::shared_ptr<MetadataImage> image_;  // shared with readers: never changed, but replaced by a changed copy

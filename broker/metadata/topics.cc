@@ -26,6 +26,12 @@ TopicOutcome refused(ErrorCode error, std::string message) { return {error, std:
 
 TopicOutcome no_room() { return refused(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
 
+TopicOutcome commit_failed(const boost::system::error_code& error) {
+  return refused(commit_error_code(error), commit_error_message(error));
+}
+
+TopicOutcome succeeded(MetadataImage::TopicPointer topic) { return {ErrorCode::kNone, {}, std::move(topic)}; }
+
 /// Some clients always send a count, so that of a view is overridden rather than refused.
 std::int32_t partition_count_of(const NewTopic& wanted, const MetadataImage& image) {
   if (const TopicImage* const source = view_source(image, wanted.configs)) return source->partition_count;
@@ -57,6 +63,24 @@ void log_topic(std::string_view message, const TopicImage& topic) {
 }
 
 }  // namespace
+
+Topics::Topics(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(metadata) {
+  metadata_.listen([this](const MetadataChange& change) { metadata_changed(change); });
+}
+
+void Topics::metadata_changed(const MetadataChange& change) {
+  for (const auto& [before, after] : change.topics) {
+    if (before == nullptr) {
+      log_topic("created topic", *after);
+    } else if (after == nullptr) {
+      log_topic("deleted topic", *before);
+      if (follower_ != nullptr) follower_->removed(*before);
+      if (before->settings->view) wake_view_consumers(shard_, change.after.stored_topic(*before));
+    } else if (after->partition_count > before->partition_count && !after->settings->view) {
+      log_topic("added partitions to topic", *after);
+    }
+  }
+}
 
 std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added) const {
   const auto image = metadata_.state().image();
@@ -123,29 +147,26 @@ TopicOutcome Topics::preview(const NewTopic& wanted) const {
 
 asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
   std::optional<TopicOutcome> no = objection(wanted);
-  if (no) co_return *std::move(no);
-  if (follower_ != nullptr) {
+  if (!no && follower_ != nullptr) {
     const bool is_new = co_await follower_->forgotten();
     if (!is_new) co_return no_room();
   }
   const protocol::Uuid id = random_uuid();
+  TopicImage topic;
   const auto make_it = [&] {
     no = objection(wanted);
     if (no) return MetadataDecision{};
-    return records_of_topic(id, wanted.name, planned(wanted).partition_count, wanted.configs);
+    topic = planned(wanted);
+    topic.id = id;
+    return records_of_topic(id, wanted.name, topic.partition_count, wanted.configs);
   };
   const auto committed = co_await metadata_.commit(make_it);
+  if (committed.has_error()) co_return commit_failed(committed.error());
   if (no) co_return *std::move(no);
-  if (committed.has_error()) co_return co_await settled(committed, nullptr);
-  const auto image = metadata_.state().image();
-  const MetadataImage::TopicPointer topic = image->by_id.find(id);
-  log_topic("created topic", *topic);
-  if (!is_internal_topic(topic->name)) {
-    for (const auto& config : topic->configs) warn_if_ineffective(ConfigResource::kTopic, topic->name, config.first);
+  if (!is_internal_topic(topic.name)) {
+    for (const auto& config : topic.configs) warn_if_ineffective(ConfigResource::kTopic, topic.name, config.first);
   }
-  if (topic->settings->view) co_return co_await settled(committed, topic);
-  const auto created = co_await metadata_.create_partitions(topic, 0, topic->partition_count);
-  co_return co_await settled(created, topic);
+  co_return succeeded(std::make_shared<const TopicImage>(std::move(topic)));
 }
 
 asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
@@ -158,16 +179,10 @@ asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
     return topic == nullptr || blocked ? MetadataDecision{} : MetadataDecision{record_of_removal(id)};
   };
   const auto committed = co_await metadata_.commit(remove_it);
+  if (committed.has_error()) co_return commit_failed(committed.error());
   if (topic == nullptr) co_return refused(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
   if (blocked) co_return refused(ErrorCode::kPolicyViolation, *blocked);
-  if (committed.has_error()) co_return co_await settled(committed, nullptr);
-  log_topic("deleted topic", *topic);
-  if (follower_ != nullptr) follower_->removed(*topic);
-  if (topic->settings->view) wake_view_consumers(shard_, metadata_.state().image()->stored_topic(*topic));
-  const auto removed = co_await metadata_.remove_partitions(topic);
-  if (removed.has_error()) co_return co_await settled(removed, nullptr);
-  const protocol::Result<storage::LogPosition> last = std::max(*committed, *removed);
-  co_return co_await settled(last, topic);
+  co_return succeeded(topic);
 }
 
 std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std::int32_t partition_count) const {
@@ -194,39 +209,22 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
 
 asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count) {
   std::optional<TopicOutcome> no;
-  std::int32_t before = 0;
   const auto grow_it = [&] {
     no = growth_objection(name, partition_count);
     if (no) return MetadataDecision{};
     const auto image = metadata_.state().image();
     const TopicImage* const topic = image->find(name);
-    before = topic->partition_count;
     MetadataDecision records{record_of_partition_count(*topic, partition_count)};
     for (const auto& view : views_of(*image, name))
       records.push_back(record_of_partition_count(*view, partition_count));
     return records;
   };
   const auto committed = co_await metadata_.commit(grow_it);
+  if (committed.has_error()) co_return commit_failed(committed.error());
   if (no) co_return *std::move(no);
-  if (committed.has_error()) co_return co_await settled(committed, nullptr);
-  const auto image = metadata_.state().image();
-  const MetadataImage::TopicPointer topic = image->by_name.find(name);
-  log_topic("added partitions to topic", *topic);
-  const auto created = co_await metadata_.create_partitions(topic, before, partition_count);
-  co_return co_await settled(created, topic);
-}
-
-asio::awaitable<TopicOutcome> Topics::settled(const protocol::Result<storage::LogPosition>& position,
-                                              MetadataImage::TopicPointer topic) {
-  bool durable = position.has_value();
-  if (durable) durable = co_await shard_.reached(storage::Durability::kSynced, *position);
-  TopicOutcome outcome;
-  if (durable) {
-    outcome.topic = std::move(topic);
-  } else {
-    outcome = no_room();
-  }
-  co_return outcome;
+  const MetadataImage::TopicPointer grown = metadata_.state().image()->by_name.find(name);
+  if (grown == nullptr) co_return unknown_topic();
+  co_return succeeded(grown);
 }
 
 }  // namespace braid::broker

@@ -47,7 +47,7 @@ class TopicFollower {
 class Topics {
  public:
   /// Both outlive it.
-  Topics(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(metadata) {}
+  Topics(Shard& shard, MetadataLog& metadata);
 
   /// Why no topic can be made by this name; none: one can.
   std::optional<TopicOutcome> name_objection(const std::string& name) const;
@@ -68,9 +68,7 @@ class Topics {
   /// POLICY_VIOLATION if `added` more partitions would exceed max.broker.partitions.
   std::optional<TopicOutcome> capacity_objection(std::int64_t added) const;
   TopicImage planned(const NewTopic& wanted) const;
-  /// The outcome once the log is synced up to `position`; a full or failed disk if that has an error.
-  boost::asio::awaitable<TopicOutcome> settled(const protocol::Result<storage::LogPosition>& position,
-                                               MetadataImage::TopicPointer topic);
+  void metadata_changed(const MetadataChange& change);
 
   Shard& shard_;
   MetadataLog& metadata_;

@@ -1,0 +1,120 @@
+#include "broker/metadata/applied_metadata.h"
+
+#include "protocol/base/check.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+
+void replay_decision(MetadataState& state, const MetadataDecision& decision) {
+  protocol::check(state.replay_all(decision).has_value(), "a record that was just made can be replayed");
+}
+
+std::vector<TopicChange> topic_changes(const MetadataImage& before, const MetadataImage& after,
+                                       const std::set<protocol::Uuid>& ids) {
+  std::vector<TopicChange> changes;
+  for (const protocol::Uuid& id : ids) {
+    TopicChange change{before.by_id.find(id), after.by_id.find(id)};
+    if (change.before != nullptr || change.after != nullptr) changes.push_back(std::move(change));
+  }
+  return changes;
+}
+
+}  // namespace
+
+AppliedMetadata::AppliedMetadata(Shard& shard, const Config& broker)
+    : shard_(shard),
+      empty_(broker),
+      state_(empty_),
+      image_(state_.image()),
+      partition_(shard),
+      replicas_(shard, state_, [this](const std::set<protocol::Uuid>& ids) { announce_late_replicas(ids); }) {}
+
+asio::awaitable<Result<void>> AppliedMetadata::load() {
+  StoredMetadata found(empty_);
+  const auto opened = co_await partition_.open(found);
+  if (opened.has_error()) co_return opened.error();
+  state_ = found.state();
+  membership_ = found.membership();
+  publish(MetadataExtent::kSnapshot);
+  co_return protocol::ok();
+}
+
+asio::awaitable<std::string> AppliedMetadata::open_replicas() {
+  const auto opened = co_await replicas_.open();
+  if (opened.has_error())
+    co_return "cannot create the partitions listed in the metadata log: " + opened.error().message();
+  co_await shard_.restore_producers();
+  if (shard_.failed()) co_return "the storage failed during startup";
+  started_ = true;
+  co_return std::string{};
+}
+
+Result<storage::LogPosition> AppliedMetadata::append(const MetadataDecision& decision) {
+  TRY(const auto end, partition_.append(frame_metadata(decision, MetadataExtent::kUpdate, std::nullopt)));
+  replay_decision(state_, decision);
+  if (partition_.needs_compaction()) compact();
+  publish(MetadataExtent::kUpdate);
+  return end;
+}
+
+MetadataDecision AppliedMetadata::decide_on(MetadataState& tentative, const DecideMetadata& decide) {
+  tentative_ = &tentative;
+  MetadataDecision decision = decide();
+  tentative_ = nullptr;
+  replay_decision(tentative, decision);
+  return decision;
+}
+
+asio::awaitable<Result<void>> AppliedMetadata::copy(std::vector<MetadataRecord> records, MetadataExtent extent,
+                                                    ClusterMembership member) {
+  protocol::check(!copying_, "metadata is copied by one coroutine at a time");
+  MetadataState next = extent == MetadataExtent::kSnapshot ? empty_ : state_;
+  if (const auto replayed = next.replay_all(records); replayed.has_error()) co_return replayed.error();
+  const auto framed = frame_metadata(std::move(records), extent, member);
+  copying_ = true;
+  const auto written = co_await partition_.write(framed);
+  copying_ = false;
+  if (written.has_error()) co_return written.error();
+  state_ = std::move(next);
+  membership_ = member;
+  if (partition_.needs_compaction()) compact();
+  publish(extent);
+  co_return protocol::ok();
+}
+
+void AppliedMetadata::publish(MetadataExtent extent) {
+  const auto before = image_.load();
+  const auto after = state_.image();
+  std::set<protocol::Uuid> ids = state_.take_changed_topics();
+  image_.publish(after);
+  if (!started_ || before == after) return;
+  if (extent == MetadataExtent::kSnapshot) {
+    for (const auto& topic : before->by_id) ids.insert(topic->id);
+  }
+  const std::vector<TopicChange> topics = topic_changes(*before, *after, ids);
+  const MetadataChange change{*before, *after, topics};
+  replicas_.update(change);
+  for (const MetadataListener& listener : listeners_) listener(change);
+}
+
+void AppliedMetadata::announce_late_replicas(const std::set<protocol::Uuid>& ids) {
+  if (!started_) return;
+  const auto current = state_.image();
+  const std::vector<TopicChange> topics = topic_changes(*current, *current, ids);
+  for (const MetadataListener& listener : listeners_) listener({*current, *current, topics});
+}
+
+bool AppliedMetadata::renew() {
+  if (copying_ || !partition_.has_space_to_compact()) return false;
+  compact();
+  return true;
+}
+
+void AppliedMetadata::compact() {
+  partition_.compact(frame_metadata(state_.all_records(), MetadataExtent::kSnapshot, membership_));
+}
+
+}  // namespace braid::broker

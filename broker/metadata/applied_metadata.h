@@ -1,0 +1,70 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/local_replicas.h"
+#include "broker/metadata/metadata_change.h"
+#include "broker/metadata/metadata_partition.h"
+#include "broker/runtime/published.h"
+
+namespace braid::broker {
+
+/// The metadata that this broker has applied: its state, its published image, its records on the local disk and the
+/// replicas that follow from it. A back end feeds it. Everything but image() runs on the lane.
+class AppliedMetadata {
+ public:
+  /// The shard must outlive this object.
+  AppliedMetadata(Shard& shard, const Config& broker);
+
+  /// The first step of startup: reads the local metadata partition.
+  boost::asio::awaitable<protocol::Result<void>> load();
+  /// The last step of startup. No replica is touched and no listener called before it. Returns a problem, or nothing.
+  boost::asio::awaitable<std::string> open_replicas();
+
+  std::shared_ptr<const MetadataImage> image() const { return image_.load(); }
+  const MetadataState& state() const { return tentative_ != nullptr ? *tentative_ : state_; }
+  const MetadataState& empty_state() const { return empty_; }
+  /// Empty unless the directory has joined a cluster.
+  const std::optional<ClusterMembership>& membership() const { return membership_; }
+  const MetadataPartition& stored() const { return partition_; }
+  LocalReplicas& replicas() { return replicas_; }
+  void listen(MetadataListener listener) { listeners_.push_back(std::move(listener)); }
+
+  /// On a single broker: appends a decision as one batch and applies it. Fails like Shard::reserve().
+  protocol::Result<storage::LogPosition> append(const MetadataDecision& decision);
+
+  /// In a cluster: runs `decide` with `tentative` as the state, and replays its records into `tentative`.
+  MetadataDecision decide_on(MetadataState& tentative, const DecideMetadata& decide);
+  /// In a cluster: fsyncs committed records together with `member`, and only then applies them, so the directory never
+  /// holds data that its recorded position does not explain. One call at a time. Nothing is applied on an error.
+  boost::asio::awaitable<protocol::Result<void>> copy(std::vector<MetadataRecord> records, MetadataExtent extent,
+                                                      ClusterMembership member);
+
+  /// See MetadataLog::renew().
+  bool renew();
+
+ private:
+  void publish(MetadataExtent extent);
+  void announce_late_replicas(const std::set<protocol::Uuid>& ids);
+  void compact();
+
+  Shard& shard_;
+  const MetadataState empty_;
+  MetadataState state_;
+  const MetadataState* tentative_ = nullptr;  // during decide_on()
+  Published<MetadataImage> image_;
+  std::optional<ClusterMembership> membership_;
+  MetadataPartition partition_;
+  LocalReplicas replicas_;
+  std::vector<MetadataListener> listeners_;
+  bool started_ = false;
+  bool copying_ = false;
+};
+
+}  // namespace braid::broker

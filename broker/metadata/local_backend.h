@@ -1,0 +1,25 @@
+#pragma once
+
+#include <string>
+
+#include "broker/metadata/applied_metadata.h"
+#include "broker/metadata/metadata_backend.h"
+
+namespace braid::broker {
+
+/// A single broker's back end: a decision is one batch of the local metadata partition. It is applied at once and
+/// confirmed after the fsync, which it shares with the partitions that it creates.
+class LocalBackend final : public MetadataBackend {
+ public:
+  /// Both must outlive this object.
+  LocalBackend(Shard& shard, AppliedMetadata& applied) : shard_(shard), applied_(applied) {}
+
+  boost::asio::awaitable<std::string> open(std::string cluster_id_if_new) override;
+  boost::asio::awaitable<protocol::Result<void>> commit(DecideMetadata decide) override;
+
+ private:
+  Shard& shard_;
+  AppliedMetadata& applied_;
+};
+
+}  // namespace braid::broker

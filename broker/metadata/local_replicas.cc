@@ -1,0 +1,113 @@
+#include "broker/metadata/local_replicas.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/logging/warn_once.h"
+#include "broker/metadata/limits.h"
+#include "broker/runtime/delay.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+using storage::LogPosition;
+
+bool is_assigned_here(const TopicImage* topic, std::int32_t index) {
+  return topic != nullptr && !topic->settings->view && index < topic->partition_count;
+}
+
+}  // namespace
+
+asio::awaitable<Result<void>> LocalReplicas::open() {
+  const auto image = state_.image();
+  for (const auto& topic : image->by_id) {
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      if (!is_assigned_here(topic.get(), index)) continue;
+      if (const auto stored = shard_.find_stored(topic->id, storage::QueueId{index})) {
+        const std::int32_t epoch = shard_.open(*stored, topic->name, topic->settings).leader_epoch().value;
+        if (epoch > 0) epochs_at_startup_.emplace(Key{topic->id, index}, epoch);
+      } else {
+        pending_.emplace_back(topic->id, index);
+      }
+    }
+  }
+  const auto removed = co_await shard_.remove_unopened();
+  if (removed.has_error()) co_return removed.error();
+  const auto created = co_await reconciled();
+  if (created.has_error()) co_return created.error();
+  co_return protocol::ok();
+}
+
+void LocalReplicas::update(const MetadataChange& change) {
+  for (const auto& [before, after] : change.topics) {
+    const protocol::Uuid& id = (after != nullptr ? after : before)->id;
+    const std::int32_t count_before = before != nullptr ? before->partition_count : 0;
+    const std::int32_t count_after = after != nullptr ? after->partition_count : 0;
+    if (after != nullptr) shard_.set_settings(id, after->settings);
+    for (auto index = std::min(count_before, count_after); index < std::max(count_before, count_after); ++index)
+      enqueue(change.after, {id, index});
+  }
+  if (retrying_) return;
+  std::set<protocol::Uuid> announced_by_caller;
+  if (reconcile_pending(announced_by_caller).has_value()) return;
+  retrying_ = true;
+  asio::co_spawn(shard_.lane().loop(), retry(), asio::detached);
+}
+
+void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {
+  const bool assigned = is_assigned_here(image.find(key.first), key.second);
+  const bool exists = shard_.find(key.first, key.second) != nullptr;
+  if (assigned && !exists) pending_.push_back(key);
+  if (!assigned && exists) pending_.push_front(key);
+}
+
+asio::awaitable<Result<LogPosition>> LocalReplicas::reconciled() {
+  while (!pending_.empty()) {
+    std::set<protocol::Uuid> topics;
+    const auto done = reconcile_pending(topics);
+    if (!topics.empty()) created_late_(topics);
+    if (done.has_value()) break;
+    if (done.error() != make_error_code(storage::StorageErrc::not_yet)) co_return done.error();
+    co_await shard_.moved();
+  }
+  co_return end_position_;
+}
+
+Result<void> LocalReplicas::reconcile_pending(std::set<protocol::Uuid>& topics) {
+  const auto image = state_.image();
+  while (!pending_.empty()) {
+    TRY(const LogPosition position, reconcile(*image, pending_.front()));
+    end_position_ = std::max(end_position_, position);
+    topics.insert(pending_.front().first);
+    pending_.pop_front();
+  }
+  return protocol::ok();
+}
+
+/// The metadata may have changed again since the key was queued.
+Result<LogPosition> LocalReplicas::reconcile(const MetadataImage& image, const Key& key) {
+  const auto& [id, index] = key;
+  const TopicImage* const topic = image.find(id);
+  Partition* const partition = shard_.find(id, index);
+  if (is_assigned_here(topic, index) == (partition != nullptr)) return end_position_;
+  if (partition != nullptr) return shard_.remove(*partition);
+  return shard_.create({.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = {}},
+                       topic->settings);
+}
+
+asio::awaitable<void> LocalReplicas::retry() {
+  co_await shard_.moved();
+  while (!pending_.empty() && !shard_.failed()) {
+    const auto done = co_await reconciled();
+    if (done.has_value()) continue;
+    warn_once("metadata", "cannot create or remove a partition; retrying", {{"cause", done.error().message()}});
+    co_await delay(kReplicaRetryInterval);
+  }
+  retrying_ = false;
+}
+
+}  // namespace braid::broker

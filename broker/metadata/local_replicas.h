@@ -1,0 +1,52 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "broker/metadata/metadata_change.h"
+#include "broker/metadata/state.h"
+#include "broker/partition/shard.h"
+
+namespace braid::broker {
+
+/// Keeps the shard's partitions equal to the replicas that the metadata assigns to this broker. Runs on the lane.
+class LocalReplicas {
+ public:
+  using Key = std::pair<protocol::Uuid, std::int32_t>;
+  using CreatedLate = std::function<void(const std::set<protocol::Uuid>& topics)>;
+
+  /// The shard and the state must outlive this object. `created_late` reports replicas that had to wait for log space.
+  LocalReplicas(Shard& shard, const MetadataState& state, CreatedLate created_late)
+      : shard_(shard), state_(state), created_late_(std::move(created_late)) {}
+
+  /// At startup: opens or creates the assigned replicas, and removes all others. Fails with disk_full or failed.
+  boost::asio::awaitable<protocol::Result<void>> open();
+  /// The leader epochs above 0 that open() found. Any thread.
+  const std::map<Key, std::int32_t>& epochs_at_startup() const { return epochs_at_startup_; }
+
+  /// Creates, reconfigures and removes replicas. What finds no space in the log is retried in the background.
+  void update(const MetadataChange& change);
+  /// Waits for those retries. Returns the position at which everything is durable, or disk_full or failed.
+  boost::asio::awaitable<protocol::Result<storage::LogPosition>> reconciled();
+
+ private:
+  void enqueue(const MetadataImage& image, const Key& key);
+  protocol::Result<void> reconcile_pending(std::set<protocol::Uuid>& topics);
+  protocol::Result<storage::LogPosition> reconcile(const MetadataImage& image, const Key& key);
+  boost::asio::awaitable<void> retry();
+
+  Shard& shard_;
+  const MetadataState& state_;
+  const CreatedLate created_late_;
+  std::map<Key, std::int32_t> epochs_at_startup_;
+  std::deque<Key> pending_;  // removals first, because they free space and names
+  storage::LogPosition end_position_;
+  bool retrying_ = false;
+};
+
+}  // namespace braid::broker

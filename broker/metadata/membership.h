@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+
+#include "protocol/base/uuid.h"
+
+namespace braid::broker {
+
+/// A point in a cluster's metadata history.
+struct HistoryPosition {
+  std::int64_t generation = 0;  // the number of restores
+  std::int64_t index = 0;       // of the last entry
+  std::uint64_t hash = 0;       // covers that entry and all earlier ones
+
+  bool operator==(const HistoryPosition&) const = default;
+};
+
+/// What the data directory of a cluster member records beside its copy of the metadata.
+struct ClusterMembership {
+  std::int32_t node_id = 0;
+  protocol::Uuid store_id = {};  // chosen when the directory joins, so an emptied directory has a new one
+  HistoryPosition position = {};
+  /// The broker epoch that ended in a clean shutdown, or -1.
+  std::int64_t clean_shutdown_epoch = -1;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,137 @@
+#include "broker/metadata/metadata_partition.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/limits.h"
+#include "broker/metadata/metadata_topic.h"
+#include "protocol/records/record_batch_builder.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+using storage::LogPosition;
+using storage::Offset;
+using storage::StorageErrc;
+
+/// Kafka's id of its own metadata topic: no client's topic has it.
+storage::TopicId log_id() { return protocol::uuid_from_halves(0, 1); }
+
+/// Metadata is fsynced whatever the broker's flush mode is.
+std::shared_ptr<const TopicSettings> log_settings() {
+  auto settings = std::make_shared<TopicSettings>();
+  settings->durability = storage::Durability::kSynced;
+  return settings;
+}
+
+}  // namespace
+
+asio::awaitable<Result<void>> MetadataPartition::open(StoredMetadata& stored) {
+  if (const auto found = shard_.find_stored(log_id(), storage::QueueId{0})) {
+    partition_ = &shard_.open(*found, std::string(kMetadataTopic), log_settings());
+    co_return replay(stored);
+  }
+  const storage::PartitionSpec spec{.topic = log_id(), .name = std::string(kMetadataTopic), .queue = {}, .start = {}};
+  while (true) {
+    const auto created = shard_.create(spec, log_settings());
+    if (created.has_value()) break;
+    if (created.error() != make_error_code(StorageErrc::not_yet)) co_return created.error();
+    co_await shard_.moved();
+  }
+  partition_ = shard_.find(log_id(), 0);
+  co_return protocol::ok();
+}
+
+Result<void> MetadataPartition::replay(StoredMetadata& stored) {
+  const storage::PartitionView view = shard_.view(*partition_);
+  for (Offset next = view.start; next < view.end;) {
+    TRY(const storage::ReadPlan plan, shard_.plan_read(*partition_, {next, view.end, kMetadataReadBytes}));
+    TRY(const storage::ReadBatches read, shard_.read(plan));
+    if (read.batches.empty()) return make_error_code(StorageErrc::corrupt);
+    for (const protocol::ByteView bytes : read.batches) {
+      const protocol::RecordBatch batch(bytes);
+      TRY_DO(stored.replay(batch));
+      next = Offset{batch.next_offset()};
+      bytes_since_compaction_ += std::ssize(bytes);
+    }
+  }
+  return protocol::ok();
+}
+
+Result<LogPosition> MetadataPartition::append(Records records) {
+  std::vector<protocol::NewRecord> values;
+  values.reserve(records.size());
+  const protocol::WallTime now = shard_.clock().wall_now();
+  for (const StoredMetadataRecord& record : records) {
+    values.push_back(
+        {.timestamp = now.milliseconds, .key = {}, .value = protocol::ByteView(record.value), .headers = {}});
+    if (!record.key.empty()) values.back().key = protocol::as_bytes(record.key);
+  }
+  TRY(const protocol::Bytes batch, protocol::build_batch({}, values, compressor_, kMetadataBatchBytesMax));
+  TRY(const storage::Appended appended, shard_.append_internal(*partition_, batch, now, storage::Purpose::kEssential));
+  bytes_since_compaction_ += std::ssize(batch);
+  return appended.end_position;
+}
+
+asio::awaitable<Result<void>> MetadataPartition::write(Records records) {
+  LogPosition end;
+  while (!records.empty()) {
+    const Records batch = first_batch(records);
+    const auto appended = append(batch);
+    if (appended.has_value()) {
+      end = *appended;
+      records = records.subspan(batch.size());
+    } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
+      co_await shard_.moved();
+    } else {
+      co_return appended.error();
+    }
+  }
+  const bool synced = co_await shard_.reached(storage::Durability::kSynced, end);
+  if (!synced) co_return make_error_code(StorageErrc::failed);
+  co_return protocol::ok();
+}
+
+bool MetadataPartition::needs_compaction() const {
+  return bytes_since_compaction_ >= kMetadataCompactionBytesMin + 2 * compacted_bytes_;
+}
+
+bool MetadataPartition::has_space_to_compact() {
+  // Twice, for the headers of batches and entries. What does not fit into one file is tried batch by batch.
+  const auto space = shard_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
+  return space.has_value() || space.error() == make_error_code(StorageErrc::too_large);
+}
+
+void MetadataPartition::compact(Records live) {
+  const Offset start = shard_.view(*partition_).end;
+  bytes_since_compaction_ = 0;
+  while (!live.empty()) {
+    const Records batch = first_batch(live);
+    if (append(batch).has_error()) break;
+    live = live.subspan(batch.size());
+  }
+  compacted_bytes_ = std::exchange(bytes_since_compaction_, 0);
+  // The trim takes effect when it is synced, after the new records. If it finds no space, the next compaction trims.
+  if (live.empty()) static_cast<void>(shard_.trim(*partition_, start));
+}
+
+/// At least one record, and few enough to fit easily into one log file.
+MetadataPartition::Records MetadataPartition::first_batch(Records records) const {
+  const std::size_t bytes_max = std::min(static_cast<std::size_t>(shard_.file_bytes()), kMetadataBatchBytesMax) / 4;
+  std::size_t bytes = 0;
+  std::size_t count = 0;
+  while (count < std::min(kMetadataRecordsAtOnceMax, records.size())) {
+    bytes += records[count].value.size();
+    if (count > 0 && bytes > bytes_max) break;
+    ++count;
+  }
+  return records.first(count);
+}
+
+}  // namespace braid::broker
