@@ -1,5 +1,11 @@
 #include "storage/log_store.h"
 
+#include <algorithm>
+
+#include "protocol/records/record_batch.h"
+#include "storage/errors.h"
+#include "storage/gap_batch.h"
+
 namespace braid::storage {
 
 void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget& budget) {
@@ -11,6 +17,29 @@ void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget
   if (count == 0) read = {};
   read.batches.resize(count);
   read.limited = true;
+}
+
+Result<Appended> LogStore::append_at(PartitionId partition, const Batch& batch, Purpose purpose) {
+  TRY_DO(skip_to(partition, Offset{protocol::RecordBatch(batch.bytes).base_offset()}, batch, purpose));
+  TRY(Reservation reservation, reserve(entry_bytes(batch.bytes.size()), purpose));
+  return append(partition, batch, reservation);
+}
+
+Result<LogPosition> LogStore::skip_to(PartitionId partition, Offset end, const Batch& next, Purpose purpose) {
+  const PartitionView before = view(partition);
+  if (end < before.end) return make_error_code(StorageErrc::offset_out_of_range);
+  Batch gap = next;
+  gap.tag_hashes = {};
+  if (!before.epochs.empty()) gap.epoch = before.epochs.back().epoch;
+  LogPosition position{0};
+  for (std::int64_t left = end.value - before.end.value; left > 0; left -= INT32_MAX) {
+    const GapBatch bytes = make_gap_batch(static_cast<std::int32_t>(std::min<std::int64_t>(left, INT32_MAX)),
+                                          protocol::RecordBatch(next.bytes).max_timestamp());
+    gap.bytes = bytes;
+    TRY(Reservation reservation, reserve(entry_bytes(bytes.size()), purpose));
+    position = append(partition, gap, reservation).end_position;
+  }
+  return position;
 }
 
 ReadResults LogStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {

@@ -132,7 +132,8 @@ class ConcurrentWork;
 /// One shard's log and its partitions.
 ///
 /// Threads: everything belongs to the lane except what says otherwise. Nothing on the lane waits for the disk; truncate
-/// may. A store that has failed refuses appends and control operations with StorageErrc::failed, and still reads.
+/// and reset may. A store that has failed refuses appends and control operations with StorageErrc::failed, and still
+/// reads.
 class LogStore {
  public:
   LogStore() = default;
@@ -160,11 +161,21 @@ class LogStore {
   /// checked.
   virtual Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) = 0;
 
+  /// Appends a replicated batch at the base offset in its header, which must not be below the end. Reserves its own
+  /// space and fails like reserve(). A gap before the batch is covered as by skip_to(), even if the batch is refused.
+  Result<Appended> append_at(PartitionId partition, const Batch& batch, Purpose purpose);
+  /// Raises the end over offsets that compaction has removed from another replica. They are stored as gap batches
+  /// (gap_batch.h) with the timestamp and settings of `next`, the batch that follows. Fails like reserve().
+  Result<LogPosition> skip_to(PartitionId partition, Offset end, const Batch& next, Purpose purpose);
+
   /// Records from here on are written in `epoch`, which is above all before.
   virtual Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) = 0;
   /// Drops the batches at or above `end`, whole: one that holds `end` goes too, down to the start. offset_out_of_range
   /// above the end or below the start. Reads planned before become stale.
   virtual Result<LogPosition> truncate(PartitionId partition, Offset end) = 0;
+  /// Drops all records, epochs and kept state. The log then starts and ends at `start`, which may be any offset. Reads
+  /// planned before become stale. Until the result is synced, a crash may leave any contiguous part of the old log.
+  virtual Result<LogPosition> reset(PartitionId partition, Offset start) = 0;
   /// Moves the log start up, to any offset up to the end; at or below the start nothing happens. Readers see it when it
   /// is synced.
   virtual Result<LogPosition> trim(PartitionId partition, Offset start) = 0;

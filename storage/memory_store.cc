@@ -122,6 +122,19 @@ Result<LogPosition> MemoryStore::truncate(PartitionId partition, Offset end) {
   return at;
 }
 
+Result<LogPosition> MemoryStore::reset(PartitionId partition, Offset start) {
+  Partition* const to = living(partition);
+  if (to == nullptr) return make_error_code(StorageErrc::unknown_partition);
+  if (start.value < 0) return make_error_code(StorageErrc::offset_out_of_range);
+  to->generation->fetch_add(1);
+  to->batches.clear();
+  to->epochs = {};
+  to->kept_state.clear();
+  to->start = StartOffset(start);
+  to->end = to->kept_as_of = start;
+  return entry(1);
+}
+
 Result<LogPosition> MemoryStore::trim(PartitionId partition, Offset start) {
   Partition* const to = living(partition);
   if (to == nullptr) return make_error_code(StorageErrc::unknown_partition);

@@ -66,7 +66,6 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
     const Offset from = world.store->find_time(world.id(1), record.timestamp);
     EXPECT_TRUE(world.decode(world.fetch(1, from, record.timestamp).value()).contains(offset)) << offset;
   }
-  EXPECT_EQ(world.store->truncate(world.id(1), Offset{30}).error(), make_error_code(StorageErrc::offset_out_of_range));
   for (const int start : {3, 10, 31, 35, 36}) {
     world.policies[CleanedStore::topic_id(1)] = {.retention_ms = 400 - 10 * start};
     world.clean();

@@ -24,6 +24,7 @@ Result<Survey> StoreAccess::survey() {
     SurveyedPartition& partition = all.emplace_back();
     partition.id = ids[index];
     partition.topic_name = store_.view(partition.id).name;
+    partition.truncations = store_.truncations(partition.id);
     refresh(partition);
     const auto cleanable =
         partition.id == store_.catalog_partition() ? std::nullopt : host_.cleanable(partition.entry.key);
@@ -31,13 +32,16 @@ Result<Survey> StoreAccess::survey() {
     if (cleanable) {
       partition.policy = partition.configured = cleanable->policy;
       partition.stable_end = cleanable->stable_end;
+      partition.replicated_end = cleanable->replicated_end;
     }
   };
   TRY_DO(visit_each(ids.size(), add));
   return all;
 }
 
-bool StoreAccess::exists(const SurveyedPartition& partition) const { return store_.layout().contains(partition.id); }
+bool StoreAccess::exists(const SurveyedPartition& partition) const {
+  return store_.layout().contains(partition.id) && store_.truncations(partition.id) == partition.truncations;
+}
 
 bool StoreAccess::is_current(const SurveyedPartition& partition) const {
   if (!exists(partition)) return false;

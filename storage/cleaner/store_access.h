@@ -40,7 +40,7 @@ class StoreAccess {
 
   /// All partitions, including the catalog.
   Result<Survey> survey();
-  /// On the lane. False if the partition has been removed.
+  /// On the lane. False if the partition has been removed or truncated.
   bool exists(const SurveyedPartition& partition) const;
   /// On the lane. Also false if its settings have changed: records are never deleted by outdated settings.
   bool is_current(const SurveyedPartition& partition) const;

@@ -174,7 +174,7 @@ Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) 
   TRY(writer_, LogWriter::create(files_, tail_, progress_, writing));
   EntryHeader incarnation;
   incarnation.type = EntryType::kIncarnation;
-  incarnation.epoch = LeaderEpoch{report_.was_cut ? 1 : 0};
+  incarnation.epoch = LeaderEpoch{report_.was_cut && options_.raises_epochs ? 1 : 0};
   state_.restore(state_.incarnation(), std::max(state_.append_time(), now.milliseconds));
   const auto appended = control_.append(incarnation);
   if (appended.has_error())

@@ -180,6 +180,19 @@ Result<LogPosition> CommitLogStore::truncate(PartitionId partition, Offset end) 
   return answered;
 }
 
+Result<LogPosition> CommitLogStore::reset(PartitionId partition, Offset start) {
+  const ShardPartition* const of = state_.partition(partition);
+  if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);
+  if (start.value < 0 || start.value > kQueueOffsetEnd) return make_error_code(StorageErrc::offset_out_of_range);
+  const Offset before = of->start.decided();
+  EntryHeader header = about(*of, EntryType::kTruncated, start);
+  header.count = kTruncationResets;
+  TRY(const LogPosition answered, control_.append(header));
+  queue_trim_.trimmed(partition, before, start, answered);
+  dead_files_.look_again();
+  return answered;
+}
+
 Result<LogPosition> CommitLogStore::trim(PartitionId partition, Offset start) {
   const ShardPartition* const of = state_.partition(partition);
   if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);

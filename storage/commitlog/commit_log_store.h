@@ -45,6 +45,7 @@ struct CommitLogOptions {
   AsyncBounds bounds;
   TagSource tags;              // null: a rebuilt queue has no tags
   bool from_log_only = false;  // build everything derived anew
+  bool raises_epochs = true;   // after a torn tail; in a cluster only the metadata raises epochs
 
   // Sizes that tests make small.
   std::int64_t slab_bytes = kSlabBytes;
@@ -87,6 +88,7 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override;
   Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) override;
   Result<LogPosition> truncate(PartitionId partition, Offset end) override;
+  Result<LogPosition> reset(PartitionId partition, Offset start) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override { return reader_.read(plan); }

@@ -159,7 +159,7 @@ Bytes Catalog::encode_commit(std::span<const ByteView> entries) const {
   for (const ByteView entry : entries) size += entry.size();
   Bytes bytes(kCommitHeaderBytes + size);
   Writer out(MutableBytes(bytes).subspan(kCommitCrcEnd));
-  out.u32(kFormatVersion);
+  out.u32(kStateFileVersion);
   out.u32(static_cast<std::uint32_t>(run_state_));
   out.u64(sequence_ + 1);
   out.u64(size);

@@ -12,6 +12,8 @@ namespace braid::storage {
 Result<void> CatalogWriter::apply(std::span<const PartitionChange> changes, bool create_files) {
   const std::lock_guard commit_lock(commit_mutex_);
   applying_ = true;
+  for (const PartitionChange& change : changes)
+    if (change.kind == PartitionChange::Kind::kReset) TRY_DO(delete_obsolete_in(change.log->directory()));
   const bool sync_separately = changes.size() <= separate_syncs_max_;
   TRY_DO(pool_.run(changes.size(), [&](std::size_t i) { return prepare(changes[i], create_files, sync_separately); }));
   Logs logs;
@@ -33,6 +35,9 @@ Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_f
       return sync_separately ? log.sync_directory() : protocol::ok();
     case PartitionChange::Kind::kTruncate:
       return log.begin_truncation(change.offset);
+    case PartitionChange::Kind::kReset:
+      log.reset(change.offset);
+      break;
     case PartitionChange::Kind::kRemove:
       log.mark_removed();
       break;
@@ -55,6 +60,17 @@ Result<void> CatalogWriter::complete(const PartitionChange& change) {
     obsolete_.push_back({change.log->directory(), std::move(segment)});
   }
   return change.log->write_epochs();
+}
+
+/// After a reset, new segments may get the names of trimmed ones, and recovery must not adopt those.
+Result<void> CatalogWriter::delete_obsolete_in(const std::string& directory) {
+  for (const Obsolete& each : obsolete_)
+    if (each.directory == directory) TRY_DO(each.segment->remove());
+  const Result<void> synced = files_.sync_directory(directory);
+  if (synced.has_error() && !is_missing(synced.error())) return synced;
+  const std::lock_guard lock(mutex_);
+  obsolete_.remove_if([&](const Obsolete& each) { return each.directory == directory; });
+  return protocol::ok();
 }
 
 /// Frees the directory's name at once and leaves the slow deletion to maintenance.

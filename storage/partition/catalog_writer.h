@@ -52,6 +52,7 @@ class CatalogWriter {
   Result<void> commit(const Logs& logs);
   Result<void> sync(const SegmentList& segments, std::size_t partition_count);
   Result<void> complete(const PartitionChange& change);
+  Result<void> delete_obsolete_in(const std::string& directory);
   Result<void> retire_directory(const std::shared_ptr<PartitionLog>& log);
 
   FileSystem& files_;

@@ -114,8 +114,10 @@ class PowerLossRun {
       if (!id) return true;
       const StoreModel::Partition& state = states_[i].partitions.at(key);
       const auto& next = states_[std::min(i + 1, states_.size() - 1)].partitions;
-      if (matches(store, *id, state, next.contains(key) ? std::min(state.end, next.at(key).end) : state.end))
-        return true;
+      Offset end_min = state.end;
+      if (const auto after = next.find(key); after != next.end())  // a reset first truncates to the start
+        end_min = after->second.batches.empty() ? state.start : std::min(end_min, after->second.end);
+      if (matches(store, *id, state, end_min)) return true;
     }
     return false;
   }

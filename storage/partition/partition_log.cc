@@ -204,6 +204,13 @@ Result<void> PartitionLog::finish_truncation() {
   return protocol::ok();
 }
 
+void PartitionLog::reset(Offset start) {
+  const std::lock_guard lock(mutex_);
+  state_.spec.start = start;
+  state_.epochs = {};
+  state_.kept = {.as_of = start};
+}
+
 void PartitionLog::mark_removed() {
   const std::lock_guard lock(mutex_);
   state_.removed = true;

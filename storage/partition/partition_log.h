@@ -50,6 +50,7 @@ class PartitionLog {
   void start_epoch(LeaderEpoch epoch, Offset start);
   void trim(Offset start);
   Result<void> begin_truncation(Offset new_end);
+  void reset(Offset start);  // of a log without segments
   void mark_removed();
 
   /// Durably truncates and deletes the files after begin_truncation().

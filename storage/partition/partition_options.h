@@ -19,6 +19,7 @@ struct PartitionOptions {
   std::size_t open_files_max = 256;
   const protocol::Clock* clock = nullptr;  // times the fsyncs; without it they are only counted
   bool rebuild = false;                    // rebuild all indexes, and accept an emptied partition directory
+  bool raises_epochs = true;               // after a crash in async mode; in a cluster only the metadata raises epochs
 
   // Tests make these small.
   std::int64_t reserve_bytes_min = kPartitionReserveBytesMin;

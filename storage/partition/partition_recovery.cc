@@ -154,6 +154,9 @@ Result<std::vector<CatalogEntry>> open_catalog(FileSystem& files, const std::vec
     Identity identity = options.new_store;
     identity.layout = kPartitionLayoutId;
     TRY_DO(store_identity(files, identity, 1));
+  } else if (Identity found = ((*slots)[0] ? (*slots)[0] : (*slots)[1])->identity; found.version < kFormatVersion) {
+    found.version = kFormatVersion;  // older programs then refuse the directory
+    TRY_DO(update_identity(files, found));
   }
   return entries;
 }
@@ -213,7 +216,7 @@ Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Cat
   const Result<void> recovered = pool.run(entries.size(), [&](std::size_t i) -> Result<void> {
     // Records that consumers saw may be lost without a trace. A new leader epoch lets them detect it.
     auto partition = DirectoryRecovery(cache, entries[i], options.rebuild, reports[i])
-                         .run(catalog.run_state() == RunState::kAsyncWrites);
+                         .run(options.raises_epochs && catalog.run_state() == RunState::kAsyncWrites);
     if (partition.has_error() && reports[i].errors.empty())
       reports[i].errors.push_back({entries[i].directory, partition.error().message()});
     TRY(partitions[i], std::move(partition));

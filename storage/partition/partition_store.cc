@@ -181,6 +181,25 @@ Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end) 
   return position;
 }
 
+Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start) {
+  TRY(Partition* const found, lookup(partition));
+  if (start.value < 0) return make_error_code(StorageErrc::offset_out_of_range);
+  ++found->log->generation;  // before the writer can touch the files
+  TRY(Reservation reservation, reserve(2 * entry_bytes(0), Purpose::kEssential));
+  reservation.spend(2 * entry_bytes(0));
+  // The old segments go first, because recovery would adopt one that begins at the new start.
+  queue_.change({PartitionChange::Kind::kTruncate, found->log, found->start.decided()});
+  const LogPosition position = queue_.change({PartitionChange::Kind::kReset, found->log, start});
+  recent_.forget(partition);
+  found->start = StartOffset(start);
+  found->end = start;
+  found->epochs = {};
+  found->kept = {.as_of = start};
+  const Result<void> done = writer_.drain();  // as in truncate()
+  if (done.has_error() && progress().failed) return done.error();
+  return position;
+}
+
 Result<LogPosition> PartitionStore::trim(PartitionId partition, Offset start) {
   TRY(Partition* const found, lookup(partition));
   if (start > found->end) return make_error_code(StorageErrc::offset_out_of_range);

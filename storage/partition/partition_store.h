@@ -53,6 +53,7 @@ class PartitionStore final : public LogStore {
   Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override;
   Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) override;
   Result<LogPosition> truncate(PartitionId partition, Offset end) override;
+  Result<LogPosition> reset(PartitionId partition, Offset start) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override;

@@ -27,7 +27,7 @@ struct PartitionWrite {
 
 /// An operation that takes effect through the catalog.
 struct PartitionChange {
-  enum class Kind : std::uint8_t { kCreate, kRemove, kStartEpoch, kTrim, kTruncate };
+  enum class Kind : std::uint8_t { kCreate, kRemove, kStartEpoch, kTrim, kTruncate, kReset };
   Kind kind = Kind::kCreate;
   std::shared_ptr<PartitionLog> log;
   Offset offset = {};

@@ -62,6 +62,14 @@ Result<ReadBatches> RelocatedFiles::read(const PartitionKey& key, const Relocate
   return read_segments({&reader, 1}, {Offset{segment.info.end.value - 1}, request.end, request.bytes_max});
 }
 
+Result<SegmentInfo> RelocatedFiles::prefix(const PartitionKey& key, const RelocatedSegment& segment, Offset end) {
+  const std::string stem = relocated_stem(key, segment);
+  TRY(const SegmentInfo kept, reader_of(stem, segment.info)->prefix(end));
+  const std::lock_guard lock(mutex_);
+  readers_.erase(stem);  // it remembers a position beyond the prefix
+  return kept;
+}
+
 Result<void> RelocatedFiles::sync(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
   for (const RelocatedSegment& segment : segments) {
     for (const char* const suffix : {kLogSuffix, kOffsetIndexSuffix, kTimeIndexSuffix}) {

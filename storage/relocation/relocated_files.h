@@ -45,6 +45,8 @@ class RelocatedFiles {
   /// The partitions that have a directory.
   Result<std::set<PartitionKey>> list_partitions();
   Result<ReadBatches> read(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
+  /// What remains of the segment without the batches that end after `end`. Changes no file.
+  Result<SegmentInfo> prefix(const PartitionKey& key, const RelocatedSegment& segment, Offset end);
 
   /// Makes the segments and the directories above them durable.
   Result<void> sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);

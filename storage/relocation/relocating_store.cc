@@ -17,8 +17,11 @@ Result<std::unique_ptr<RelocatingStore>> RelocatingStore::open(std::unique_ptr<L
   if (!store->unswept_.empty() && !store->catalog_.partition()) return make_error_code(StorageErrc::corrupt);
   TRY(RelocationEntries entries, store->catalog_.load());
   for (auto& [key, recorded] : entries) {
-    if (const auto partition = store->find(key.topic, key.queue))
+    if (const auto partition = store->find(key.topic, key.queue)) {
       TRY_DO(store->restore(*partition, std::move(recorded)));
+    } else {
+      store->removed_generations_[key] = recorded.generation;
+    }
   }
   return store;
 }
@@ -26,6 +29,13 @@ Result<std::unique_ptr<RelocatingStore>> RelocatingStore::open(std::unique_ptr<L
 Result<void> RelocatingStore::restore(PartitionId partition, RelocationEntry recorded) {
   const PartitionView inner = inner_.view(partition);
   const bool joins = inner.start <= recorded.boundary && recorded.boundary <= inner.end;
+  if (std::exchange(recorded.truncates, false) && !joins) {
+    TRY_DO(catalog_.drain());
+    TRY_DO(inner_.reset(partition, recorded.boundary));  // a crash interrupted the truncation
+    inner_.keep_state(partition, recorded.start, {});
+    install(partition, std::move(recorded), LogPosition{0}, std::nullopt);
+    return catalog_.drain();
+  }
   if (!recorded.segments.empty() && !joins) return make_error_code(StorageErrc::corrupt);
   if (recorded.boundary > inner.end) {
     // A trim reached the disk before the records it deleted. Their offsets will be assigned again.
@@ -136,6 +146,7 @@ std::unique_ptr<Chore> RelocatingStore::next_chore(protocol::Instant now) {
     }
     deferred_trims_.pop_front();
   }
+  std::erase_if(unrecorded_, [this](PartitionId partition) { return rewrite_entry(partition).has_value(); });
   return inner_.next_chore(now);
 }
 
@@ -148,10 +159,10 @@ bool RelocatingStore::catalog_is_bloated() const {
 Result<LogPosition> RelocatingStore::rewrite_entry(PartitionId partition) {
   const auto found = tracked_.find(partition);
   if (found == tracked_.end() || found->second.entry == nullptr) return LogPosition{0};
-  Tracked& tracked = found->second;
+  const Tracked& tracked = found->second;
   const Offset durable_start = inner_.view(partition).start;
   if (durable_start > tracked.entry->boundary && durable_start >= tracked.entry->age_mark.end) {
-    tracked.entry = nullptr;
+    // Until the catalog has been trimmed, a restart finds the old entry, which a reset or removal must supersede.
     return LogPosition{0};
   }
   return noted(catalog_.append(*tracked.entry));
@@ -162,16 +173,23 @@ Result<LogPosition> RelocatingStore::remove(PartitionId partition) {
   ++deletions_;
   if (const Tracked* const tracked = find_tracked(partition); tracked != nullptr && tracked->entry != nullptr) {
     unswept_.insert(tracked->entry->key);
+    removed_generations_[tracked->entry->key] = tracked->entry->generation;
     catalog_version_.fetch_add(1);
   }
   tracked_.erase(partition);
   return position;
 }
 
-Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end) {
-  const Tracked* const tracked = find_tracked(partition);
-  if (tracked != nullptr && end < tracked->inner_cut.offset) return make_error_code(StorageErrc::offset_out_of_range);
-  return inner_.truncate(partition, end);
+Result<Created> RelocatingStore::create(const PartitionSpec& spec) {
+  const auto removed = removed_generations_.find({spec.topic, spec.queue});
+  if (removed == removed_generations_.end()) return inner_.create(spec);
+  // A replica has been assigned here again. A restart must not give it the segments of its predecessor.
+  RelocationEntry blank{.key = removed->first, .generation = removed->second + 1};
+  TRY_DO(noted(catalog_.append(blank)));
+  TRY(const Created created, inner_.create(spec));
+  removed_generations_.erase(removed);
+  install(created.partition, std::move(blank), LogPosition{0}, std::nullopt);
+  return created;
 }
 
 Result<Reservation> RelocatingStore::reserve(std::size_t bytes, Purpose purpose) {

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -27,8 +28,7 @@ namespace braid::storage {
 /// To the wrapped store, moving the boundary is a trim. It is issued only after the catalog entry that lists the
 /// segments has been fsynced, so a crash leaves every record in at least one of the two places.
 ///
-/// The contract and the threads are those of LogStore, with two restrictions: a partition cannot be truncated below its
-/// boundary, and a removed partition with relocated records is never created again with the same topic id.
+/// The contract and the threads are those of LogStore.
 class RelocatingStore final : public LogStore {
  public:
   /// Must be called before the store's threads start. The clock must outlive the result. Fails with corrupt if the
@@ -67,6 +67,8 @@ class RelocatingStore final : public LogStore {
   LogPosition changes_end() const;
   /// Counts the calls of trim() and remove().
   std::uint64_t deletions() const { return deletions_; }
+  /// Counts the truncations and resets of the partition. What was derived from an earlier count must not be committed.
+  std::uint32_t truncations(PartitionId partition) const;
 
   // -- LogStore
 
@@ -74,6 +76,7 @@ class RelocatingStore final : public LogStore {
   std::vector<PartitionId> partitions() const override;
   PartitionView view(PartitionId partition) const override;
   Result<LogPosition> truncate(PartitionId partition, Offset end) override;
+  Result<LogPosition> reset(PartitionId partition, Offset start) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override;
@@ -81,7 +84,7 @@ class RelocatingStore final : public LogStore {
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
 
-  Result<Created> create(const PartitionSpec& spec) override { return inner_.create(spec); }
+  Result<Created> create(const PartitionSpec& spec) override;
   std::optional<PartitionId> find(const TopicId& topic, QueueId queue) const override {
     return inner_.find(topic, queue);
   }
@@ -117,6 +120,7 @@ class RelocatingStore final : public LogStore {
     Cut segments_cut;    // where live records begin in the segments
     Cut inner_cut;       // and in the wrapped store
     Offset inner_start;  // below inner_cut while a trim is deferred
+    std::uint32_t truncations = 0;
 
     /// True while the entry, not the wrapped store, holds the log start.
     bool owns_start() const { return entry != nullptr && entry->boundary >= inner_start; }
@@ -136,6 +140,9 @@ class RelocatingStore final : public LogStore {
   Result<LogPosition> record(PartitionId partition, RelocationEntry changed, std::optional<std::int64_t> dead_bytes);
   void install(PartitionId partition, RelocationEntry changed, LogPosition position,
                std::optional<std::int64_t> dead_bytes);
+  Result<RelocationEntry> truncated_entry(PartitionId partition, Offset end);
+  Result<LogPosition> restart_inner(PartitionId partition, RelocationEntry changed, Offset start);
+  void track_anew(PartitionId partition);
   Result<LogPosition> noted(Result<LogPosition> position);
   Result<ReadBatches> read_relocated(const ReadPlan& plan);
   void retry_if_relocated(Result<ReadBatches>& result) const;
@@ -146,6 +153,7 @@ class RelocatingStore final : public LogStore {
   // Any thread.
   RelocatedFiles files_;
   std::atomic<std::uint64_t> catalog_version_{0};
+  std::atomic<std::uint64_t> segment_truncations_{0};
   std::atomic<bool> disk_full_{false};
 
   // Owned by the lane.
@@ -153,6 +161,8 @@ class RelocatingStore final : public LogStore {
   std::unordered_map<PartitionId, Tracked> tracked_;
   std::deque<DeferredTrim> deferred_trims_;
   std::set<PartitionKey> unswept_;
+  std::map<PartitionKey, std::uint32_t> removed_generations_;  // of removed partitions that the catalog may still list
+  std::set<PartitionId> unrecorded_;  // the catalog's last entry announces a truncation that then failed
   LogPosition changes_end_;
   std::uint64_t deletions_ = 0;
   mutable std::vector<EpochStart> viewed_epochs_;  // backs the result of view()

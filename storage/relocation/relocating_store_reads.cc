@@ -15,6 +15,7 @@ constexpr std::uint64_t kRelocatedPlan = UINT64_MAX;
 struct RelocatedRead {
   std::shared_ptr<const RelocationEntry> entry;
   std::uint64_t catalog_version = 0;
+  std::uint64_t segment_truncations = 0;
 };
 
 bool is_relocated(const ReadPlan& plan) { return plan.generation == kRelocatedPlan; }
@@ -97,7 +98,8 @@ Result<ReadPlan> RelocatingStore::plan_read(PartitionId partition, const ReadReq
                   .request = request,
                   .generation = kRelocatedPlan,
                   .from_memory = false,
-                  .source = std::make_shared<RelocatedRead>(RelocatedRead{tracked->entry, catalog_version_.load()})};
+                  .source = std::make_shared<RelocatedRead>(
+                      RelocatedRead{tracked->entry, catalog_version_.load(), segment_truncations_.load()})};
 }
 
 Result<ReadBatches> RelocatingStore::read(const ReadPlan& plan) {
@@ -140,6 +142,7 @@ Result<ReadBatches> RelocatingStore::read_relocated(const ReadPlan& plan) {
   const auto holder = std::ranges::upper_bound(segments, plan.request.from, {},
                                                [](const RelocatedSegment& segment) { return segment.info.end; });
   Result<ReadBatches> result = files_.read(planned.entry->key, *holder, plan.request);
+  if (planned.segment_truncations != segment_truncations_.load()) return make_error_code(StorageErrc::stale_read);
   if (result.has_value()) return result;
   // Compaction or retention may have deleted the segment after the plan.
   if (planned.catalog_version != catalog_version_.load()) return make_error_code(StorageErrc::stale_read);

@@ -19,7 +19,7 @@ constexpr std::int64_t kNoHorizon = -1;
 
 Bytes encode_entry(const RelocationEntry& entry) {
   Bytes bytes(kRelocationEntryFixedBytes + entry.epochs.size() * kCatalogEpochBytes +
-              entry.segments.size() * kCatalogSegmentBytes);
+              entry.segments.size() * kCatalogSegmentBytes + (entry.truncates ? 1 : 0));
   protocol::Writer out(bytes);
   out.u8(kRelocationEntryVersion);
   out.uuid(entry.key.topic);
@@ -41,6 +41,7 @@ Bytes encode_entry(const RelocationEntry& entry) {
     out.u32(segment.generation);
     write_segment_info(out, segment.info);
   }
+  if (entry.truncates) out.boolean(true);
   return bytes;
 }
 
@@ -70,6 +71,7 @@ Result<RelocationEntry> decode_entry(ByteView bytes) {
     entry.epochs.push_back({LeaderEpoch{in.i32()}, Offset{in.i64()}});
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
     entry.segments.push_back({in.u32(), read_segment_info(in)});
+  entry.truncates = in.remaining() > 0 && in.boolean();
   if (!in.ok() || in.remaining() > 0 || !is_consistent(entry)) return make_error_code(StorageErrc::corrupt);
   return entry;
 }

@@ -37,6 +37,7 @@ struct RelocationEntry {
   std::uint32_t generation = 0;  // of the last compaction
   std::vector<EpochStart> epochs = {};
   std::vector<RelocatedSegment> segments = {};
+  bool truncates = false;  // the layout's own log is reset to `boundary` right after this entry
 
   /// Moves the log start up and drops the segments and epochs below it.
   void trim(Offset new_start);

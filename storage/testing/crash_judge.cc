@@ -104,7 +104,8 @@ void CrashJudge::operate() {
   const std::uint64_t dice = store_->partitions().empty() ? 0 : random_.below(100);
   if (dice < 8) return create();
   if (dice < 11) return remove();
-  if (dice < 80) return append();
+  if (dice < 78) return append();
+  if (dice < 80) return reset();
   if (dice < 89) return trim();
   if (dice < 94) return truncate();
   if (dice < 97) return start_epoch();
@@ -173,6 +174,16 @@ void CrashJudge::truncate() {
   const auto end = store_->truncate(id, to);
   if (end.has_value())
     history_.add(*end, [key, to](StoreModel& model) { StoreModel::truncate(model.partitions.at(key), to); });
+}
+
+void CrashJudge::reset() {
+  const PartitionId id = any();
+  const Key key = key_of(*store_, id);
+  const Offset to{
+      static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(store_->view(id).end.value) + 20))};
+  const auto end = store_->reset(id, to);
+  if (end.has_value())
+    history_.add(*end, [key, to](StoreModel& model) { StoreModel::reset(model.partitions.at(key), to); });
 }
 
 void CrashJudge::start_epoch() {

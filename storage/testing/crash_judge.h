@@ -68,6 +68,7 @@ class CrashJudge {
   void append();
   void trim();
   void truncate();
+  void reset();
   void start_epoch();
   void keep();
   void work();

@@ -34,7 +34,7 @@ std::string RandomOperations::step(LogStore& store) {
   if (dice < 86) return trim(store);
   if (dice < 90) return truncate(store);
   if (dice < 94) return start_epoch(store);
-  return keep(store);
+  return dice < 99 ? keep(store) : reset(store);
 }
 
 std::string RandomOperations::create(LogStore& store) {
@@ -119,6 +119,16 @@ std::string RandomOperations::truncate(LogStore& store) {
                    static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(length) + 1))};
   if (store.truncate(id_of(store, *partition), end).has_error()) return "truncate";
   StoreModel::truncate(*partition, end);
+  return "";
+}
+
+std::string RandomOperations::reset(LogStore& store) {
+  StoreModel::Partition* const partition = any_partition();
+  if (partition == nullptr) return "";
+  const auto distance = static_cast<std::int64_t>(random_.below(random_.chance(1, 4) ? 700'000 : 100));
+  const Offset start{std::max<std::int64_t>(0, partition->end.value + (random_.chance(1, 2) ? distance : -distance))};
+  if (store.reset(id_of(store, *partition), start).has_error()) return "reset";
+  StoreModel::reset(*partition, start);
   return "";
 }
 

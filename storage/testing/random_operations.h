@@ -36,6 +36,7 @@ class RandomOperations {
   std::string append(LogStore& store);
   std::string trim(LogStore& store);
   std::string truncate(LogStore& store);
+  std::string reset(LogStore& store);
   std::string start_epoch(LogStore& store);
   std::string keep(LogStore& store);
   std::int64_t any_time(std::uint64_t range_ms);

@@ -6,6 +6,7 @@
 #include <random>
 #include <string>
 
+#include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/memory_store.h"
 #include "storage/testing/random_operations.h"
@@ -83,6 +84,30 @@ TEST_P(StoreContract, CountsTheBytesThatReadersGet) {
     size_bytes += static_cast<std::int64_t>(make_batch(batch).size());
     EXPECT_EQ(store().view(id).size_bytes, size_bytes) << "behind a body of " << body_bytes;
   }
+}
+
+TEST_P(StoreContract, AppendsAtTheOffsetsOfACompactedReplica) {
+  const PartitionId id = made(orders(0));
+  const auto append_at = [&](std::int64_t base, std::int32_t epoch) {
+    Bytes bytes = make_batch({.count = 3, .timestamp_max = base, .seed = ++seed_});
+    protocol::stamp(bytes, base, epoch);
+    Batch batch;
+    batch.bytes = bytes;
+    batch.epoch = LeaderEpoch{epoch};
+    const auto appended = store().append_at(id, batch, Purpose::kProduce);
+    if (appended.has_value()) model_.append_at(model_.partitions.at({kOrders, 0}), batch.epoch, bytes);
+    subject_->settle();
+    return appended;
+  };
+  std::int32_t epoch = 0;
+  for (const std::int64_t base : {5, 8, 400, 2'000'000'000})
+    EXPECT_EQ(append_at(base, ++epoch).value().base.value, base);
+  EXPECT_EQ(append_at(9, epoch).error(), make_error_code(StorageErrc::offset_out_of_range));
+  EXPECT_EQ(difference(store(), model_), "");
+  if (subject_->reopen()) {
+    EXPECT_EQ(difference(store(), model_), "");
+  }
+  EXPECT_EQ(append_at(9'000'000'000, epoch).value().end.value, 9'000'000'003) << "a gap that no one batch can cover";
 }
 
 TEST_P(StoreContract, BeginsAtAnyOffset) {

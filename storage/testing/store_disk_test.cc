@@ -66,7 +66,7 @@ TEST(StoreOnFullDisk, UpgradesTheFormatBeforeItsFirstWrite) {
   EXPECT_EQ(store.store().progress().written, store.report().end);
   store.files().clear_faults();
   store.write();
-  EXPECT_EQ(stored().version, 2U);
+  EXPECT_EQ(stored().version, 3U);
 }
 
 TEST(StoreWithoutLog, RefusesToOpenUntilTheLogIsBack) {

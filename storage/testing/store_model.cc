@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "protocol/records/record_batch.h"
+#include "storage/gap_batch.h"
 
 namespace braid::storage {
 
@@ -29,6 +30,21 @@ void StoreModel::append(Partition& to, LeaderEpoch epoch, ByteView batch) {
   to.epoch_begins.push_back({epoch, to.end});
   to.end = record.end;
   to.batches.push_back(std::move(record));
+}
+
+void StoreModel::append_at(Partition& to, LeaderEpoch epoch, ByteView batch) {
+  const RecordBatch header(batch);
+  if (const auto gap = static_cast<std::int32_t>(header.base_offset() - to.end.value); gap > 0)
+    append(to, to.epoch_begins.empty() ? epoch : to.epoch_begins.back().epoch,
+           make_gap_batch(gap, header.max_timestamp()));
+  append(to, epoch, batch);
+}
+
+void StoreModel::reset(Partition& of, Offset start) {
+  of.start = of.end = of.kept_as_of = start;
+  of.batches.clear();
+  of.epoch_begins.clear();
+  of.kept.clear();
 }
 
 void StoreModel::truncate(Partition& of, Offset end) {

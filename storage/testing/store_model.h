@@ -36,7 +36,10 @@ class StoreModel {
 
   void create(const PartitionSpec& spec);
   void append(Partition& to, LeaderEpoch epoch, protocol::ByteView batch);
+  /// At the offset in the batch's header, after one gap batch if that is above the end.
+  void append_at(Partition& to, LeaderEpoch epoch, protocol::ByteView batch);
   static void truncate(Partition& of, Offset end);
+  static void reset(Partition& of, Offset start);
   static void trim(Partition& of, Offset start);
   static void start_epoch(Partition& of, LeaderEpoch epoch) { of.epoch_begins.push_back({epoch, of.end}); }
   /// What a recovery that cut a torn tail does.

@@ -13,6 +13,9 @@
 /// Payloads of the control entries that have one: docs/formats/commit_log.md. Pure; any thread.
 namespace braid::storage {
 
+/// The count of a "truncated" entry that drops the whole log and restarts it at the entry's base offset.
+inline constexpr std::int32_t kTruncationResets = 1;
+
 struct CreatedPayload {
   std::uint32_t indexing = 0;
   std::string name;

@@ -12,7 +12,9 @@
 namespace braid::storage {
 
 /// The version of the data directory format that this program writes. It reads all earlier versions.
-inline constexpr std::uint32_t kFormatVersion = 2;
+inline constexpr std::uint32_t kFormatVersion = 3;
+/// The format version in which checkpoints and the partition catalog last changed.
+inline constexpr std::uint32_t kStateFileVersion = 2;
 constexpr bool is_readable_format(std::uint32_t version) { return version >= 1 && version <= kFormatVersion; }
 
 /// The values of Identity::layout.

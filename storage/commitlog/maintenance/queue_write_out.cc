@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/gap_batch.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -12,6 +13,20 @@ constexpr std::int64_t kFullQueueUnits = kQueueFileBacklogBytes / std::int64_t{k
 constexpr std::int64_t kRoundUnits = kQueueRoundFileBytes / std::int64_t{kQueueUnitBytes};
 
 std::int64_t unwritten_units(const ConsumeQueue& queue) { return queue.end().value - queue.written_end().value; }
+
+/// A replica that copies a compacted partition receives offsets without records. Until its own compaction removes them,
+/// they stay in memory if their units would take far more space in the files.
+bool is_mostly_gaps(const ConsumeQueue& queue) {
+  constexpr std::int64_t kGapUnitsPerRunMin = 512;
+  const std::int64_t units_min = kGapUnitsPerRunMin * queue.run_count();
+  if (unwritten_units(queue) <= units_min) return false;
+  std::int64_t units = 0;
+  for (std::uint32_t index = 0; index < queue.run_count(); ++index) {
+    const ConsumeQueue::Found found = queue.run(index);
+    if (found.run.size_bytes == entry_size(sizeof(GapBatch))) units += found.end.value - found.run.first.value;
+  }
+  return units > units_min;
+}
 
 }  // namespace
 
@@ -60,8 +75,8 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
         !is_full(partition->queue))
       continue;
     WriteQueues::Item item{.partition = id, .identity = {}, .begin = {}, .units = {}};
-    if (!partition->queue.take(synced, item.units, units_left)) {
-      full_.insert(id);  // none of its entries is synced yet
+    if (is_mostly_gaps(partition->queue) || !partition->queue.take(synced, item.units, units_left)) {
+      full_.insert(id);  // for a later round
       continue;
     }
     units_left -= item.units.end.value - item.units.first.value;

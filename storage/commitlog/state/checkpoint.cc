@@ -286,7 +286,7 @@ Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& st
   Writer out(slot);
   out.u32(kMagic);
   out.u32(0);
-  out.u32(kFormatVersion);
+  out.u32(kStateFileVersion);
   out.u32(protocol::crc32c(ByteView(slot).subspan(kHeaderBytes)));
   out.u64(header.sequence);
   out.i64(header.position.value);

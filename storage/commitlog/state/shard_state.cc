@@ -185,7 +185,17 @@ void ShardState::apply_start_moved(const EntryHeader& header, LogPosition synced
 
 void ShardState::apply_truncated(const EntryHeader& header) {
   ShardPartition& of = spoken_of(header);
+  if (header.count == kTruncationResets) return reset(of, header.base);
   if (header.base <= of.queue.end()) truncate(of, header.base);
+}
+
+void ShardState::reset(ShardPartition& of, Offset start) {
+  truncate(of, Offset{0});
+  of.queue.reset(start);
+  of.start = StartOffset(start);
+  of.identity->start.store(start.value);
+  of.kept_as_of = start;
+  of.keep({});
 }
 
 void ShardState::truncate(ShardPartition& of, Offset end) {
