@@ -127,6 +127,10 @@ class Chore {
   virtual void run() = 0;
 };
 
+/// The epoch that begins at the new end of a truncated or reset log, in the same atomic change. It is ignored unless it
+/// is above the last remaining epoch, and the log ends exactly where it was asked to.
+using NextEpoch = std::optional<LeaderEpoch>;
+
 class ConcurrentWork;
 
 /// One shard's log and its partitions.
@@ -172,10 +176,10 @@ class LogStore {
   virtual Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) = 0;
   /// Drops the batches at or above `end`, whole: one that holds `end` goes too, down to the start. offset_out_of_range
   /// above the end or below the start. Reads planned before become stale.
-  virtual Result<LogPosition> truncate(PartitionId partition, Offset end) = 0;
+  virtual Result<LogPosition> truncate(PartitionId partition, Offset end, NextEpoch epoch = {}) = 0;
   /// Drops all records, epochs and kept state. The log then starts and ends at `start`, which may be any offset. Reads
   /// planned before become stale. Until the result is synced, a crash may leave any contiguous part of the old log.
-  virtual Result<LogPosition> reset(PartitionId partition, Offset start) = 0;
+  virtual Result<LogPosition> reset(PartitionId partition, Offset start, NextEpoch epoch = {}) = 0;
   /// Moves the log start up, to any offset up to the end; at or below the start nothing happens. Readers see it when it
   /// is synced.
   virtual Result<LogPosition> trim(PartitionId partition, Offset start) = 0;

@@ -103,7 +103,7 @@ Result<LogPosition> MemoryStore::start_epoch(PartitionId partition, LeaderEpoch 
   return entry(1);
 }
 
-Result<LogPosition> MemoryStore::truncate(PartitionId partition, Offset end) {
+Result<LogPosition> MemoryStore::truncate(PartitionId partition, Offset end, NextEpoch epoch) {
   Partition* const to = living(partition);
   if (to == nullptr) return make_error_code(StorageErrc::unknown_partition);
   if (end < to->start.decided() || end > to->end) return make_error_code(StorageErrc::offset_out_of_range);
@@ -114,6 +114,7 @@ Result<LogPosition> MemoryStore::truncate(PartitionId partition, Offset end) {
   }
   to->generation->fetch_add(1);
   to->epochs.truncate(to->end);
+  if (to->end == end && epoch > to->epochs.last()) to->epochs.begin(*epoch, end);
   const LogPosition at = entry(1);
   if (to->kept_as_of > to->end) {
     to->kept_as_of = to->start.decided();
@@ -122,13 +123,14 @@ Result<LogPosition> MemoryStore::truncate(PartitionId partition, Offset end) {
   return at;
 }
 
-Result<LogPosition> MemoryStore::reset(PartitionId partition, Offset start) {
+Result<LogPosition> MemoryStore::reset(PartitionId partition, Offset start, NextEpoch epoch) {
   Partition* const to = living(partition);
   if (to == nullptr) return make_error_code(StorageErrc::unknown_partition);
   if (start.value < 0) return make_error_code(StorageErrc::offset_out_of_range);
   to->generation->fetch_add(1);
   to->batches.clear();
   to->epochs = {};
+  if (epoch) to->epochs.begin(*epoch, start);
   to->kept_state.clear();
   to->start = StartOffset(start);
   to->end = to->kept_as_of = start;

@@ -80,6 +80,14 @@ ErrorCode of_partition(PartitionErrc error) {
       return ErrorCode::kTransactionCoordinatorFenced;
     case PartitionErrc::fenced_leader_epoch:
       return ErrorCode::kFencedLeaderEpoch;
+    case PartitionErrc::not_leader:
+      return ErrorCode::kNotLeaderOrFollower;
+    case PartitionErrc::not_enough_replicas:
+      return ErrorCode::kNotEnoughReplicas;
+    case PartitionErrc::not_enough_replicas_after_append:
+      return ErrorCode::kNotEnoughReplicasAfterAppend;
+    case PartitionErrc::commit_timed_out:
+      return ErrorCode::kRequestTimedOut;
     case PartitionErrc::unknown_leader_epoch:
       return ErrorCode::kUnknownLeaderEpoch;
   }

@@ -96,7 +96,7 @@ std::map<std::int64_t, std::int32_t> LogCleaner::last_sequences(const storage::P
 }
 
 void LogCleaner::start_moved(const storage::PartitionKey& key) {
-  if (Partition* const partition = shard_.find(key.topic, key.queue.value)) partition->changed();
+  if (Partition* const partition = shard_.find(key.topic, key.queue.value)) shard_.start_moved(*partition);
 }
 
 }  // namespace braid::broker

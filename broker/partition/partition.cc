@@ -1,10 +1,18 @@
 #include "broker/partition/partition.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "broker/partition/partition_errc.h"
 
 namespace braid::broker {
+
+Partition::Partition(std::shared_ptr<PartitionedTopic> topic, Place place, storage::Offset high_watermark,
+                     storage::LeaderEpoch epoch)
+    : topic_(std::move(topic)),
+      place_(place),
+      status_{.role = topic_->replicated ? ReplicaRole::kFollower : ReplicaRole::kLeader, .epoch = epoch},
+      high_watermark_(high_watermark) {}
 
 void Partition::raise_high_watermark(storage::Offset end, std::size_t bytes) {
   // Where the topic has stopped waiting for syncs, what still waits for one became visible with what came behind it.
@@ -15,12 +23,48 @@ void Partition::raise_high_watermark(storage::Offset end, std::size_t bytes) {
     if (producers_.first_unstable_offset() != unstable) bytes = 0;  // a whole transaction has become readable
   }
   for (auto next = followers_.begin(); next != followers_.end();) (next++)->partition_changed(bytes);
+  release_commit_waiters(high_watermark_);
+}
+
+storage::Offset Partition::replicated_end() const { return topic_->replicated ? storage::Offset{0} : high_watermark_; }
+
+protocol::Result<void> Partition::check_writable(Acks acks) const {
+  if (!is_writable()) return make_error_code(PartitionErrc::not_leader);
+  if (acks == Acks::kAll && !status_.has_enough_replicas) return make_error_code(PartitionErrc::not_enough_replicas);
+  return protocol::ok();
+}
+
+void Partition::await_commit(storage::Offset end, CommitWaiter& waiter) {
+  if (!is_leader()) return waiter.committed(make_error_code(PartitionErrc::not_leader));
+  if (end <= high_watermark_) return waiter.committed({});
+  waiter.awaited_end_ = end;
+  auto next = commit_waiters_.end();
+  while (next != commit_waiters_.begin() && std::prev(next)->awaited_end_ > end) --next;
+  commit_waiters_.insert(next, waiter);
+}
+
+void Partition::release_commit_waiters(storage::Offset end) {
+  while (!commit_waiters_.empty() && commit_waiters_.front().awaited_end_ <= end) {
+    CommitWaiter& waiter = commit_waiters_.front();
+    commit_waiters_.pop_front();
+    waiter.committed({});
+  }
+}
+
+void Partition::fail_commit_waiters(const boost::system::error_code& error) {
+  CommitWaiters failed;
+  failed.swap(commit_waiters_);
+  while (!failed.empty()) {
+    CommitWaiter& waiter = failed.front();
+    failed.pop_front();
+    waiter.committed(error);
+  }
 }
 
 protocol::Result<void> Partition::check_leader_epoch(std::int32_t known) const {
   constexpr std::int32_t kNotChecked = -1;
-  if (known == kNotChecked || known == leader_epoch_.value) return protocol::ok();
-  return make_error_code(known < leader_epoch_.value ? PartitionErrc::fenced_leader_epoch
+  if (known == kNotChecked || known == status_.epoch.value) return protocol::ok();
+  return make_error_code(known < status_.epoch.value ? PartitionErrc::fenced_leader_epoch
                                                      : PartitionErrc::unknown_leader_epoch);
 }
 

@@ -9,6 +9,7 @@
 
 #include "broker/partition/deadlines.h"
 #include "broker/partition/producer_table.h"
+#include "broker/partition/replica_role.h"
 #include "broker/partition/topic_counters.h"
 #include "broker/partition/topic_settings.h"
 #include "protocol/base/result.h"
@@ -17,6 +18,7 @@
 namespace braid::broker {
 
 class Partition;
+class HostedReplica;
 
 /// Wants to know when a partition has news: records became visible, its start moved, or it is gone. Ends its interest
 /// by being destroyed. The lane's.
@@ -37,6 +39,7 @@ struct PartitionedTopic {
   std::string name;
   std::shared_ptr<const TopicSettings> settings;
   TopicCounters counters{};
+  bool replicated = false;  // in a cluster, all but the local copy of the metadata
 };
 
 /// What the broker keeps of one partition besides its records: how far readers see, its producers, its readers. There
@@ -54,13 +57,23 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   };
 
   Partition(std::shared_ptr<PartitionedTopic> topic, Place place, storage::Offset high_watermark,
-            storage::LeaderEpoch leader_epoch)
-      : topic_(std::move(topic)), place_(place), leader_epoch_(leader_epoch), high_watermark_(high_watermark) {}
+            storage::LeaderEpoch epoch);
 
   const PartitionedTopic& topic() const { return *topic_; }
   const Place& place() const { return place_; }
-  /// Raised only when a store is opened.
-  storage::LeaderEpoch leader_epoch() const { return leader_epoch_; }
+  const ReplicaStatus& status() const { return status_; }
+  /// On a single broker it is raised only when the store is opened.
+  storage::LeaderEpoch leader_epoch() const { return status_.epoch; }
+  /// Includes a read-only leader.
+  bool is_leader() const { return status_.role != ReplicaRole::kFollower; }
+  bool is_writable() const { return status_.role == ReplicaRole::kLeader; }
+  bool has_other_replicas() const { return status_.has_other_replicas; }
+  /// How durable an append must be on this broker before it counts.
+  storage::Durability durability() const {
+    return status_.requires_fsync ? storage::Durability::kSynced : settings().durability;
+  }
+  /// Fails with not_leader or not_enough_replicas.
+  protocol::Result<void> check_writable(Acks acks) const;
   /// A client that knows the partition by this epoch may use it; -1: it does not say. fenced_leader_epoch,
   /// unknown_leader_epoch (KIP-320).
   protocol::Result<void> check_leader_epoch(std::int32_t known) const;
@@ -71,6 +84,10 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   storage::Offset high_watermark() const { return high_watermark_; }
   /// It never falls. `bytes`: of the records that become visible.
   void raise_high_watermark(storage::Offset end, std::size_t bytes);
+  /// Every assigned replica holds the log below it. Never above the high watermark.
+  storage::Offset replicated_end() const;
+  /// Null on a single broker, and until replication has taken the partition over.
+  HostedReplica* replica() const { return replica_; }
   /// The log start moved, or something else that readers look at.
   void changed();
   void removed();
@@ -86,11 +103,21 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   void follow(Follower& follower) { followers_.push_back(follower); }
 
  private:
+  friend class Shard;
+  friend class HostedReplica;
+  using CommitWaiters = boost::intrusive::list<CommitWaiter, boost::intrusive::base_hook<CommitWaiter::CommitHook>,
+                                               boost::intrusive::constant_time_size<false>>;
   using Followers = boost::intrusive::list<Follower, boost::intrusive::constant_time_size<false>>;
+
+  void await_commit(storage::Offset end, CommitWaiter& waiter);
+  void release_commit_waiters(storage::Offset end);
+  void fail_commit_waiters(const boost::system::error_code& error);
 
   const std::shared_ptr<PartitionedTopic> topic_;
   const Place place_;
-  const storage::LeaderEpoch leader_epoch_;
+  ReplicaStatus status_;
+  HostedReplica* replica_ = nullptr;
+  CommitWaiters commit_waiters_;  // by offset
   storage::Offset high_watermark_;
   ProducerTable producers_;
   storage::FlushCount flush_count_;

@@ -20,6 +20,14 @@ class PartitionErrcCategory final : public boost::system::error_category {
         return "the producer has a newer transaction coordinator";
       case PartitionErrc::fenced_leader_epoch:
         return "the client's leader epoch is older than the partition's";
+      case PartitionErrc::not_leader:
+        return "this broker is not the partition's writable leader";
+      case PartitionErrc::not_enough_replicas:
+        return "the partition has too few in-sync replicas";
+      case PartitionErrc::not_enough_replicas_after_append:
+        return "the records were appended, but the partition has too few in-sync replicas";
+      case PartitionErrc::commit_timed_out:
+        return "the records were not committed in time";
       case PartitionErrc::unknown_leader_epoch:
         return "the client's leader epoch is newer than the partition's";
     }

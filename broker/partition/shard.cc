@@ -6,6 +6,8 @@
 
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/partition/partition_errc.h"
+#include "broker/partition/replication_hooks.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
@@ -98,12 +100,13 @@ Partition& Shard::open(storage::PartitionId stored, std::string topic_name,
   if (topic.shared == nullptr)
     topic.shared = std::make_shared<PartitionedTopic>(PartitionedTopic{view.topic, std::move(topic_name), {}});
   topic.shared->settings = std::move(settings);
+  topic.shared->replicated = replication_ != nullptr && view.topic != local_topic_;
   auto& by_index = topic.by_index;
   if (by_index.size() <= index) by_index.resize(index + 1);
   protocol::check(by_index[index] == nullptr, "a partition is opened once");
   const storage::LeaderEpoch epoch = view.epochs.empty() ? storage::LeaderEpoch{0} : view.epochs.back().epoch;
-  by_index[index] =
-      std::make_unique<Partition>(topic.shared, Partition::Place{view.queue.value, stored}, view.end, epoch);
+  by_index[index] = std::make_unique<Partition>(topic.shared, Partition::Place{view.queue.value, stored},
+                                                topic.shared->replicated ? view.start : view.end, epoch);
   if (view.start < view.end || !view.kept_state.empty()) unrestored_.push_back(by_index[index].get());
   ++topic.open_count;
   ++partition_count_;
@@ -140,13 +143,17 @@ asio::awaitable<Result<void>> Shard::remove_unopened() {
 
 Result<LogPosition> Shard::create(const storage::PartitionSpec& spec, std::shared_ptr<const TopicSettings> settings) {
   TRY(const storage::Created created, store_.create(spec));
-  open(created.partition, spec.name, std::move(settings));
+  Partition& partition = open(created.partition, spec.name, std::move(settings));
+  if (partition.is_writable())
+    for (LeadershipListener* const listener : listeners_) listener->leadership_gained(partition);
   tell_writer_soon();
   return created.end_position;
 }
 
 Result<LogPosition> Shard::remove(Partition& partition) {
   TRY(const LogPosition position, store_.remove(partition.place().stored));
+  if (partition.topic().replicated) replication_->removed(partition);
+  set_status(partition, {.role = ReplicaRole::kFollower, .epoch = partition.leader_epoch()});
   const auto topic = topics_.find(partition.topic().id);
   auto& by_index = topic->second.by_index;
   std::unique_ptr<Partition>& place = by_index[static_cast<std::size_t>(partition.place().index)];
@@ -177,16 +184,22 @@ std::vector<Partition*> Shard::partitions() {
 
 storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
                                 storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes) {
+  protocol::check(partition.is_writable(), "only a writable leader appends");
   const protocol::Instant began = clock_.now();
   const TopicSettings& settings = partition.settings();
   const storage::Appended appended = store_.append(partition.place().stored,
                                                    {.bytes = batch,
                                                     .epoch = partition.leader_epoch(),
                                                     .tag_hashes = tag_hashes,
-                                                    .durability = settings.durability,
+                                                    .durability = partition.durability(),
                                                     .now = now,
                                                     .segments = settings.segments},
                                                    reservation);
+  note_append(partition, batch, appended, began);
+  if (partition.topic().replicated) {
+    replication_->appended(partition, batch, appended);
+    return appended;
+  }
   queue_of(settings.durability)
       .push({.position = appended.end_position,
              .partition = &partition,
@@ -194,6 +207,12 @@ storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, 
              .bytes = batch.size(),
              .waiter = nullptr,
              .start_moved = false});
+  return appended;
+}
+
+void Shard::note_append(Partition& partition, protocol::ByteView batch, const storage::Appended& appended,
+                        protocol::Instant began) {
+  const TopicSettings& settings = partition.settings();
   producer_keeper_.appended(partition, batch, appended, age_clock_);
   appended_ = appended.end_position;
   const std::int64_t records = appended.end.value - appended.base.value;
@@ -203,11 +222,11 @@ storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, 
   if (partition.flush_count().appended(settings.flush, records, done)) store_.request_sync();
   if (settings.flush.topic_interval) sync_by(partition, *settings.flush.topic_interval);
   tell_writer_soon();
-  return appended;
 }
 
 Result<storage::Appended> Shard::append_internal(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
                                                  storage::Purpose purpose) {
+  TRY_DO(partition.check_writable(Acks::kLeader));
   TRY(storage::Reservation reservation, reserve(store_.entry_bytes(batch.size()), purpose));
   return append(partition, batch, now, reservation);
 }
@@ -217,6 +236,8 @@ Result<storage::ReadPlan> Shard::plan_read(const Partition& partition, const sto
 }
 
 void Shard::report_read_error(const Partition& partition, Offset offset, const boost::system::error_code& error) {
+  if (partition.topic().replicated && error == make_error_code(storage::StorageErrc::corrupt))
+    replication_->found_corrupt(partition, offset);
   const auto suppressed = read_error_rate_.admit(clock_.now());
   if (!suppressed) return;
   std::string cause = error.message();
@@ -315,6 +336,7 @@ void Shard::turn() {
   const storage::Progress progress = store_.progress();
   advance(written_queue_, progress.written);
   advance(synced_queue_, progress.synced);
+  if (replication_ != nullptr) replication_->progressed(progress);
   if (progress.waits_for_space) {
     written_queue_.report_full_disk();
     synced_queue_.report_full_disk();
@@ -336,7 +358,7 @@ void Shard::handle(const AckQueue::Entry& entry, bool reached) {
   if (entry.waiter != nullptr) {
     entry.waiter->acknowledged(reached);
   } else if (entry.start_moved) {
-    if (reached) entry.partition->changed();
+    if (reached) start_moved(*entry.partition);
   } else if (reached) {
     entry.partition->raise_high_watermark(entry.end, entry.bytes);
   }
@@ -350,6 +372,8 @@ void Shard::fail() {
     AckQueue::Entry entry;
     while (queue->pop_any(entry)) handle(entry, false);
   }
+  for (Partition* const partition : partitions())
+    partition->fail_commit_waiters(make_error_code(storage::StorageErrc::failed));
   retry_room_waiters();
   wake_moved();
   on_failure_();

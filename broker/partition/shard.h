@@ -28,6 +28,8 @@
 
 namespace braid::broker {
 
+class ReplicationHooks;
+
 /// Tries again when the store may have room. The lane's.
 class RoomWaiter {
  public:
@@ -97,21 +99,31 @@ class Shard {
   /// Producers are forgotten when they were silent for so long.
   void set_producer_expiration(std::int64_t expiration_ms) { producer_keeper_.set_expiration(expiration_ms); }
 
+  // -- leadership
+
+  /// Puts the shard in cluster mode, before any partition is opened. Partitions then begin as followers whose high
+  /// watermark is their log start, and only replication changes that. The topic `local` is exempt.
+  void replicate(ReplicationHooks& hooks, const storage::TopicId& local);
+  /// The listener must outlive the last job of the lane. It does not hear of partitions that are already writable.
+  void add_listener(LeadershipListener& listener) { listeners_.push_back(&listener); }
+
   // -- appending
 
   /// Reserves space in the log. Fails with not_yet (retry later), disk_full, too_large or failed.
   protocol::Result<storage::Reservation> reserve(std::size_t bytes, storage::Purpose purpose) {
     return store_.reserve(bytes, purpose);
   }
-  /// Reserves space for a batch that the broker built, and appends it. Fails like reserve().
+  /// Reserves space for a batch that the broker built, and appends it. Fails like reserve(), or with not_leader.
   protocol::Result<storage::Appended> append_internal(Partition& partition, protocol::ByteView batch,
                                                       protocol::WallTime now, storage::Purpose purpose);
-  /// The batch is valid, the reservation suffices. Its records become visible when they are as durable as the topic
-  /// asks.
+  /// The partition is writable, the batch is valid and the reservation suffices. The records become visible when
+  /// they are committed.
   storage::Appended append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
                            storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes = {});
   /// Moves the log start; visible when it is synced. offset_out_of_range, not_yet, disk_full, failed.
   protocol::Result<storage::LogPosition> trim(Partition& partition, storage::Offset start);
+  /// Announces a log start that has moved durably.
+  void start_moved(Partition& partition);
 
   // -- reading; LogStore states the contracts
 
@@ -132,6 +144,12 @@ class Shard {
   void await(storage::Durability durability, storage::LogPosition position, AckWaiter& waiter);
   /// The log is as durable as asked up to there. False: the store failed. On the lane.
   boost::asio::awaitable<bool> reached(storage::Durability durability, storage::LogPosition position);
+  /// Notifies the waiter, possibly at once, when the records below `end` are below the high watermark. They must
+  /// be in the log of the current leader epoch, so call it in the job that appended them, or check the epoch.
+  void await_commit(Partition& partition, storage::Offset end, CommitWaiter& waiter);
+  /// The same as a coroutine, which also fails with commit_timed_out. The partition may be removed meanwhile.
+  boost::asio::awaitable<protocol::Result<void>> committed(Partition& partition, storage::Offset end,
+                                                           protocol::Instant deadline);
   /// Behind those that wait already.
   void await_room(std::unique_ptr<RoomWaiter> waiter);
   bool room_is_awaited() const { return !room_waiters_.empty(); }
@@ -162,6 +180,12 @@ class Shard {
   LogFigures log_figures() const;
 
  private:
+  friend class HostedReplica;
+
+  void set_status(Partition& partition, const ReplicaStatus& status);
+  /// The bookkeeping that a leader's and a follower's appends have in common.
+  void note_append(Partition& partition, protocol::ByteView batch, const storage::Appended& appended,
+                   protocol::Instant began);
   void turn();
   void advance(AckQueue& queue, storage::LogPosition reached);
   void handle(const AckQueue::Entry& entry, bool reached);
@@ -203,6 +227,9 @@ class Shard {
   std::deque<Grave> graves_;
   std::vector<Partition*> unrestored_;  // while the broker starts
   ProducerKeeper producer_keeper_;
+  ReplicationHooks* replication_ = nullptr;  // null on a single broker
+  storage::TopicId local_topic_;
+  std::vector<LeadershipListener*> listeners_;
   Deadlines deadlines_;
   AckQueue written_queue_;
   AckQueue synced_queue_;

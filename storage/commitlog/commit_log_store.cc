@@ -13,6 +13,17 @@ namespace braid::storage {
 
 using protocol::check;
 
+namespace {
+
+EntryHeader with_next_epoch(EntryHeader truncation, NextEpoch epoch) {
+  if (!epoch) return truncation;
+  truncation.count |= kTruncationStartsEpoch;
+  truncation.epoch = *epoch;
+  return truncation;
+}
+
+}  // namespace
+
 CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, const Identity& identity,
                                std::unique_ptr<FileLock> lock, RecoveredShard recovered)
     : files_(files),
@@ -166,7 +177,7 @@ Result<LogPosition> CommitLogStore::start_epoch(PartitionId partition, LeaderEpo
   return control_.append(header);
 }
 
-Result<LogPosition> CommitLogStore::truncate(PartitionId partition, Offset end) {
+Result<LogPosition> CommitLogStore::truncate(PartitionId partition, Offset end, NextEpoch epoch) {
   const ShardPartition* const of = state_.partition(partition);
   if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);
   if (end < of->start.decided() || end > of->queue.end()) return make_error_code(StorageErrc::offset_out_of_range);
@@ -175,19 +186,20 @@ Result<LogPosition> CommitLogStore::truncate(PartitionId partition, Offset end) 
     TRY(whole, batch_base(*of, end));
     whole = std::max(whole, of->start.decided());
   }
-  TRY(const LogPosition answered, control_.append(about(*of, EntryType::kTruncated, whole)));
+  if (whole != end) epoch.reset();
+  TRY(const LogPosition answered, control_.append(with_next_epoch(about(*of, EntryType::kTruncated, whole), epoch)));
   dead_files_.look_again();
   return answered;
 }
 
-Result<LogPosition> CommitLogStore::reset(PartitionId partition, Offset start) {
+Result<LogPosition> CommitLogStore::reset(PartitionId partition, Offset start, NextEpoch epoch) {
   const ShardPartition* const of = state_.partition(partition);
   if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);
   if (start.value < 0 || start.value > kQueueOffsetEnd) return make_error_code(StorageErrc::offset_out_of_range);
   const Offset before = of->start.decided();
   EntryHeader header = about(*of, EntryType::kTruncated, start);
   header.count = kTruncationResets;
-  TRY(const LogPosition answered, control_.append(header));
+  TRY(const LogPosition answered, control_.append(with_next_epoch(header, epoch)));
   queue_trim_.trimmed(partition, before, start, answered);
   dead_files_.look_again();
   return answered;

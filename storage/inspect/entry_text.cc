@@ -76,7 +76,7 @@ std::string control_words(const LogScan::Found& found) {
     case EntryType::kStartMoved:
       return "log start moved to offset " + number(header.base.value);
     case EntryType::kTruncated:
-      if (header.count == kTruncationResets) return "emptied, restarts at offset " + number(header.base.value);
+      if ((header.count & kTruncationResets) != 0) return "emptied, restarts at offset " + number(header.base.value);
       return "truncated to end at offset " + number(header.base.value);
     case EntryType::kEpochStarted:
       return "leader epoch " + number(header.epoch.value) + " started at offset " + number(header.base.value);

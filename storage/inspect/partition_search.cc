@@ -52,7 +52,7 @@ class PartitionSearch {
       known_->end = std::max(known_->end, header.base);
     } else if (header.type == EntryType::kTruncated) {
       known_->end = header.base;
-      known_->start = header.count == kTruncationResets ? header.base : std::min(known_->start, header.base);
+      known_->start = (header.count & kTruncationResets) != 0 ? header.base : std::min(known_->start, header.base);
       if (sought_.offset >= header.base) known_->unit.reset();
     } else if (header.type == EntryType::kBatch && header.base >= known_->end) {
       known_->end = end;

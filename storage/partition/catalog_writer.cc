@@ -34,9 +34,12 @@ Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_f
       if (create_files) TRY_DO(log.create_files());
       return sync_separately ? log.sync_directory() : protocol::ok();
     case PartitionChange::Kind::kTruncate:
-      return log.begin_truncation(change.offset);
+      TRY_DO(log.begin_truncation(change.offset));
+      log.start_epoch(change.epoch, change.offset);
+      break;
     case PartitionChange::Kind::kReset:
       log.reset(change.offset);
+      log.start_epoch(change.epoch, change.offset);
       break;
     case PartitionChange::Kind::kRemove:
       log.mark_removed();

@@ -89,6 +89,8 @@ class DirectoryRecovery {
     std::function<void(const BatchSummary&)> adopt;
     if (may_have_grown) {
       adopt = [this](const BatchSummary& batch) {
+        // A truncation reached the catalog but not the file. The epoch that it began does not apply to this batch.
+        if (batch.epoch < entry_.epochs.last()) entry_.epochs.truncate(batch.base);
         if (batch.epoch > entry_.epochs.last()) entry_.epochs.begin(batch.epoch, batch.base);
         report_.scanned_bytes += batch.bytes;
       };
@@ -156,7 +158,7 @@ Result<std::vector<CatalogEntry>> open_catalog(FileSystem& files, const std::vec
     TRY_DO(store_identity(files, identity, 1));
   } else if (Identity found = ((*slots)[0] ? (*slots)[0] : (*slots)[1])->identity; found.version < kFormatVersion) {
     found.version = kFormatVersion;  // older programs then refuse the directory
-    TRY_DO(update_identity(files, found));
+    TRY_DO(store_identity(files, found, 1));
   }
   return entries;
 }

@@ -163,17 +163,20 @@ Result<LogPosition> PartitionStore::start_epoch(PartitionId partition, LeaderEpo
   return position;
 }
 
-Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end) {
+Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end, NextEpoch epoch) {
   TRY(Partition* const found, lookup(partition));
   if (end < found->start.decided() || end > found->end) return make_error_code(StorageErrc::offset_out_of_range);
   TRY_DO(writer_.drain());
   TRY(const Offset base, batch_base(*found->log->segments(), end));
-  end = std::max(base, found->start.decided());
+  const Offset whole = std::max(base, found->start.decided());
+  const LeaderEpoch next = epoch && whole == end ? *epoch : LeaderEpoch{-1};
+  end = whole;
   ++found->log->generation;  // before the writer can touch the files
-  TRY(const LogPosition position, submit({PartitionChange::Kind::kTruncate, found->log, end}));
+  TRY(const LogPosition position, submit({PartitionChange::Kind::kTruncate, found->log, end, next}));
   recent_.forget(partition);
   found->end = end;
   found->epochs.truncate(end);
+  if (next > found->epochs.last()) found->epochs.begin(next, end);
   if (found->kept.as_of > end) found->kept = {.as_of = found->start.decided()};
   // New reads must not find the old batches. On a full disk the change stays queued, and nothing more is reserved.
   const Result<void> done = writer_.drain();
@@ -181,7 +184,7 @@ Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end) 
   return position;
 }
 
-Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start) {
+Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start, NextEpoch epoch) {
   TRY(Partition* const found, lookup(partition));
   if (start.value < 0) return make_error_code(StorageErrc::offset_out_of_range);
   ++found->log->generation;  // before the writer can touch the files
@@ -189,11 +192,13 @@ Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start) {
   reservation.spend(2 * entry_bytes(0));
   // The old segments go first, because recovery would adopt one that begins at the new start.
   queue_.change({PartitionChange::Kind::kTruncate, found->log, found->start.decided()});
-  const LogPosition position = queue_.change({PartitionChange::Kind::kReset, found->log, start});
+  const LogPosition position =
+      queue_.change({PartitionChange::Kind::kReset, found->log, start, epoch.value_or(LeaderEpoch{-1})});
   recent_.forget(partition);
   found->start = StartOffset(start);
   found->end = start;
   found->epochs = {};
+  if (epoch) found->epochs.begin(*epoch, start);
   found->kept = {.as_of = start};
   const Result<void> done = writer_.drain();  // as in truncate()
   if (done.has_error() && progress().failed) return done.error();

@@ -52,8 +52,8 @@ class PartitionStore final : public LogStore {
   std::int64_t file_bytes() const override { return SegmentPolicy{}.bytes; }
   Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override;
   Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) override;
-  Result<LogPosition> truncate(PartitionId partition, Offset end) override;
-  Result<LogPosition> reset(PartitionId partition, Offset start) override;
+  Result<LogPosition> truncate(PartitionId partition, Offset end, NextEpoch epoch = {}) override;
+  Result<LogPosition> reset(PartitionId partition, Offset start, NextEpoch epoch = {}) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override;

@@ -31,7 +31,7 @@ struct PartitionChange {
   Kind kind = Kind::kCreate;
   std::shared_ptr<PartitionLog> log;
   Offset offset = {};
-  LeaderEpoch epoch = {};
+  LeaderEpoch epoch = LeaderEpoch{-1};  // begins at the offset if it is above the last one
 };
 
 /// The unit of group commit. The writer performs all its writes, and then all its changes, at most one per partition.

@@ -75,8 +75,8 @@ class RelocatingStore final : public LogStore {
   Result<LogPosition> remove(PartitionId partition) override;
   std::vector<PartitionId> partitions() const override;
   PartitionView view(PartitionId partition) const override;
-  Result<LogPosition> truncate(PartitionId partition, Offset end) override;
-  Result<LogPosition> reset(PartitionId partition, Offset start) override;
+  Result<LogPosition> truncate(PartitionId partition, Offset end, NextEpoch epoch = {}) override;
+  Result<LogPosition> reset(PartitionId partition, Offset start, NextEpoch epoch = {}) override;
   Result<LogPosition> trim(PartitionId partition, Offset start) override;
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override;
@@ -141,7 +141,7 @@ class RelocatingStore final : public LogStore {
   void install(PartitionId partition, RelocationEntry changed, LogPosition position,
                std::optional<std::int64_t> dead_bytes);
   Result<RelocationEntry> truncated_entry(PartitionId partition, Offset end);
-  Result<LogPosition> restart_inner(PartitionId partition, RelocationEntry changed, Offset start);
+  Result<LogPosition> restart_inner(PartitionId partition, RelocationEntry changed, Offset start, NextEpoch epoch);
   void track_anew(PartitionId partition);
   Result<LogPosition> noted(Result<LogPosition> position);
   Result<ReadBatches> read_relocated(const ReadPlan& plan);

@@ -12,7 +12,7 @@ std::uint32_t RelocatingStore::truncations(PartitionId partition) const {
   return tracked == nullptr ? 0 : tracked->truncations;
 }
 
-Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end) {
+Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end, NextEpoch epoch) {
   if (!layout_->contains(partition)) return make_error_code(StorageErrc::unknown_partition);
   Tracked& tracked = track(partition);
   const bool has_segments = tracked.entry != nullptr && !tracked.entry->segments.empty();
@@ -23,23 +23,25 @@ Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end)
   if (end >= tracked.inner_cut.offset) {
     // The log start may lie inside the first dropped batch, so a deferred trim cannot wait.
     if (!has_segments) TRY_DO(inner_.trim(partition, start));
-    TRY(position, noted(inner_.truncate(partition, end)));
+    TRY(position, noted(inner_.truncate(partition, end, epoch)));
     ++tracked.truncations;
     if (kept_as_of <= inner_.view(partition).end) return position;
   } else {
     TRY(RelocationEntry changed, truncated_entry(partition, end));
-    if (changed.segments.empty()) return reset(partition, start);
+    if (changed.boundary != end) epoch.reset();
+    if (changed.segments.empty()) return reset(partition, start, epoch);
     const Offset boundary = changed.boundary;
-    TRY(position, restart_inner(partition, std::move(changed), boundary));
+    TRY(position, restart_inner(partition, std::move(changed), boundary, epoch));
   }
   inner_.keep_state(partition, start, {});  // the wrapped store would name the boundary
   return position;
 }
 
-Result<LogPosition> RelocatingStore::reset(PartitionId partition, Offset start) {
+Result<LogPosition> RelocatingStore::reset(PartitionId partition, Offset start, NextEpoch epoch) {
   if (const Tracked* const tracked = find_tracked(partition); tracked != nullptr && tracked->entry != nullptr)
-    return restart_inner(partition, {.key = tracked->entry->key, .generation = tracked->entry->generation + 1}, start);
-  TRY(const LogPosition position, noted(inner_.reset(partition, start)));
+    return restart_inner(partition, {.key = tracked->entry->key, .generation = tracked->entry->generation + 1}, start,
+                         epoch);
+  TRY(const LogPosition position, noted(inner_.reset(partition, start, epoch)));
   track_anew(partition);
   return position;
 }
@@ -62,13 +64,14 @@ Result<RelocationEntry> RelocatingStore::truncated_entry(PartitionId partition, 
 }
 
 // Both layouts make the entry durable before the reset. If only the entry survives a crash, restore() does the reset.
-Result<LogPosition> RelocatingStore::restart_inner(PartitionId partition, RelocationEntry changed, Offset start) {
+Result<LogPosition> RelocatingStore::restart_inner(PartitionId partition, RelocationEntry changed, Offset start,
+                                                   NextEpoch epoch) {
   TRY(const Bytes encoded, encode_relocation_batch(changed, {}));
   TRY_DO(
       reserve(entry_bytes(encoded.size()) + 2 * entry_bytes(0), Purpose::kEssential));  // there is space for both steps
   TRY_DO(noted(catalog_.append(changed)));
   unrecorded_.insert(partition);
-  TRY(const LogPosition position, noted(inner_.reset(partition, start)));
+  TRY(const LogPosition position, noted(inner_.reset(partition, start, epoch)));
   unrecorded_.erase(partition);
 
   segment_truncations_.fetch_add(1);

@@ -17,6 +17,11 @@ PartitionId id_of(LogStore& store, const StoreModel::Partition& partition) {
   return *id;
 }
 
+LeaderEpoch next_epoch_of(const StoreModel::Partition& partition) {
+  const auto epochs = StoreModel::epochs(partition);
+  return LeaderEpoch{(epochs.empty() ? 0 : epochs.back().epoch.value) + 1};
+}
+
 }  // namespace
 
 StoreModel::Partition* RandomOperations::any_partition() {
@@ -117,8 +122,10 @@ std::string RandomOperations::truncate(LogStore& store) {
   const std::int64_t length = std::min<std::int64_t>(partition->end.value - partition->start.value, 20);
   const Offset end{partition->end.value -
                    static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(length) + 1))};
-  if (store.truncate(id_of(store, *partition), end).has_error()) return "truncate";
+  const NextEpoch epoch = random_.chance(1, 2) ? NextEpoch(next_epoch_of(*partition)) : std::nullopt;
+  if (store.truncate(id_of(store, *partition), end, epoch).has_error()) return "truncate";
   StoreModel::truncate(*partition, end);
+  if (epoch && partition->end == end) StoreModel::start_epoch(*partition, *epoch);
   return "";
 }
 
@@ -127,16 +134,16 @@ std::string RandomOperations::reset(LogStore& store) {
   if (partition == nullptr) return "";
   const auto distance = static_cast<std::int64_t>(random_.below(random_.chance(1, 4) ? 700'000 : 100));
   const Offset start{std::max<std::int64_t>(0, partition->end.value + (random_.chance(1, 2) ? distance : -distance))};
-  if (store.reset(id_of(store, *partition), start).has_error()) return "reset";
+  if (store.reset(id_of(store, *partition), start, LeaderEpoch{2}).has_error()) return "reset";
   StoreModel::reset(*partition, start);
+  StoreModel::start_epoch(*partition, LeaderEpoch{2});
   return "";
 }
 
 std::string RandomOperations::start_epoch(LogStore& store) {
   StoreModel::Partition* const partition = any_partition();
   if (partition == nullptr) return "";
-  const auto epochs = StoreModel::epochs(*partition);
-  const LeaderEpoch epoch{(epochs.empty() ? 0 : epochs.back().epoch.value) + 1};
+  const LeaderEpoch epoch = next_epoch_of(*partition);
   if (store.start_epoch(id_of(store, *partition), epoch).has_error()) return "start_epoch";
   StoreModel::start_epoch(*partition, epoch);
   return "";

@@ -13,8 +13,9 @@
 /// Payloads of the control entries that have one: docs/formats/commit_log.md. Pure; any thread.
 namespace braid::storage {
 
-/// The count of a "truncated" entry that drops the whole log and restarts it at the entry's base offset.
-inline constexpr std::int32_t kTruncationResets = 1;
+/// Flags in the count of a "truncated" entry.
+inline constexpr std::int32_t kTruncationResets = 1;       // the whole log is dropped, and restarts at the base offset
+inline constexpr std::int32_t kTruncationStartsEpoch = 2;  // the entry's epoch begins at the base offset
 
 struct CreatedPayload {
   std::uint32_t indexing = 0;

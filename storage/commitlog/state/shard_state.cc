@@ -185,8 +185,13 @@ void ShardState::apply_start_moved(const EntryHeader& header, LogPosition synced
 
 void ShardState::apply_truncated(const EntryHeader& header) {
   ShardPartition& of = spoken_of(header);
-  if (header.count == kTruncationResets) return reset(of, header.base);
-  if (header.base <= of.queue.end()) truncate(of, header.base);
+  if ((header.count & kTruncationResets) != 0) {
+    reset(of, header.base);
+  } else if (header.base <= of.queue.end()) {
+    truncate(of, header.base);
+  }
+  if ((header.count & kTruncationStartsEpoch) != 0 && header.epoch > of.epochs.last())
+    of.epochs.begin(header.epoch, header.base);
 }
 
 void ShardState::reset(ShardPartition& of, Offset start) {
