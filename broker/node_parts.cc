@@ -16,7 +16,9 @@ FetchSessions::Limits session_limits(const Config& config) {
 }  // namespace
 
 NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_failed)
-    : lane(of.loop),
+    : authorizer(of.config, of.clock),
+      quotas(of.config),
+      lane(of.loop),
       shard(lane, of.store, of.clock, of.config.integer("producer.id.expiration.ms"), std::move(storage_failed)),
       metadata(shard, of.config),
       topics(shard, metadata),
@@ -29,6 +31,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
+           .authorizer = authorizer,
+           .quotas = quotas,
            .shard = shard,
            .metadata = metadata,
            .topics = topics,

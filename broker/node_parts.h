@@ -8,6 +8,8 @@
 #include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/runtime/lane.h"
+#include "broker/security/acl/authorizer.h"
+#include "broker/security/quota/client_quotas.h"
 
 namespace braid::broker {
 
@@ -34,6 +36,8 @@ struct NodeParts {
   /// Appends the live records of the internal topics again, now. False if the log has no space for that yet.
   bool renew();
 
+  Authorizer authorizer;
+  ClientQuotas quotas;
   Lane lane;
   Shard shard;
   MetadataLog metadata;

@@ -11,6 +11,12 @@ namespace {
 
 using protocol::ApiKey;
 
+constexpr Access kBeforeLogin{Access::Kind::kBeforeLogin};
+constexpr Access kAnyPrincipal{Access::Kind::kAnyPrincipal};
+constexpr Access needs(AclOperation operation, ResourceType resource) {
+  return {Access::Kind::kAcl, operation, resource};
+}
+
 /// All stable versions that the protocol has, advertised as they are served.
 ServedApi whole(ApiKey key, Access access, Handler handler) {
   const protocol::Api* const api = protocol::find_api(static_cast<std::int16_t>(key));
@@ -42,43 +48,45 @@ ServedApi overlapping(ServedApi served) {
 }  // namespace
 
 std::span<const ServedApi> served_apis() {
+  using enum AclOperation;
+  using ResourceType::kCluster, ResourceType::kGroup, ResourceType::kTopic, ResourceType::kTransactionalId;
   static const std::array kApis = {
-      advertised_from(0, overlapping(whole(ApiKey::kProduce, Access::kAfterLogin, answer_produce))),
-      whole(ApiKey::kFetch, Access::kAfterLogin, answer_fetch),
-      whole(ApiKey::kListOffsets, Access::kAfterLogin, answer_list_offsets),
-      whole(ApiKey::kMetadata, Access::kAfterLogin, answer_metadata),
-      whole(ApiKey::kOffsetCommit, Access::kAfterLogin, answer_offset_commit),
-      whole(ApiKey::kOffsetFetch, Access::kAfterLogin, answer_offset_fetch),
-      up_to(5, whole(ApiKey::kFindCoordinator, Access::kAfterLogin, answer_find_coordinator)),
-      whole(ApiKey::kJoinGroup, Access::kAfterLogin, answer_join_group),
-      whole(ApiKey::kHeartbeat, Access::kAfterLogin, answer_heartbeat),
-      whole(ApiKey::kLeaveGroup, Access::kAfterLogin, answer_leave_group),
-      whole(ApiKey::kSyncGroup, Access::kAfterLogin, answer_sync_group),
-      whole(ApiKey::kDescribeGroups, Access::kAfterLogin, answer_describe_groups),
-      whole(ApiKey::kListGroups, Access::kAfterLogin, answer_list_groups),
-      answering_any_version(whole(ApiKey::kApiVersions, Access::kBeforeLogin, answer_api_versions)),
-      whole(ApiKey::kCreateTopics, Access::kAfterLogin, answer_create_topics),
-      whole(ApiKey::kDeleteTopics, Access::kAfterLogin, answer_delete_topics),
-      whole(ApiKey::kDeleteRecords, Access::kAfterLogin, answer_delete_records),
-      whole(ApiKey::kInitProducerId, Access::kAfterLogin, answer_init_producer_id),
-      whole(ApiKey::kOffsetForLeaderEpoch, Access::kAfterLogin, answer_offset_for_leader_epoch),
-      whole(ApiKey::kDescribeConfigs, Access::kAfterLogin, answer_describe_configs),
-      whole(ApiKey::kAlterConfigs, Access::kAfterLogin, answer_alter_configs),
-      whole(ApiKey::kAlterReplicaLogDirs, Access::kAfterLogin, answer_alter_replica_log_dirs),
-      whole(ApiKey::kDescribeLogDirs, Access::kAfterLogin, answer_describe_log_dirs),
-      whole(ApiKey::kCreatePartitions, Access::kAfterLogin, answer_create_partitions),
-      whole(ApiKey::kDeleteGroups, Access::kAfterLogin, answer_delete_groups),
-      whole(ApiKey::kElectLeaders, Access::kAfterLogin, answer_elect_leaders),
-      whole(ApiKey::kIncrementalAlterConfigs, Access::kAfterLogin, answer_incremental_alter_configs),
-      whole(ApiKey::kAlterPartitionReassignments, Access::kAfterLogin, answer_alter_partition_reassignments),
-      whole(ApiKey::kListPartitionReassignments, Access::kAfterLogin, answer_list_partition_reassignments),
-      whole(ApiKey::kOffsetDelete, Access::kAfterLogin, answer_offset_delete),
-      whole(ApiKey::kDescribeQuorum, Access::kAfterLogin, answer_describe_quorum),
-      whole(ApiKey::kUpdateFeatures, Access::kAfterLogin, answer_update_features),
-      whole(ApiKey::kDescribeCluster, Access::kAfterLogin, answer_describe_cluster),
-      whole(ApiKey::kDescribeProducers, Access::kAfterLogin, answer_describe_producers),
-      whole(ApiKey::kListConfigResources, Access::kAfterLogin, answer_list_config_resources),
-      whole(ApiKey::kDescribeTopicPartitions, Access::kAfterLogin, answer_describe_topic_partitions),
+      advertised_from(0, overlapping(whole(ApiKey::kProduce, needs(kWrite, kTopic), answer_produce))),
+      whole(ApiKey::kFetch, needs(kRead, kTopic), answer_fetch),
+      whole(ApiKey::kListOffsets, needs(kDescribe, kTopic), answer_list_offsets),
+      whole(ApiKey::kMetadata, needs(kDescribe, kTopic), answer_metadata),
+      whole(ApiKey::kOffsetCommit, needs(kRead, kGroup), answer_offset_commit),
+      whole(ApiKey::kOffsetFetch, needs(kDescribe, kGroup), answer_offset_fetch),
+      up_to(5, whole(ApiKey::kFindCoordinator, needs(kDescribe, kGroup), answer_find_coordinator)),
+      whole(ApiKey::kJoinGroup, needs(kRead, kGroup), answer_join_group),
+      whole(ApiKey::kHeartbeat, needs(kRead, kGroup), answer_heartbeat),
+      whole(ApiKey::kLeaveGroup, needs(kRead, kGroup), answer_leave_group),
+      whole(ApiKey::kSyncGroup, needs(kRead, kGroup), answer_sync_group),
+      whole(ApiKey::kDescribeGroups, needs(kDescribe, kGroup), answer_describe_groups),
+      whole(ApiKey::kListGroups, needs(kDescribe, kGroup), answer_list_groups),
+      answering_any_version(whole(ApiKey::kApiVersions, kBeforeLogin, answer_api_versions)),
+      whole(ApiKey::kCreateTopics, needs(kCreate, kTopic), answer_create_topics),
+      whole(ApiKey::kDeleteTopics, needs(kDelete, kTopic), answer_delete_topics),
+      whole(ApiKey::kDeleteRecords, needs(kDelete, kTopic), answer_delete_records),
+      whole(ApiKey::kInitProducerId, needs(kWrite, kTransactionalId), answer_init_producer_id),
+      whole(ApiKey::kOffsetForLeaderEpoch, needs(kDescribe, kTopic), answer_offset_for_leader_epoch),
+      whole(ApiKey::kDescribeConfigs, needs(kDescribeConfigs, kTopic), answer_describe_configs),
+      whole(ApiKey::kAlterConfigs, needs(kAlterConfigs, kTopic), answer_alter_configs),
+      whole(ApiKey::kAlterReplicaLogDirs, needs(kAlter, kCluster), answer_alter_replica_log_dirs),
+      whole(ApiKey::kDescribeLogDirs, needs(kDescribe, kCluster), answer_describe_log_dirs),
+      whole(ApiKey::kCreatePartitions, needs(kAlter, kTopic), answer_create_partitions),
+      whole(ApiKey::kDeleteGroups, needs(kDelete, kGroup), answer_delete_groups),
+      whole(ApiKey::kElectLeaders, needs(kAlter, kCluster), answer_elect_leaders),
+      whole(ApiKey::kIncrementalAlterConfigs, needs(kAlterConfigs, kTopic), answer_incremental_alter_configs),
+      whole(ApiKey::kAlterPartitionReassignments, needs(kAlter, kCluster), answer_alter_partition_reassignments),
+      whole(ApiKey::kListPartitionReassignments, needs(kDescribe, kCluster), answer_list_partition_reassignments),
+      whole(ApiKey::kOffsetDelete, needs(kDelete, kGroup), answer_offset_delete),
+      whole(ApiKey::kDescribeQuorum, needs(kDescribe, kCluster), answer_describe_quorum),
+      whole(ApiKey::kUpdateFeatures, needs(kAlter, kCluster), answer_update_features),
+      whole(ApiKey::kDescribeCluster, kAnyPrincipal, answer_describe_cluster),
+      whole(ApiKey::kDescribeProducers, needs(kRead, kTopic), answer_describe_producers),
+      whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
+      whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
   };
   return kApis;
 }

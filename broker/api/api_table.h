@@ -9,10 +9,18 @@
 
 namespace braid::broker {
 
-/// Who may send a request.
-enum class Access {
-  kBeforeLogin,  // anyone, on any listener, also before authentication
-  kAfterLogin,   // whoever has logged in, where a listener asks for that
+/// Who may send a request. The session enforces the login. The handler enforces the ACL, because only it knows the
+/// resources and where the error goes; compat-tests/authorization verifies each handler against this declaration.
+struct Access {
+  enum class Kind {
+    kUndeclared,    // the dispatcher refuses the request
+    kBeforeLogin,   // anyone, even before authentication
+    kAnyPrincipal,  // any authenticated client
+    kAcl,           // requires `operation` on a resource of type `resource`, and possibly more
+  };
+  Kind kind = Kind::kUndeclared;
+  AclOperation operation = AclOperation::kUnknown;
+  ResourceType resource = ResourceType::kUnknown;
 };
 
 /// Answers a request, or promises to. An error: the bytes are no such request, and its connection must be closed.
@@ -27,7 +35,7 @@ struct ServedApi {
   std::int16_t advertised_min = 0;   // may be below served_min where a raised minimum makes clients switch features off
   bool answers_any_version = false;  // the handler is called for unknown versions too
   bool overlaps = false;  // may start while earlier requests of its connection that overlap too are unanswered
-  Access access = Access::kBeforeLogin;
+  Access access = {};
   Handler handler = nullptr;
 
   bool serves(std::int16_t version) const { return version >= served_min && version <= served_max; }

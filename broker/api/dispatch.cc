@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "broker/api/node.h"
+#include "broker/metadata/security_image.h"
+#include "broker/security/acl/authorizer.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/wire/reader.h"
 
@@ -48,7 +50,8 @@ Answer Dispatcher::dispatch(const Caller& caller, protocol::MutableBytes frame) 
   if (!start.ok()) return Refusal{"a frame of " + std::to_string(frame.size()) + " bytes has no request header"};
 
   const ServedApi* served = find_served(apis_, key);
-  if (served == nullptr) return refuse("unsupported API", key, version);
+  if (served == nullptr || served->access.kind == Access::Kind::kUndeclared)
+    return refuse("unsupported API", key, version);
   if (!served->serves(version) && !served->answers_any_version) return refuse("unsupported API version", key, version);
   return answer(*served, caller, frame, version);
 }
@@ -65,6 +68,11 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
   if (const auto read = protocol::decode(in, header_version, arena_, header); read.has_error()) {
     arena_.reset();
     return refuse("a malformed request header: " + read.error().message(), key, version);
+  }
+  if (node_.authorizer.enabled()) {
+    ClientFacts& client = caller.client;
+    node_.authorizer.refresh(client.permissions, node_.metadata.image()->security->acls, client.principal, client.host,
+                             served.api->name);
   }
   RequestContext context{broker_,
                          caller.client,

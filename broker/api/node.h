@@ -13,6 +13,8 @@
 
 namespace braid::broker {
 
+class Authorizer;
+class ClientQuotas;
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
@@ -23,6 +25,8 @@ struct Node {
   const BrokerFacts& facts;
   const Config& config;  // that it started with; what may be altered since is in the metadata's image
   const protocol::Clock& clock;
+  Authorizer& authorizer;
+  ClientQuotas& quotas;
   Shard& shard;
   MetadataLog& metadata;
   Topics& topics;

@@ -71,6 +71,7 @@ void recycle(Reply&& reply) {
   over.holes.clear();
   over.memory.clear();
   over.errors = {};
+  over.throttle_ms = 0;
   over.share.reset();
   kept.push_back(std::move(over));
 }

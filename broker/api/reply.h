@@ -24,8 +24,9 @@ struct Reply {
   protocol::Bytes frame;              // own bytes
   std::vector<protocol::Hole> holes;  // by rising place
   std::vector<protocol::RecycledBytes> memory;
-  ErrorTally errors{};  // that it tells, for the metrics
-  ByteShare share{};    // of the memory for fetches
+  ErrorTally errors{};           // that it tells, for the metrics
+  ByteShare share{};             // of the memory for fetches
+  std::int32_t throttle_ms = 0;  // the connection is muted for this long once the reply is ready
 
   bool empty() const { return frame.empty(); }
   std::size_t size_bytes() const;

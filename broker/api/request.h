@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -11,9 +12,11 @@
 
 #include "broker/api/reply.h"
 #include "broker/runtime/byte_budget.h"
+#include "broker/security/acl/permissions.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/check.h"
+#include "protocol/base/clock.h"
 #include "protocol/base/result.h"
 #include "protocol/messages/api.h"
 #include "protocol/messages/decoded.h"
@@ -61,6 +64,9 @@ struct ClientFacts {
   std::string software_version;
   std::string listener;
   std::string host;  // its address, without the port
+  std::string principal = "User:ANONYMOUS";
+  Permissions permissions = {};        // the dispatcher refreshes them for each request
+  protocol::Instant muted_until = {};  // a quota is exceeded: no request starts before this time
 };
 
 /// What a reply needs of its request.
@@ -68,6 +74,7 @@ struct ReplyHead {
   const protocol::Api* api = nullptr;
   std::int16_t version = 0;
   std::int32_t correlation_id = 0;
+  std::int32_t throttle_ms = 0;  // from the quotas that were checked when the request arrived
 };
 
 /// What a handler gets. Everything lives until the handler returns; what it wants to keep it copies.
@@ -105,7 +112,9 @@ void write_reply_header(const ReplyHead& head, std::size_t frame_bytes, protocol
 /// Frame, response header and body, in the request's version (ApiVersions alone also answers in another one).
 /// Record batches stay where they are, as holes: whoever calls sees to it that `memory` owns them.
 template <class Message>
-Reply make_reply(const ReplyHead& head, const Message& message) {
+Reply make_reply(const ReplyHead& head, Message message) {
+  if constexpr (requires { message.throttle_time_ms; })
+    message.throttle_time_ms = std::max(message.throttle_time_ms, head.throttle_ms);
   const std::size_t header_bytes = reply_header_bytes(head);
   const std::size_t size = header_bytes - protocol::kFramePrefixBytes + encoded_size(message, head.version);
 

@@ -103,6 +103,15 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
     EXPECT_TRUE(asked.contains(static_cast<std::int16_t>(served.api->key))) << "add it here: " << served.api->name;
 }
 
+TEST(ServedApis, DeclareTheirAccessCheck) {
+  for (const ServedApi& served : served_apis()) {
+    const Access& access = served.access;
+    EXPECT_NE(access.kind, Access::Kind::kUndeclared) << served.api->name;
+    const bool names_an_acl = (supported_operations(access.resource) & operation_bit(access.operation)) != 0;
+    EXPECT_EQ(names_an_acl, access.kind == Access::Kind::kAcl) << served.api->name;
+  }
+}
+
 // Clients and tools pin old versions, and librdkafka compresses only where Produce is offered from 0.
 TEST(ServedApis, AreOfferedFromKafkasOldestVersionToItsNewest) {
   for (const ServedApi& served : served_apis()) {

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "broker/config/authorizer_settings.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
@@ -166,6 +167,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   settings.request_bytes_max =
       request_bytes < 0 ? std::numeric_limits<std::int64_t>::max() : static_cast<std::size_t>(request_bytes);
   settings.fetch_bytes_max = static_cast<std::size_t>(config.integer("fetch.memory.bytes"));
+  check_authorizer_settings(config, derived.problems, derived.notices);
   return derived;
 }
 

@@ -121,9 +121,7 @@ INSTANTIATE_TEST_SUITE_P(
         RefusedCase{"tls_listener", {{"listeners", "SSL://:9093"}}, "refusing to open it unprotected"},
         RefusedCase{
             "sasl_by_map", {{"listeners", "A://:9093"}, {"listener.security.protocol.map", "A:SASL_SSL"}}, "SASL_SSL"},
-        RefusedCase{"authorizer",
-                    {{"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}},
-                    "unsafe"},
+        RefusedCase{"authorizer", {{"authorizer.class.name", "com.example.Authorizer"}}, "unsafe"},
         RefusedCase{"policy", {{"create.topic.policy.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"principals", {{"principal.builder.class", "x.Y"}}, "unsafe"},
         RefusedCase{"providers", {{"config.providers", "file"}}, "unsafe"},

@@ -8,11 +8,13 @@
 #include <utility>
 
 #include "broker/config/resource_key.h"
-#include "broker/metadata/shared_index.h"
 #include "broker/partition/topic_settings.h"
+#include "broker/runtime/shared_index.h"
 #include "protocol/base/uuid.h"
 
 namespace braid::broker {
+
+struct SecurityImage;
 
 /// A topic as clients see it. Immutable.
 struct TopicImage {
@@ -57,6 +59,7 @@ struct ResourcesByName {
 struct MetadataImage {
   using TopicPointer = std::shared_ptr<const TopicImage>;
 
+  std::shared_ptr<const SecurityImage> security;  // never null in an image from MetadataState
   SharedIndex<TopicImage, TopicsByName> by_name;
   SharedIndex<TopicImage, TopicsById> by_id;
   SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;

@@ -17,6 +17,9 @@ enum class MetadataType : std::int16_t {
   kTopicRemoved = 3,  // and all that was said about it
   kConfig = 4,        // a value of a resource; null: none any more
   kProducerIds = 5,   // ids below were given out, or may have been
+  kAcl = 16,
+  kQuota = 17,
+  kScramCredential = 18,
 };
 
 /// The value of one record: type, version, body.

@@ -4,6 +4,7 @@
 
 #include "broker/config/settings.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/security_image.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_cluster.h"
 #include "protocol/messages/meta_config.h"
@@ -49,6 +50,7 @@ MetadataState::MetadataState(const Config& started_with)
       plain_settings_(derive_topic_settings({}, started_with)),
       image_(std::make_shared<MetadataImage>()) {
   image_->broker = started_with_;
+  image_->security = std::make_shared<SecurityImage>();
 }
 
 Result<void> MetadataState::replay(protocol::ByteView record) {
@@ -57,6 +59,12 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
   const auto type = static_cast<MetadataType>(in.i16());
   if (in.i16() != kVersion || !in.ok()) return make_error_code(Errc::unsupported_version);
   switch (type) {
+    case MetadataType::kAcl:
+    case MetadataType::kQuota:
+    case MetadataType::kScramCredential: {
+      TRY(changed_image().security, image_->security->with_record(type, in));
+      return protocol::ok();
+    }
     case MetadataType::kCluster: {
       protocol::MetaClusterData cluster;
       TRY_DO(protocol::decode(in, kVersion, arena, cluster));
@@ -185,6 +193,7 @@ std::vector<MetadataRecord> MetadataState::all_records() const {
   std::vector<MetadataRecord> records;
   records.push_back(record_of_cluster(cluster_id_));
   records.push_back(record_of_producer_ids(next_producer_id_));
+  image_->security->append_records(records);
   for (const auto& resource : image_->resources) {
     for (const auto& [key, value] : resource->configs)
       records.push_back(record_of_config(resource->type, resource->name, key, value));

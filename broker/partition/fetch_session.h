@@ -109,6 +109,7 @@ class FetchSession {
 
   bool busy = false;  // a fetch of it is on its way
   protocol::Instant used_at{};
+  std::string principal;  // of its creator; ids are predictable, so no other principal may use it
 
  private:
   friend class FetchedPartition;

@@ -39,6 +39,7 @@ protocol::Result<Answer> answer_alter_replica_log_dirs(RequestContext& context) 
   AlterReplicaLogDirsRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+  const bool authorized = context.client.permissions.authorize(AclOperation::kAlter, kClusterResource);
   const auto image = context.node.metadata.image();
   std::vector<alter_replica_log_dirs_api::ToldTopic> all;
   for (const auto& directory : request.dirs) {
@@ -47,6 +48,8 @@ protocol::Result<Answer> answer_alter_replica_log_dirs(RequestContext& context) 
       alter_replica_log_dirs_api::ToldTopic& told = all.emplace_back();
       told.topic_name = asked.name;
       told.partitions = mapped(context.arena, distinct(context.arena, asked.partitions), [&](std::int32_t index) {
+        if (!authorized)
+          return alter_replica_log_dirs_api::ToldPartition{index, ErrorCode::kClusterAuthorizationFailed};
         return alter_replica_log_dirs_api::ToldPartition{
             index, alter_replica_log_dirs_api::outcome(context.node, topic, index, directory.path)};
       });

@@ -59,6 +59,11 @@ std::vector<Told> told_topics(Node& node, const MetadataImage& image, const Desc
 }
 
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeLogDirsRequest>> request) {
+  DescribeLogDirsResponse response;
+  if (!request->client.permissions.authorize(AclOperation::kDescribe, kClusterResource)) {
+    response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
+    co_return request->reply(response);
+  }
   const auto image = node.metadata.image();
   const std::vector<Told> topics = told_topics(node, *image, request->message, request->arena);
   DescribeLogDirsResponse::DescribeLogDirsResult directory;
@@ -68,7 +73,6 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     directory.total_bytes = space->total_bytes;
     directory.usable_bytes = space->usable_bytes;
   }
-  DescribeLogDirsResponse response;
   response.results = {&directory, 1};
   request->reply(response);
   co_return;

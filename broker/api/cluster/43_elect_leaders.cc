@@ -9,6 +9,7 @@
 
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/mapped.h"
 #include "broker/api/node.h"
 #include "protocol/messages/43_elect_leaders.h"
@@ -27,12 +28,12 @@ using ToldPartition = ElectLeadersResponse::PartitionResult;
 
 constexpr std::int8_t kUnclean = 1;  // the last type
 
-ToldPartition elect(const TopicImage* topic, std::int32_t index, bool known_type) {
+ToldPartition elect(const TopicImage* topic, std::int32_t index, ErrorCode request_error) {
   ToldPartition told;
   told.partition_id = index;
-  if (!known_type) {
-    told.error_code = ErrorCode::kInvalidRequest;
-    told.error_message = "Unknown election type.";
+  if (request_error != ErrorCode::kNone) {
+    told.error_code = request_error;
+    told.error_message = request_error == ErrorCode::kInvalidRequest ? "Unknown election type." : kClusterDenied;
   } else if (topic == nullptr || index < 0 || index >= topic->partition_count) {
     told.error_code = ErrorCode::kUnknownTopicOrPartition;
     told.error_message = "This server does not host this topic-partition.";
@@ -54,12 +55,14 @@ protocol::Result<Answer> answer_elect_leaders(RequestContext& context) {
   std::vector<elect_leaders_api::Told> all;
   const bool known_type = request.election_type >= 0 && request.election_type <= elect_leaders_api::kUnclean;
   if (!known_type) response.error_code = ErrorCode::kInvalidRequest;
+  if (!context.client.permissions.authorize(AclOperation::kAlter, kClusterResource))
+    response.error_code = ErrorCode::kClusterAuthorizationFailed;
   if (request.topic_partitions) {
     const auto image = context.node.metadata.image();
     for (const auto& asked : *request.topic_partitions) {
       const TopicImage* const topic = image->find(asked.topic);
       all.push_back({asked.topic, mapped(context.arena, asked.partitions, [&](std::int32_t index) {
-                       return elect_leaders_api::elect(topic, index, known_type);
+                       return elect_leaders_api::elect(topic, index, response.error_code);
                      })});
     }
     if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);

@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/mapped.h"
 #include "broker/api/node.h"
 #include "protocol/messages/45_alter_partition_reassignments.h"
@@ -43,6 +44,19 @@ ToldPartition reassign(const TopicImage* topic, const AskedPartition& asked, std
   return told;
 }
 
+AlterPartitionReassignmentsResponse denied(const AlterPartitionReassignmentsRequest& request, protocol::Arena& arena) {
+  AlterPartitionReassignmentsResponse response;
+  response.error_code = ErrorCode::kClusterAuthorizationFailed;
+  response.error_message = kClusterDenied;
+  const auto failed = [&](const AskedPartition& partition) {
+    return ToldPartition{partition.partition_index, response.error_code, kClusterDenied};
+  };
+  response.responses = mapped(arena, request.topics, [&](const auto& topic) {
+    return Told{topic.name, mapped(arena, topic.partitions, failed)};
+  });
+  return response;
+}
+
 }  // namespace alter_partition_reassignments_api
 }  // namespace
 
@@ -50,6 +64,8 @@ protocol::Result<Answer> answer_alter_partition_reassignments(RequestContext& co
   AlterPartitionReassignmentsRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+  if (!context.client.permissions.authorize(AclOperation::kAlter, kClusterResource))
+    return Answer(make_reply(context.head, alter_partition_reassignments_api::denied(request, context.arena)));
   const auto image = context.node.metadata.image();
   std::vector<alter_partition_reassignments_api::Told> all;
   for (const auto& asked : request.topics) {

@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "broker/api/denials.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
 
 namespace braid::broker {
@@ -14,6 +15,11 @@ protocol::Result<Answer> answer_list_partition_reassignments(RequestContext& con
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   protocol::ListPartitionReassignmentsResponse response;
+  if (!context.client.permissions.authorize(AclOperation::kDescribe, kClusterResource)) {
+    response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
+    response.error_message = kClusterDenied;
+    return Answer(make_reply(context.head, response));
+  }
   response.error_message = std::nullopt;
   return Answer(make_reply(context.head, response));
 }

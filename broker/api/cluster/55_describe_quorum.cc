@@ -7,6 +7,7 @@
 
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
 #include "broker/metadata/metadata_topic.h"
@@ -56,6 +57,11 @@ class Quorum {
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeQuorumRequest>> request) {
   const Quorum quorum(node);
   DescribeQuorumResponse response;
+  if (!request->client.permissions.authorize(AclOperation::kDescribe, kClusterResource)) {
+    response.error_code = ErrorCode::kClusterAuthorizationFailed;
+    response.error_message = kClusterDenied;
+    co_return request->reply(response);
+  }
   std::vector<DescribeQuorumResponse::TopicData> topics;
   for (const auto& asked : request->message.topics) {
     topics.push_back({asked.topic_name, mapped(request->arena, asked.partitions, [&](const auto& partition) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/request.h"
 #include "broker/config/excerpt.h"
 #include "protocol/messages/57_update_features.h"
@@ -42,6 +43,11 @@ protocol::Result<Answer> answer_update_features(RequestContext& context) {
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   UpdateFeaturesResponse response;
+  if (!context.client.permissions.authorize(AclOperation::kAlter, kClusterResource)) {
+    response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
+    response.error_message = kClusterDenied;
+    return Answer(make_reply(context.head, response));
+  }
   response.error_message = std::nullopt;
   std::vector<UpdateFeaturesResponse::UpdatableFeatureResult> results;
   for (const Update& update : request.feature_updates) {

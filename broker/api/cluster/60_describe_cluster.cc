@@ -3,10 +3,9 @@
 // - There is one broker, which is the controller; its address is that of the listener that the client came by.
 // - 1 the kind of endpoint that is wanted: brokers, or controllers, which have no listener here:
 //   MISMATCHED_ENDPOINT_TYPE; another kind: UNSUPPORTED_ENDPOINT_TYPE. 2 fenced brokers too: there are none.
-// - Authorised operations, when asked for: all of them, as there are no access rules.
+// - Authorised operations, when asked for: none without Describe on the cluster.
 #include "broker/api/handlers.h"
 
-#include "broker/api/authorized_operations.h"
 #include "broker/api/node.h"
 #include "protocol/messages/60_describe_cluster.h"
 
@@ -43,7 +42,10 @@ protocol::Result<Answer> answer_describe_cluster(RequestContext& context) {
   response.brokers = {&broker, 1};
   response.cluster_id = facts.cluster_id;
   response.controller_id = broker.broker_id;
-  if (request.include_cluster_authorized_operations) response.cluster_authorized_operations = kClusterOperations;
+  const Permissions& permissions = context.client.permissions;
+  if (request.include_cluster_authorized_operations)
+    response.cluster_authorized_operations =
+        permissions.allows(AclOperation::kDescribe, kClusterResource) ? permissions.operations(kClusterResource) : 0;
   return Answer(make_reply(context.head, response));
 }
 

@@ -1,7 +1,7 @@
 // DescribeCluster through dispatch.
 #include <gtest/gtest.h>
 
-#include "broker/api/authorized_operations.h"
+#include "broker/testing/authorized_operations.h"
 #include "broker/testing/test_node.h"
 #include "protocol/messages/03_metadata.h"
 #include "protocol/messages/60_describe_cluster.h"

@@ -22,6 +22,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/configs/config_access.h"
 #include "broker/api/configs/config_lines.h"
 #include "broker/api/configs/describe_configs_encoder.h"
 #include "broker/api/configs/logger_configs.h"
@@ -46,12 +47,13 @@ class Describer {
   Describer(const Node& node, DescribeConfigsEncoder& encoder)
       : node_id_(node.facts.node_id), image_(node.metadata.image()), encoder_(encoder) {}
 
-  void describe(const Asked& resource) {
+  void describe(const Asked& resource, const Permissions& permissions) {
     DescribeConfigsEncoder::ResourceResult result;
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
     const auto type = static_cast<ConfigResource>(resource.resource_type);
-    auto error = resource_objection(type, resource.resource_name, node_id_);
+    auto error = config_denial(permissions, AclOperation::kDescribeConfigs, type, resource.resource_name);
+    if (!error) error = resource_objection(type, resource.resource_name, node_id_);
     if (!error && image_->own_configs(type, resource.resource_name) == nullptr)
       error = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
     if (error) {
@@ -108,7 +110,7 @@ protocol::Result<Answer> answer_describe_configs(RequestContext& context) {
   DescribeConfigsEncoder encoder(context.head, request);
   describe_configs_api::Describer describer(context.node, encoder);
   for (const auto& resource : request.resources) {
-    describer.describe(resource);
+    describer.describe(resource, context.client.permissions);
     if (encoder.too_large()) return make_error_code(protocol::Errc::too_large);
   }
   return Answer(std::move(encoder).finish());

@@ -66,6 +66,10 @@ protocol::Result<Answer> answer_list_config_resources(RequestContext& context) {
   const auto image = context.node.metadata.image();
   const std::string node_id = std::to_string(context.node.facts.node_id);
   ListConfigResourcesResponse response;
+  if (!context.client.permissions.authorize(AclOperation::kDescribeConfigs, kClusterResource)) {
+    response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
+    return Answer(make_reply(context.head, response));
+  }
   std::vector<list_config_resources_api::Told> all;
   for (const std::int8_t type : list_config_resources_api::wanted_types(request, context.version())) {
     if (std::ranges::find(list_config_resources_api::kAllTypes, type) == list_config_resources_api::kAllTypes.end())

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/configs/config_access.h"
 #include "broker/api/node.h"
 #include "broker/metadata/config_change.h"
 #include "broker/runtime/together.h"
@@ -30,6 +31,8 @@ boost::asio::awaitable<void> alter_configs_run(Node& node, std::unique_ptr<KeptR
   std::vector<ConfigObjection> outcomes(wishes.size());
   std::vector<std::size_t> possible;
   for (std::size_t i = 0; i < wishes.size(); ++i) {
+    if (!objections[i])
+      objections[i] = config_change_denial(request->client.permissions, *node.metadata.image(), wishes[i]);
     if (objections[i]) {
       outcomes[i] = *std::move(objections[i]);
     } else {

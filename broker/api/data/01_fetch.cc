@@ -75,8 +75,7 @@ ChosenSession without_session(bool by_id) {
           std::allocate_shared<FetchSession>(protocol::RecyclingAllocator<FetchSession>(), kNoSession, by_id), true};
 }
 
-ChosenSession go_on(const FetchRequest& request, FetchSessions& sessions, bool by_id) {
-  auto session = sessions.find(request.session_id);
+ChosenSession go_on(const FetchRequest& request, std::shared_ptr<FetchSession> session, bool by_id) {
   if (session == nullptr) return {ErrorCode::kFetchSessionIdNotFound, nullptr, true};
   if (session->busy || session->next_epoch() != request.session_epoch)
     return {ErrorCode::kInvalidFetchSessionEpoch, nullptr, true};
@@ -85,16 +84,20 @@ ChosenSession go_on(const FetchRequest& request, FetchSessions& sessions, bool b
   return {ErrorCode::kNone, std::move(session), false};
 }
 
-ChosenSession choose_session(const FetchRequest& request, std::int16_t version, FetchSessions& sessions,
+ChosenSession choose_session(const FetchRequest& request, const FetchClient& client, FetchSessions& sessions,
                              protocol::Instant now) {
+  const std::int16_t version = client.head.version;
   const bool by_id = version >= kTopicIdsFrom;
   if (version < kSessionsFrom) return without_session(by_id);
+  auto existing = sessions.find(request.session_id);
+  if (existing != nullptr && existing->principal != client.facts.principal) existing = nullptr;
   if (request.session_epoch != kFirstEpoch && request.session_epoch != kLastEpoch)
-    return go_on(request, sessions, by_id);
-  if (request.session_id != kNoSession) sessions.remove(request.session_id);
+    return go_on(request, std::move(existing), by_id);
+  if (existing != nullptr) sessions.remove(request.session_id);
   if (request.session_epoch == kLastEpoch) return without_session(by_id);
   auto session = sessions.create(by_id, now);
   if (session == nullptr) return without_session(by_id);
+  session->principal = client.facts.principal;
   return {ErrorCode::kNone, std::move(session), true};
 }
 
@@ -110,7 +113,8 @@ FetchLimits limits_of(const FetchRequest& request, const Config& config) {
 /// On the lane; keeps nothing of the request.
 void fetch(Node& node, FetchClient client, const FetchRequest& request) {
   const protocol::Instant now = node.clock.now();
-  ChosenSession chosen = choose_session(request, client.head.version, node.fetch_sessions, now);
+  client.is_replica = request.replica_id.value >= 0 || request.replica_state.replica_id.value >= 0;
+  ChosenSession chosen = choose_session(request, client, node.fetch_sessions, now);
   if (chosen.error != ErrorCode::kNone) {
     FetchResponse response;
     response.error_code = chosen.error;
@@ -132,13 +136,16 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     FetchRequest request;
     protocol::Reader in(context.body);
     TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-    fetch(node, {context.head, context.promise(), node.facts.address_for(context.client.listener)}, request);
+    fetch(node,
+          {context.head, context.promise(), node.facts.address_for(context.client.listener), context.client,
+           context.client_id},
+          request);
     return Answer(Later{});
   }
   TRY(std::shared_ptr<KeptRequest<FetchRequest>> kept, keep<FetchRequest>(context));
   node.shard.lane().run([&node, kept] {
     const AdvertisedAddress& address = node.facts.address_for(kept->client.listener);
-    fetch(node, {kept->head, std::move(kept->promise), address}, kept->message);
+    fetch(node, {kept->head, std::move(kept->promise), address, kept->client, kept->client_id}, kept->message);
   });
   return Answer(Later{});
 }

@@ -133,8 +133,14 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
   std::vector<ListOffsetsResponse::ListOffsetsTopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const named = image->find_stored(topics[i].name);
+    const bool authorized =
+        request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].name));
     for (const Asked& asked : topics[i].partitions) {
-      if (twice.contains({topics[i].name, asked.partition_index})) {
+      if (!authorized) {
+        Told& denied = told[i].emplace_back();
+        denied.partition_index = asked.partition_index;
+        denied.error_code = ErrorCode::kTopicAuthorizationFailed;
+      } else if (twice.contains({topics[i].name, asked.partition_index})) {
         if (seen.erase({topics[i].name, asked.partition_index}) == 0) continue;  // it has its answer
         Told& bad = told[i].emplace_back();
         bad.partition_index = asked.partition_index;

@@ -100,7 +100,13 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
   LogPosition last{0};
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);
+    const bool authorized =
+        request->client.permissions.authorize(AclOperation::kDelete, topic_resource(topics[i].name));
     for (const Asked& asked : topics[i].partitions) {
+      if (!authorized) {
+        told[i].push_back({asked.partition_index, kNoLowWatermark, ErrorCode::kTopicAuthorizationFailed});
+        continue;
+      }
       const Cut begun = co_await cut(node, topic, asked);
       told[i].push_back(begun.told);
       last = std::max(last, begun.position);

@@ -21,6 +21,18 @@ using protocol::ErrorCode;
 using protocol::InitProducerIdRequest;
 using protocol::InitProducerIdResponse;
 
+/// An idempotent producer needs IdempotentWrite on the cluster, or Write on any topic.
+ErrorCode authorize_producer(const Permissions& permissions, const InitProducerIdRequest& request) {
+  if (request.transactional_id) {
+    const bool allowed =
+        permissions.authorize(AclOperation::kWrite, transactional_id_resource(*request.transactional_id));
+    return allowed ? ErrorCode::kNone : ErrorCode::kTransactionalIdAuthorizationFailed;
+  }
+  const bool allowed = permissions.allows_any(AclOperation::kWrite, ResourceType::kTopic) ||
+                       permissions.authorize(AclOperation::kIdempotentWrite, kClusterResource);
+  return allowed ? ErrorCode::kNone : ErrorCode::kClusterAuthorizationFailed;
+}
+
 /// kNone: it gets an id.
 ErrorCode objection_to(const InitProducerIdRequest& request) {
   if (request.transactional_id)
@@ -33,7 +45,8 @@ ErrorCode objection_to(const InitProducerIdRequest& request) {
 
 boost::asio::awaitable<void> give_id(Node& node, std::unique_ptr<KeptRequest<InitProducerIdRequest>> request) {
   InitProducerIdResponse response;
-  response.error_code = objection_to(request->message);
+  response.error_code = authorize_producer(request->client.permissions, request->message);
+  if (response.error_code == ErrorCode::kNone) response.error_code = objection_to(request->message);
   if (response.error_code == ErrorCode::kTransactionalIdAuthorizationFailed) warn_unsupported("transactions", *request);
   if (response.error_code != ErrorCode::kNone) {
     response.producer_epoch = -1;

@@ -55,7 +55,12 @@ boost::asio::awaitable<void> find_epochs(Node& node,
   std::vector<OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find_stored(topics[i].topic);
-    for (const Asked& asked : topics[i].partitions) told[i].push_back(look_up(node.shard, topic, asked));
+    const bool authorized =
+        request->client.permissions.allows(AclOperation::kClusterAction, kClusterResource) ||
+        request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].topic));
+    for (const Asked& asked : topics[i].partitions)
+      told[i].push_back(authorized ? look_up(node.shard, topic, asked)
+                                   : Told{ErrorCode::kTopicAuthorizationFailed, asked.partition});
     answers.push_back({topics[i].topic, told[i]});
   }
   OffsetForLeaderEpochResponse response;

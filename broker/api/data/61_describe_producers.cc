@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "protocol/messages/61_describe_producers.h"
 
@@ -52,8 +53,10 @@ boost::asio::awaitable<void> describe_all(Node& node, std::unique_ptr<KeptReques
   std::vector<DescribeProducersResponse::TopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find_stored(topics[i].name);
+    const bool authorized = request->client.permissions.authorize(AclOperation::kRead, topic_resource(topics[i].name));
     for (const std::int32_t index : topics[i].partition_indexes)
-      told[i].push_back(describe(node, topic, index, request->arena));
+      told[i].push_back(authorized ? describe(node, topic, index, request->arena)
+                                   : Told{index, protocol::ErrorCode::kTopicAuthorizationFailed, kTopicDenied, {}});
     answers.push_back({topics[i].name, told[i]});
   }
   DescribeProducersResponse response;

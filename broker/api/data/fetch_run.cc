@@ -32,6 +32,8 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       head_(client.head),
       promise_(std::move(client.promise)),
       address_(client.address),
+      permissions_(client.facts.permissions),
+      is_replica_(client.is_replica),
       session_(std::move(session)),
       complete_(complete),
       limits_(limits),
@@ -71,9 +73,25 @@ void FetchRun::resolve(FetchedPartition& partition) const {
     partition.attach(*found);
 }
 
+// Every look is authorized, so a revoked ACL also stops a session that is already open. A view has its own ACLs.
+bool FetchRun::authorize(FetchedPartition& fetched) const {
+  if (permissions_.unrestricted()) return true;
+  if (is_replica_) return permissions_.authorize(AclOperation::kClusterAction, kClusterResource);
+  if (!session_->by_id()) return permissions_.authorize(AclOperation::kRead, topic_resource(fetched.key().name));
+  const auto image = node_.metadata.image();
+  const TopicImage* const topic = image->find(fetched.key().topic);
+  if (topic == nullptr) fetched.detach();  // it is reported as unknown, even while its partitions are being removed
+  return topic == nullptr || permissions_.authorize(AclOperation::kRead, topic_resource(topic->name));
+}
+
 FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   Found found;
   found.of = &of;
+  if (!authorize(of)) {
+    of.detach();
+    found.error = ErrorCode::kTopicAuthorizationFailed;
+    return found;
+  }
   resolve(of);
   Partition* const partition = of.partition();
   if (partition == nullptr) {

@@ -29,6 +29,9 @@ struct FetchClient {
   ReplyHead head;
   ReplyPromise promise;
   const AdvertisedAddress& address;  // by which it reaches this broker
+  const ClientFacts& facts;          // borrowed until the FetchRun is constructed
+  std::string_view client_id;        // likewise
+  bool is_replica = false;
 };
 
 /// One Fetch on its way: looks at its session's news, reads, and answers; or waits for more, and looks again. On the
@@ -63,6 +66,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
 
   void look();
   void resolve(FetchedPartition& partition) const;
+  bool authorize(FetchedPartition& fetched) const;
   Found look_at(FetchedPartition& partition);
   protocol::ErrorCode check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const;
   /// Takes what there is of the memory for fetches; false: nothing.
@@ -88,6 +92,8 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   const ReplyHead head_;
   ReplyPromise promise_;
   const AdvertisedAddress& address_;
+  const Permissions permissions_;
+  const bool is_replica_;
   const std::shared_ptr<FetchSession> session_;
   const bool complete_;
   const FetchLimits limits_;

@@ -103,6 +103,7 @@ ProduceRun::ProduceRun(const RequestContext& context, const ProduceRequest& requ
       head_(context.head),
       promise_(context.promise()),
       from_admin_(context.client_id == "__admin_client"),
+      permissions_(&context.client.permissions),
       image_(context.node.metadata.image()),
       request_(&request),
       body_(context.body),
@@ -115,6 +116,7 @@ ProduceRun::ProduceRun(Node& node, std::unique_ptr<KeptRequest<ProduceRequest>> 
       promise_(std::move(kept->promise)),
       kept_(std::move(kept)),
       from_admin_(kept_->client_id == "__admin_client"),
+      permissions_(&kept_->client.permissions),
       image_(node.metadata.image()),
       request_(&kept_->message),
       body_(kept_->body),
@@ -142,7 +144,7 @@ protocol::Result<void> ProduceRun::keep(const RequestContext& context) {
 
 void ProduceRun::check(LoopTools& tools) {
   find_parts();
-  if (lacks_transactional_id()) {
+  if (is_unauthorized_transaction()) {
     refuse_all(ErrorCode::kTransactionalIdAuthorizationFailed);
     return;
   }
@@ -167,7 +169,12 @@ void ProduceRun::find_topic(std::uint32_t topic, std::span<ProducePart> parts) {
   const ProduceRequest::TopicProduceData& asked = request_->topic_data[topic];
   const bool by_id = head_.version >= kProduceTopicIdsFrom;
   const TopicImage* image = by_id ? image_->find(asked.topic_id) : image_->find(asked.name);
-  const ErrorCode unknown = by_id ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+  ErrorCode error = by_id ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+  const std::string_view name = image != nullptr ? image->name : asked.name;
+  if ((image != nullptr || !by_id) && !permissions_->authorize(AclOperation::kWrite, topic_resource(name))) {
+    image = nullptr;
+    error = ErrorCode::kTopicAuthorizationFailed;
+  }
   for (std::uint32_t i = 0; i < parts.size(); ++i) {
     ProducePart& part = parts[i];
     part.topic = topic;
@@ -176,16 +183,18 @@ void ProduceRun::find_topic(std::uint32_t topic, std::span<ProducePart> parts) {
     const auto& data = asked.partition_data[i];
     if (data.records) part.batch = within(body_, *data.records);
     if (image == nullptr) {
-      part.refuse(unknown);
+      part.refuse(error);
     } else if (data.index < 0 || data.index >= image->partition_count) {
       part.refuse(ErrorCode::kUnknownTopicOrPartition);
     }
   }
 }
 
-bool ProduceRun::lacks_transactional_id() const {
-  return !request_->transactional_id &&
-         std::ranges::any_of(parts_, [](const ProducePart& part) { return is_transactional(part.batch); });
+// The batch headers decide whether the request is transactional, whatever its transactional id says.
+bool ProduceRun::is_unauthorized_transaction() const {
+  if (std::ranges::none_of(parts_, [](const ProducePart& part) { return is_transactional(part.batch); })) return false;
+  const auto& id = request_->transactional_id;
+  return !id || !permissions_->authorize(AclOperation::kWrite, transactional_id_resource(*id));
 }
 
 void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {

@@ -61,7 +61,7 @@ class ProduceRun {
  private:
   void find_parts();
   void find_topic(std::uint32_t topic, std::span<ProducePart> parts);
-  bool lacks_transactional_id() const;
+  bool is_unauthorized_transaction() const;
   void check_part(ProducePart& part, LoopTools& tools);
   void recompress(ProducePart& part, const TopicSettings& settings, LoopTools& tools);
   void list_record_errors(ProducePart& part, const protocol::RecordErrors& errors);
@@ -78,6 +78,7 @@ class ProduceRun {
   ReplyPromise promise_;
   std::unique_ptr<KeptRequest<protocol::ProduceRequest>> kept_;
   bool from_admin_ = false;
+  const Permissions* permissions_;  // valid until check() returns
   std::shared_ptr<const MetadataImage> image_;
   const protocol::ProduceRequest* request_;
   protocol::MutableBytes body_;

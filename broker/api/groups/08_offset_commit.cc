@@ -20,6 +20,7 @@
 #include "broker/api/groups/group_request.h"
 #include "broker/api/held_reply.h"
 #include "broker/api/later.h"
+#include "broker/api/mapped.h"
 #include "protocol/messages/08_offset_commit.h"
 
 namespace braid::broker {
@@ -45,18 +46,24 @@ struct Sorted {
 };
 
 Sorted sort(const OffsetCommitRequest& request, std::int16_t version, const MetadataImage& image,
-            protocol::Arena& arena, std::span<ToldTopic> told) {
+            const Permissions& permissions, protocol::Arena& arena, std::span<ToldTopic> told) {
   Sorted sorted;
   for (std::size_t i = 0; i < told.size(); ++i) {
     const auto& asked = request.topics[i];
     const bool by_id = version >= kTopicIdsFrom;
     const TopicImage* const topic = by_id ? image.find(asked.topic_id) : image.find(asked.name);
+    const bool by_unknown_id = by_id && topic == nullptr;
+    const std::string_view name = topic != nullptr ? topic->name : asked.name;
+    const bool denied = !by_unknown_id && !permissions.authorize(AclOperation::kRead, topic_resource(name));
     const auto partitions = arena.array<ToldPartition>(asked.partitions.size());
     for (std::size_t place = 0; place < partitions.size(); ++place) {
       const auto& partition = asked.partitions[place];
       partitions[place].partition_index = partition.partition_index;
-      if (topic == nullptr || partition.partition_index < 0 || partition.partition_index >= topic->partition_count) {
-        const bool by_unknown_id = by_id && topic == nullptr;
+      if (denied) {
+        partitions[place].error_code = ErrorCode::kTopicAuthorizationFailed;
+        sorted.refused = true;
+      } else if (topic == nullptr || partition.partition_index < 0 ||
+                 partition.partition_index >= topic->partition_count) {
         partitions[place].error_code = by_unknown_id ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
         sorted.refused = true;
       } else {
@@ -95,10 +102,10 @@ constexpr HeldReply::Instead kInstead{when_lost, when_late};
 
 /// Nothing of the request is used afterwards.
 void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead& head, ReplyPromise promise,
-            const OffsetCommitRequest& asked, protocol::Arena& arena) {
+            const OffsetCommitRequest& asked, const Permissions& permissions, protocol::Arena& arena) {
   const auto image = node.metadata.image();
   const auto topics = arena.array<ToldTopic>(asked.topics.size());
-  Sorted sorted = sort(asked, head.version, *image, arena, topics);
+  Sorted sorted = sort(asked, head.version, *image, permissions, arena, topics);
   if (arena.exhausted()) return promise.complete(Refusal{std::string(kRequestTooLarge)});
   OffsetCommitResponse response;
   const auto reply = [&] {
@@ -124,11 +131,25 @@ void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead&
   access.log->await_durable(held);
 }
 
+OffsetCommitResponse group_denied(const OffsetCommitRequest& request, protocol::Arena& arena) {
+  const auto denied = [](const auto& partition) {
+    return ToldPartition{partition.partition_index, ErrorCode::kGroupAuthorizationFailed};
+  };
+  OffsetCommitResponse response;
+  response.topics = mapped(arena, request.topics, [&](const auto& topic) {
+    return ToldTopic{topic.name, topic.topic_id, mapped(arena, topic.partitions, denied)};
+  });
+  return response;
+}
+
 /// A copy of the request waits until its group's log can take a question.
 boost::asio::awaitable<void> commit_later(Node& node, std::unique_ptr<KeptRequest<OffsetCommitRequest>> request) {
+  if (!request->client.permissions.authorize(AclOperation::kRead, group_resource(request->message.group_id)))
+    co_return request->reply(group_denied(request->message, request->arena));
   const GroupCoordinator::Access access =
       co_await node.groups.access(request->message.group_id, node.groups.deadline());
-  commit(node, access, request->head, std::move(request->promise), request->message, request->arena);
+  commit(node, access, request->head, std::move(request->promise), request->message, request->client.permissions,
+         request->arena);
 }
 
 }  // namespace offset_commit_api
@@ -141,8 +162,10 @@ protocol::Result<Answer> answer_offset_commit(RequestContext& context) {
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const auto access = context.node.groups.access_now(request.group_id);
-  if (!access) return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
-  offset_commit_api::commit(context.node, *access, context.head, context.promise(), request, context.arena);
+  if (!access || !context.client.permissions.allows(AclOperation::kRead, group_resource(request.group_id)))
+    return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
+  offset_commit_api::commit(context.node, *access, context.head, context.promise(), request, context.client.permissions,
+                            context.arena);
   return Answer(Later{});
 }
 

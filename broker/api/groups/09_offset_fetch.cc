@@ -73,8 +73,8 @@ std::vector<AskedGroup> groups_of(const OffsetFetchRequest& request, std::int16_
 /// Builds what is told of one group; its memory is the arena's.
 class GroupOffsets {
  public:
-  GroupOffsets(const MetadataImage& image, std::int16_t version, protocol::Arena& arena)
-      : image_(image), by_id_(version >= kTopicIdsFrom), arena_(arena) {}
+  GroupOffsets(const MetadataImage& image, const Permissions& permissions, std::int16_t version, protocol::Arena& arena)
+      : image_(image), permissions_(permissions), by_id_(version >= kTopicIdsFrom), arena_(arena) {}
 
   /// Every partition that was asked, with the same error.
   std::span<const ToldTopic> failed(const std::vector<AskedTopic>& asked, ErrorCode error) {
@@ -92,12 +92,16 @@ class GroupOffsets {
         told[i] = unknown(asked[i], ErrorCode::kUnknownTopicId);
         continue;
       }
+      const std::string_view name = by_id_ ? std::string_view(topic->name) : asked[i].name;
+      if (!permissions_.authorize(AclOperation::kDescribe, topic_resource(name))) {
+        told[i] = unknown(asked[i], ErrorCode::kTopicAuthorizationFailed);
+        continue;
+      }
       told[i].name = asked[i].name;
       told[i].topic_id = asked[i].id;
       const auto partitions = arena_.array<ToldPartition>(asked[i].partitions.size());
       for (std::size_t place = 0; place < partitions.size(); ++place) {
         const std::int32_t index = asked[i].partitions[place];
-        const std::string_view name = by_id_ ? std::string_view(topic->name) : asked[i].name;
         partitions[place] = told_of(index, durable.find_offset(group, name, index));
       }
       told[i].partitions = partitions;
@@ -111,6 +115,7 @@ class GroupOffsets {
     const auto told = arena_.array<ToldTopic>(known->offsets.size());
     std::size_t count = 0;
     for (const auto& [name, committed] : known->offsets) {
+      if (!permissions_.allows(AclOperation::kDescribe, topic_resource(name))) continue;
       const TopicImage* const topic = image_.find(name);
       if (by_id_ && topic == nullptr) continue;  // it has no id to be named by
       if (count == told.size()) break;           // the arena is exhausted, and the answer fails
@@ -150,6 +155,7 @@ class GroupOffsets {
   }
 
   const MetadataImage& image_;
+  const Permissions& permissions_;
   const bool by_id_;
   protocol::Arena& arena_;
 };
@@ -178,9 +184,12 @@ boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<Offse
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (request->arena.exhausted()) co_return request->refuse_as_too_large();
     told[i].group_id = asked[i].id;
-    const GroupCoordinator::Access access = co_await node.groups.access(asked[i].id, deadline);
+    GroupCoordinator::Access access;
+    access.error = ErrorCode::kGroupAuthorizationFailed;
+    if (request->client.permissions.authorize(AclOperation::kDescribe, group_resource(asked[i].id)))
+      access = co_await node.groups.access(asked[i].id, deadline);
     const auto image = node.metadata.image();
-    GroupOffsets offsets(*image, version, request->arena);
+    GroupOffsets offsets(*image, request->client.permissions, version, request->arena);
     ErrorCode error = access.error;
     if (access.log != nullptr) {
       const DurableGroups& known = access.log->machine().durable();

@@ -8,10 +8,12 @@
 #include "broker/api/handlers.h"
 
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/unsupported.h"
 #include "broker/coordinator/groups/group_coordinator.h"
@@ -50,6 +52,14 @@ Told here(const Node& node, const ClientFacts& client) {
   return told;
 }
 
+std::optional<Told> denial(const Permissions& permissions, std::int8_t key_type, std::string_view key) {
+  if (key_type == kGroupKey && !permissions.authorize(AclOperation::kDescribe, group_resource(key)))
+    return refused(ErrorCode::kGroupAuthorizationFailed, kGroupDenied);
+  if (key_type == kTransactionKey && !permissions.authorize(AclOperation::kDescribe, transactional_id_resource(key)))
+    return refused(ErrorCode::kTransactionalIdAuthorizationFailed, kTransactionalIdDenied);
+  return std::nullopt;
+}
+
 boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCoordinatorRequest>> request) {
   const FindCoordinatorRequest& asked = request->message;
   Told told;
@@ -67,11 +77,12 @@ boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCo
   std::vector<Told> all;
   if (request->head.version >= kSeveralKeysFrom) {
     for (const std::string_view key : asked.coordinator_keys) {
-      told.key = key;
-      all.push_back(told);
+      all.push_back(denial(request->client.permissions, asked.key_type, key).value_or(told));
+      all.back().key = key;
     }
     response.coordinators = all;
   } else {
+    told = denial(request->client.permissions, asked.key_type, asked.key).value_or(told);
     response.error_code = told.error_code;
     response.error_message = told.error_code == ErrorCode::kNone ? "NONE" : told.error_message;  // as Kafka has it
     response.node_id = told.node_id;

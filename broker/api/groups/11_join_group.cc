@@ -104,6 +104,8 @@ void ask(Node& node, GroupLog& log, const KeptRequest<JoinGroupRequest>& request
 
 boost::asio::awaitable<void> join(Node& node, std::unique_ptr<KeptRequest<JoinGroupRequest>> request) {
   const JoinGroupRequest& asked = request->message;
+  if (!request->client.permissions.authorize(AclOperation::kRead, group_resource(asked.group_id)))
+    co_return request->promise.complete(reply_of(request->head, refused("", ErrorCode::kGroupAuthorizationFailed)));
   if (asked.group_id.empty())
     co_return request->promise.complete(reply_of(request->head, refused(asked.member_id, ErrorCode::kInvalidGroupId)));
   const GroupCoordinator::Access access = co_await node.groups.access(asked.group_id, node.groups.deadline());

@@ -25,6 +25,9 @@ using protocol::HeartbeatResponse;
 boost::asio::awaitable<void> beat(Node& node, std::unique_ptr<KeptRequest<HeartbeatRequest>> request) {
   const HeartbeatRequest& asked = request->message;
   HeartbeatResponse response;
+  response.error_code = ErrorCode::kGroupAuthorizationFailed;
+  if (!request->client.permissions.authorize(AclOperation::kRead, group_resource(asked.group_id)))
+    co_return request->reply(response);
   response.error_code = ErrorCode::kInvalidGroupId;
   if (asked.group_id.empty()) co_return request->reply(response);
   const GroupCoordinator::Access access = co_await node.groups.access(asked.group_id, node.groups.deadline());

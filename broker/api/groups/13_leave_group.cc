@@ -32,6 +32,9 @@ std::vector<Leaver> leavers_of(const LeaveGroupRequest& asked, std::int16_t vers
 boost::asio::awaitable<void> leave(Node& node, std::unique_ptr<KeptRequest<LeaveGroupRequest>> request) {
   const LeaveGroupRequest& asked = request->message;
   LeaveGroupResponse response;
+  response.error_code = ErrorCode::kGroupAuthorizationFailed;
+  if (!request->client.permissions.authorize(AclOperation::kRead, group_resource(asked.group_id)))
+    co_return request->reply(response);
   response.error_code = ErrorCode::kInvalidGroupId;
   if (asked.group_id.empty()) co_return request->reply(response);
   const protocol::Instant deadline = node.groups.deadline();

@@ -25,9 +25,11 @@ namespace sync_group_api {
 constexpr std::int16_t kProtocolFrom = 5;
 
 /// Before the coordinator is asked.
-ErrorCode objection(const SyncGroupRequest& asked, std::int16_t version) {
+ErrorCode objection(const SyncGroupRequest& asked, std::int16_t version, const Permissions& permissions) {
   const bool named = asked.protocol_type.has_value() && asked.protocol_name.has_value();
   if (version >= kProtocolFrom && !named) return ErrorCode::kInconsistentGroupProtocol;
+  if (!permissions.authorize(AclOperation::kRead, group_resource(asked.group_id)))
+    return ErrorCode::kGroupAuthorizationFailed;
   return asked.group_id.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
 }
 
@@ -46,7 +48,7 @@ void ask(Node& node, GroupLog& log, const SyncGroupRequest& asked, Ticket ticket
 boost::asio::awaitable<void> sync(Node& node, std::unique_ptr<KeptRequest<SyncGroupRequest>> request) {
   const SyncGroupRequest& asked = request->message;
   SyncGroupResponse response;
-  response.error_code = objection(asked, request->head.version);
+  response.error_code = objection(asked, request->head.version, request->client.permissions);
   if (response.error_code != ErrorCode::kNone) co_return request->reply(response);
   const GroupCoordinator::Access access = co_await node.groups.access(asked.group_id, node.groups.deadline());
   response.error_code = access.error;

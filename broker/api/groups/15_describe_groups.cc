@@ -3,7 +3,7 @@
 // - Each group for itself. One that nobody knows is Dead without an error, from 6 on with GROUP_ID_NOT_FOUND and a
 //   message (KIP-1043). The chosen protocol and what members said about it are told of a stable group only; what they
 //   were assigned until they get something else.
-// - 3 authorised operations, where there is no error: all of them as there are no access rules; 4 instance ids.
+// - 3 authorised operations, where there is no error; 4 instance ids.
 #include "broker/api/handlers.h"
 
 #include <deque>
@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/authorized_operations.h"
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
@@ -71,6 +70,8 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
   for (const std::string_view id : asked.groups) {
     Told& told = all.emplace_back();
     told.group_id = id;
+    told.error_code = ErrorCode::kGroupAuthorizationFailed;
+    if (!request->client.permissions.authorize(AclOperation::kDescribe, group_resource(id))) continue;
     const GroupCoordinator::Access access = co_await node.groups.access(id, deadline);
     told.error_code = access.error;
     if (access.log == nullptr) continue;
@@ -85,7 +86,7 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
       told.error_message = request->arena.copy("Group " + excerpt(id) + " not found.");
     }
     if (asked.include_authorized_operations && told.error_code == ErrorCode::kNone)
-      told.authorized_operations = kGroupOperations;
+      told.authorized_operations = request->client.permissions.operations(group_resource(id));
   }
   DescribeGroupsResponse response;
   response.groups = all;

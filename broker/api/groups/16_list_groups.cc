@@ -61,7 +61,10 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGr
   }
   std::vector<ListGroupsResponse::ListedGroup> told;
   std::map<GroupState, bool> wanted;  // the filters may be long, so they are read once per state
+  const bool sees_all = request->client.permissions.allows(AclOperation::kDescribe, kClusterResource);
   for (const ListedGroup& group : listed) {
+    if (!sees_all && !request->client.permissions.allows(AclOperation::kDescribe, group_resource(group.group_id)))
+      continue;
     if (!wanted.contains(group.state))
       wanted[group.state] =
           takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, kType);

@@ -31,6 +31,8 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Dele
     if (!seen.insert(id).second) continue;
     auto& result = results.emplace_back();
     result.group_id = id;
+    result.error_code = ErrorCode::kGroupAuthorizationFailed;
+    if (!request->client.permissions.authorize(AclOperation::kDelete, group_resource(id))) continue;
     const GroupCoordinator::Access access = co_await node.groups.access(id, deadline);
     result.error_code = access.error;
     if (access.log == nullptr) continue;

@@ -32,18 +32,20 @@ struct Sorted {
   bool refused = false;  // a partition that it is not asked about
 };
 
-Sorted sort(const OffsetDeleteRequest& request, const MetadataImage& image, protocol::Arena& arena,
-            std::span<ToldTopic> told) {
+Sorted sort(const OffsetDeleteRequest& request, const MetadataImage& image, const Permissions& permissions,
+            protocol::Arena& arena, std::span<ToldTopic> told) {
   Sorted sorted;
   for (std::size_t i = 0; i < told.size(); ++i) {
     const auto& asked = request.topics[i];
     const TopicImage* const topic = image.find(asked.name);
+    const bool denied = !permissions.authorize(AclOperation::kRead, topic_resource(asked.name));
     const auto partitions = arena.array<ToldPartition>(asked.partitions.size());
     for (std::size_t place = 0; place < partitions.size(); ++place) {
       const std::int32_t index = asked.partitions[place].partition_index;
       partitions[place].partition_index = index;
-      if (topic == nullptr || index < 0 || index >= topic->partition_count) {
-        partitions[place].error_code = ErrorCode::kUnknownTopicOrPartition;
+      if (denied || topic == nullptr || index < 0 || index >= topic->partition_count) {
+        partitions[place].error_code =
+            denied ? ErrorCode::kTopicAuthorizationFailed : ErrorCode::kUnknownTopicOrPartition;
         sorted.refused = true;
       } else {
         sorted.partitions.push_back({asked.name, index});
@@ -58,6 +60,9 @@ Sorted sort(const OffsetDeleteRequest& request, const MetadataImage& image, prot
 boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<OffsetDeleteRequest>> request) {
   const OffsetDeleteRequest& asked = request->message;
   OffsetDeleteResponse response;
+  response.error_code = ErrorCode::kGroupAuthorizationFailed;
+  if (!request->client.permissions.authorize(AclOperation::kDelete, group_resource(asked.group_id)))
+    co_return request->reply(response);
   response.error_code = ErrorCode::kInvalidGroupId;
   if (asked.group_id.empty()) co_return request->reply(response);
   const protocol::Instant deadline = node.groups.deadline();
@@ -66,7 +71,7 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Offs
   if (access.log == nullptr) co_return request->reply(response);
   const auto image = node.metadata.image();
   const auto topics = request->arena.array<ToldTopic>(asked.topics.size());
-  const Sorted sorted = sort(asked, *image, request->arena, topics);
+  const Sorted sorted = sort(asked, *image, request->client.permissions, request->arena, topics);
   GroupOutcome outcome;
   const GroupMachine::DeletedOffsets deleted =
       access.log->machine().delete_offsets(asked.group_id, sorted.partitions, outcome);

@@ -9,8 +9,7 @@
 //   INVALID_TOPIC_EXCEPTION.
 // - There is one broker: it leads every partition and is the controller. Its address is that of the listener that the
 //   client came by.
-// - 8 authorised operations, for topics, known or not, and (8-10) the cluster: all, as there are no access rules. 7
-//   leader epochs.
+// - 8 authorised operations, for topics, known or not, and (8-10) the cluster. 7 leader epochs.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
@@ -20,7 +19,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/authorized_operations.h"
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
@@ -54,6 +52,10 @@ bool names_by_id_too_early(const MetadataRequest& request, std::int16_t version)
          std::ranges::any_of(*request.topics, [](const auto& topic) { return !topic.name || !topic.topic_id.unset(); });
 }
 
+bool wants_auto_creation(const Node& node, const MetadataRequest& request) {
+  return request.allow_auto_topic_creation && node.config.boolean("auto.create.topics.enable");
+}
+
 /// Builds one answer; what it points at lives as long as itself.
 class MetadataAnswer {
  public:
@@ -71,9 +73,12 @@ class MetadataAnswer {
     response.controller_id = self_;
     const std::int16_t version = question_.head.version;
     if (version >= 8 && version <= 10 && question_.request.include_cluster_authorized_operations)
-      response.cluster_authorized_operations = kClusterOperations;
+      response.cluster_authorized_operations = permissions().allows(AclOperation::kDescribe, kClusterResource)
+                                                   ? permissions().operations(kClusterResource)
+                                                   : 0;
     if (asks_for_all(question_.request, version)) {
-      for (const auto& topic : image_->by_name) add(*topic);
+      for (const auto& topic : image_->by_name)
+        if (permissions().allows(AclOperation::kDescribe, topic_resource(topic->name))) add(*topic);
     } else {
       add_asked();
     }
@@ -82,6 +87,23 @@ class MetadataAnswer {
   }
 
  private:
+  const Permissions& permissions() const { return question_.client.permissions; }
+
+  bool authorize(std::string_view name, bool exists) const {
+    if (!permissions().authorize(AclOperation::kDescribe, topic_resource(name))) return false;
+    return exists || !wants_auto_creation(node_, question_.request) ||
+           permissions().allows(AclOperation::kCreate, kClusterResource) ||
+           permissions().authorize(AclOperation::kCreate, topic_resource(name));
+  }
+
+  /// Repeats only what the client sent: it learns neither the id of a name nor the name of an id.
+  void add_denied(const MetadataRequest::Topic& requested) {
+    MetadataResponse::Topic& topic = topics_.emplace_back();
+    topic.name = requested.topic_id.unset() ? requested.name : std::nullopt;
+    topic.topic_id = requested.topic_id;
+    topic.error_code = ErrorCode::kTopicAuthorizationFailed;
+  }
+
   /// Nothing but the error, as Kafka has it.
   Reply refusal() {
     for (const auto& asked : *question_.request.topics) {
@@ -105,7 +127,9 @@ class MetadataAnswer {
       if (!seen.emplace(by_id ? "" : asked.name.value_or(""), asked.topic_id).second) continue;
       const bool by_name = !by_id && asked.name;
       const TopicImage* topic = by_name ? image_->find(*asked.name) : image_->find(asked.topic_id);
-      if (topic != nullptr) {
+      if (by_name ? !authorize(*asked.name, topic != nullptr) : topic != nullptr && !authorize(topic->name, true)) {
+        add_denied(asked);
+      } else if (topic != nullptr) {
         add(*topic);
       } else if (by_name) {
         add_unknown(*asked.name);
@@ -128,7 +152,8 @@ class MetadataAnswer {
     topic.name = name;
     topic.is_internal = is_internal_topic(name);
     topic.error_code = is_topic_name(name) ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kInvalidTopicException;
-    if (question_.request.include_topic_authorized_operations) topic.topic_authorized_operations = kTopicOperations;
+    if (question_.request.include_topic_authorized_operations)
+      topic.topic_authorized_operations = permissions().operations(topic_resource(name));
     topics_.push_back(topic);
   }
 
@@ -137,7 +162,8 @@ class MetadataAnswer {
     topic.name = image.name;
     topic.topic_id = image.id;
     topic.is_internal = is_internal_topic(image.name);
-    if (question_.request.include_topic_authorized_operations) topic.topic_authorized_operations = kTopicOperations;
+    if (question_.request.include_topic_authorized_operations)
+      topic.topic_authorized_operations = permissions().operations(topic_resource(image.name));
     auto& partitions = partitions_.emplace_back(static_cast<std::size_t>(image.partition_count));
     for (std::int32_t i = 0; i < image.partition_count; ++i) {
       MetadataResponse::Partition& partition = partitions[static_cast<std::size_t>(i)];
@@ -159,11 +185,17 @@ class MetadataAnswer {
   std::vector<std::vector<MetadataResponse::Partition>> partitions_;
 };
 
+bool may_auto_create(const Permissions& permissions, std::string_view name) {
+  return permissions.allows(AclOperation::kDescribe, topic_resource(name)) &&
+         (permissions.allows(AclOperation::kCreate, kClusterResource) ||
+          permissions.allows(AclOperation::kCreate, topic_resource(name)));
+}
+
 /// Names that are missing and may be made.
-std::vector<std::string> names_to_make(const Node& node, const MetadataRequest& request, std::int16_t version) {
+std::vector<std::string> names_to_make(const Node& node, const Permissions& permissions, const MetadataRequest& request,
+                                       std::int16_t version) {
   std::vector<std::string> names;
-  if (!request.allow_auto_topic_creation || !node.config.boolean("auto.create.topics.enable") ||
-      asks_for_all(request, version) || names_by_id_too_early(request, version))
+  if (!wants_auto_creation(node, request) || asks_for_all(request, version) || names_by_id_too_early(request, version))
     return names;
   const auto image = node.metadata.image();
   // Topics above the limit stay unknown until the client asks again.
@@ -171,7 +203,7 @@ std::vector<std::string> names_to_make(const Node& node, const MetadataRequest& 
   for (const auto& asked : *request.topics) {
     if (std::ssize(names) == names_max) break;
     if (asked.name && asked.topic_id.unset() && is_topic_name(*asked.name) && !is_internal_topic(*asked.name) &&
-        image->find(*asked.name) == nullptr)
+        image->find(*asked.name) == nullptr && may_auto_create(permissions, *asked.name))
       names.emplace_back(*asked.name);
   }
   return names;
@@ -185,7 +217,8 @@ boost::asio::awaitable<void> make(Node& node, const std::string& name) {
 }
 
 boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptRequest<MetadataRequest>> request) {
-  const std::vector<std::string> names = names_to_make(node, request->message, request->head.version);
+  const std::vector<std::string> names =
+      names_to_make(node, request->client.permissions, request->message, request->head.version);
   const auto make_it = [&](std::size_t i) { return make(node, names[i]); };
   co_await together(node.shard.lane().loop(), names.size(), make_it);
   request->promise.complete(MetadataAnswer(node, {request->message, request->head, request->client}).build());
@@ -197,7 +230,7 @@ protocol::Result<Answer> answer_metadata(RequestContext& context) {
   MetadataRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  if (!names_to_make(context.node, request, context.version()).empty())
+  if (!names_to_make(context.node, context.client.permissions, request, context.version()).empty())
     return answer_later<MetadataRequest>(context, make_and_answer);
   const ReplyHead head = context.head;
   return Answer(MetadataAnswer(context.node, {request, head, context.client}).build());

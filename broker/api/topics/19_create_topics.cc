@@ -18,7 +18,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/configs/config_access.h"
 #include "broker/api/configs/config_lines.h"
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/topics/named_topics.h"
 #include "broker/api/unsupported.h"
@@ -137,12 +139,31 @@ Told told_of(const TopicOutcome& outcome, std::string_view name) {
   return told;
 }
 
+std::optional<TopicOutcome> denial(const Permissions& permissions, const NewTopic& topic) {
+  if (!permissions.allows(AclOperation::kCreate, kClusterResource) &&
+      !permissions.authorize(AclOperation::kCreate, topic_resource(topic.name)))
+    return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
+  const auto source = topic.configs.find("view.source");
+  if (source != topic.configs.end() && !permissions.authorize(AclOperation::kRead, topic_resource(source->second)))
+    return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
+  return std::nullopt;
+}
+
+void withhold_configs(Told& result) {
+  result.topic_config_error_code = ErrorCode::kTopicAuthorizationFailed;
+  result.num_partitions = -1;
+  result.replication_factor = -1;
+}
+
 using Creation = NamedTopic<Asked>;
 
-boost::asio::awaitable<void> create_one(Node& node, Creation& creation, bool validate_only) {
+boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissions, Creation& creation,
+                                        bool validate_only) {
   Wish wish = wish_of(*creation.asked, node.facts.node_id);
   if (!creation.named_once) {
     creation.outcome = refused(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
+  } else if (auto denied = denial(permissions, wish.topic)) {
+    creation.outcome = *std::move(denied);
   } else if (auto no = node.topics.name_objection(wish.topic.name)) {
     creation.outcome = *std::move(no);
   } else if (wish.objection) {
@@ -157,7 +178,9 @@ boost::asio::awaitable<void> create_one(Node& node, Creation& creation, bool val
 
 boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptRequest<CreateTopicsRequest>> request) {
   std::vector<Creation> all = named_topics<Asked>(request->message.topics);
-  const auto create_it = [&](std::size_t i) { return create_one(node, all[i], request->message.validate_only); };
+  const auto create_it = [&](std::size_t i) {
+    return create_one(node, request->client.permissions, all[i], request->message.validate_only);
+  };
   const std::int64_t default_count = node.metadata.image()->broker->integer("num.partitions");
   const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
     if (!asked.assignments.empty()) return std::ssize(asked.assignments);
@@ -171,8 +194,13 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
   EchoedConfigs configs(node.metadata.image()->broker);
   for (const Creation& each : all) {
     told.push_back(told_of(each.outcome, each.asked->name));
-    if (each.outcome.good() && request->head.version >= kEchoesConfigsFrom)
-      configs.fill(each.outcome.topic->configs, told.back());
+    if (each.outcome.good() && request->head.version >= kEchoesConfigsFrom) {
+      if (request->client.permissions.allows(AclOperation::kDescribeConfigs, topic_resource(each.asked->name))) {
+        configs.fill(each.outcome.topic->configs, told.back());
+      } else {
+        withhold_configs(told.back());
+      }
+    }
     if (each.outcome.error == ErrorCode::kInvalidReplicationFactor && each.asked->replication_factor > 1)
       warn_unsupported("replication", *request);
   }

@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/20_delete_topics.h"
@@ -80,14 +81,28 @@ void refuse(Outcome& outcome, ErrorCode error, std::string_view message) {
   outcome.error_message = message;
 }
 
+/// Without Describe, the client learns neither whether a name exists nor which name an id has.
+bool authorize(const Permissions& permissions, const TopicImage* topic, protocol::Arena& arena, Outcome& outcome) {
+  if (permissions.allows(AclOperation::kDelete, kClusterResource)) return true;
+  if (topic == nullptr)
+    return !outcome.name || permissions.authorize(AclOperation::kDescribe, topic_resource(*outcome.name));
+  const bool may_describe = permissions.allows(AclOperation::kDescribe, topic_resource(topic->name));
+  if (may_describe) outcome.name = arena.copy(topic->name);
+  return permissions.authorize(AclOperation::kDelete, topic_resource(topic->name)) &&
+         permissions.authorize(AclOperation::kDescribe, topic_resource(topic->name));
+}
+
 /// `outcome` names the topic as it was asked for.
-boost::asio::awaitable<void> remove(Node& node, const Wish& wish, protocol::Arena& arena, Outcome& outcome) {
+boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, const Wish& wish,
+                                    protocol::Arena& arena, Outcome& outcome) {
   if (!wish.objection.empty()) {
     refuse(outcome, ErrorCode::kInvalidRequest, wish.objection);
     co_return;
   }
   const auto image = node.metadata.image();
   const TopicImage* topic = wish.name ? image->find(*wish.name) : image->find(wish.id);
+  if (!authorize(permissions, topic, arena, outcome))
+    co_return refuse(outcome, ErrorCode::kTopicAuthorizationFailed, kTopicDenied);
   if (topic == nullptr) {
     refuse(outcome, wish.name ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kUnknownTopicId,
            "This server does not host this topic.");
@@ -128,7 +143,7 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
     return topic != nullptr && topic->settings->view;
   });
   const auto remove_it = [&](std::size_t i) {
-    return remove(node, wishes[order[i]], request->arena, outcomes[order[i]]);
+    return remove(node, request->client.permissions, wishes[order[i]], request->arena, outcomes[order[i]]);
   };
   if (enabled) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
   DeleteTopicsResponse response;

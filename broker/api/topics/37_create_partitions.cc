@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/topics/named_topics.h"
 #include "broker/runtime/together.h"
@@ -58,10 +59,12 @@ std::optional<TopicOutcome> objection(const Node& node, const Asked& asked) {
 
 using Growth = NamedTopic<Asked>;
 
-boost::asio::awaitable<void> grow_one(Node& node, Growth& growth, bool validate_only) {
+boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions, Growth& growth, bool validate_only) {
   const Asked& asked = *growth.asked;
   if (!growth.named_once) {
     growth.outcome = refused(ErrorCode::kInvalidRequest, "Duplicate topic name.");
+  } else if (!permissions.authorize(AclOperation::kAlter, topic_resource(asked.name))) {
+    growth.outcome = refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
   } else if (auto no = objection(node, asked)) {
     growth.outcome = *std::move(no);
   } else if (!validate_only) {
@@ -73,8 +76,11 @@ boost::asio::awaitable<void> grow_one(Node& node, Growth& growth, bool validate_
 boost::asio::awaitable<void> create_partitions(Node& node,
                                                std::unique_ptr<KeptRequest<CreatePartitionsRequest>> request) {
   std::vector<Growth> all = named_topics<Asked>(request->message.topics);
-  const auto grow_it = [&](std::size_t i) { return grow_one(node, all[i], request->message.validate_only); };
+  const auto grow_it = [&](std::size_t i) {
+    return grow_one(node, request->client.permissions, all[i], request->message.validate_only);
+  };
   const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
+    if (!request->client.permissions.allows(AclOperation::kAlter, topic_resource(asked.name))) return 0;
     const auto image = node.metadata.image();
     const TopicImage* const topic = image->find(asked.name);
     return topic == nullptr ? 0 : std::int64_t{asked.count} - topic->partition_count;

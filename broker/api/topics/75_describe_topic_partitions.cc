@@ -5,7 +5,7 @@
 // - A cursor's topic must be among those that are named, and its partition can't be negative: INVALID_REQUEST for each
 //   that is named. If the topic is gone, what comes after it is told.
 // - A topic that is named and missing: UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION for what can't be a name.
-// - Authorised operations are always there: all of them, as there are no access rules.
+// - Authorised operations are always there.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/authorized_operations.h"
 #include "broker/api/node.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 
@@ -32,8 +31,10 @@ using Partition = DescribeTopicPartitionsResponse::Partition;
 /// Builds one page; what it points at lives as long as itself.
 class Page {
  public:
-  Page(const Node& node, const DescribeTopicPartitionsRequest& request, protocol::Arena& arena)
+  Page(const Node& node, const Permissions& permissions, const DescribeTopicPartitionsRequest& request,
+       protocol::Arena& arena)
       : node_(node),
+        permissions_(permissions),
         request_(request),
         arena_(arena),
         image_(node.metadata.image()),
@@ -64,7 +65,7 @@ class Page {
       // One page, the cursor's topic (which may have no partitions left) and the topic of the next cursor.
       const std::size_t names_max = static_cast<std::size_t>(room_) + 2;
       for (auto at = image_->by_name.from(from); at != image_->by_name.end() && names.size() < names_max; ++at)
-        names.insert((*at)->name);
+        if (permissions_.allows(AclOperation::kDescribe, topic_resource((*at)->name))) names.insert((*at)->name);
     }
     return names;
   }
@@ -81,6 +82,10 @@ class Page {
 
   void fill(const std::set<std::string_view>& names) {
     for (const std::string_view name : names) {
+      if (!permissions_.authorize(AclOperation::kDescribe, topic_resource(name))) {
+        add_error(name, ErrorCode::kTopicAuthorizationFailed);
+        continue;
+      }
       if (room_ == 0) {
         cut_at(name, 0);
         return;
@@ -88,7 +93,7 @@ class Page {
       const TopicImage* const topic = image_->find(name);
       if (topic == nullptr) {
         add_error(name, is_topic_name(name) ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kInvalidTopicException);
-        topics_.back().topic_authorized_operations = kTopicOperations;
+        topics_.back().topic_authorized_operations = permissions_.operations(topic_resource(name));
         continue;
       }
       const bool cursor_is_here = request_.cursor && request_.cursor->topic_name == name;
@@ -124,7 +129,7 @@ class Page {
     topic.name = image.name;
     topic.topic_id = image.id;
     topic.is_internal = is_internal_topic(image.name);
-    topic.topic_authorized_operations = kTopicOperations;
+    topic.topic_authorized_operations = permissions_.operations(topic_resource(image.name));
     const auto partitions = arena_.array<Partition>(static_cast<std::size_t>(count));
     std::int32_t index = first;
     for (Partition& partition : partitions) {
@@ -142,6 +147,7 @@ class Page {
   }
 
   const Node& node_;
+  const Permissions& permissions_;
   const DescribeTopicPartitionsRequest& request_;
   protocol::Arena& arena_;
   const std::shared_ptr<const MetadataImage> image_;
@@ -158,7 +164,7 @@ protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& contex
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const ReplyHead head = context.head;
-  Reply reply = Page(context.node, request, context.arena).build(head);
+  Reply reply = Page(context.node, context.client.permissions, request, context.arena).build(head);
   if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
   return Answer(std::move(reply));
 }

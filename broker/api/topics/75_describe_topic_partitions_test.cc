@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/authorized_operations.h"
+#include "broker/testing/authorized_operations.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 

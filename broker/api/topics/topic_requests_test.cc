@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/authorized_operations.h"
+#include "broker/testing/authorized_operations.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/03_metadata.h"
 #include "protocol/messages/20_delete_topics.h"

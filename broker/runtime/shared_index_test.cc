@@ -1,4 +1,4 @@
-#include "broker/metadata/shared_index.h"
+#include "broker/runtime/shared_index.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,43 @@
+#include "broker/api/configs/config_access.h"
+
+#include <algorithm>
+#include <string>
+
+#include "broker/api/denials.h"
+
+namespace braid::broker {
+
+std::optional<ConfigObjection> config_denial(const Permissions& permissions, AclOperation operation,
+                                             ConfigResource type, std::string_view name) {
+  using enum protocol::ErrorCode;
+  if (type == ConfigResource::kTopic) {
+    if (permissions.authorize(operation, topic_resource(name))) return std::nullopt;
+    return ConfigObjection{kTopicAuthorizationFailed, std::string(kTopicDenied)};
+  }
+  if (type == ConfigResource::kGroup) {
+    if (permissions.authorize(operation, group_resource(name))) return std::nullopt;
+    return ConfigObjection{kGroupAuthorizationFailed, std::string(kGroupDenied)};
+  }
+  if (permissions.authorize(operation, kClusterResource)) return std::nullopt;
+  return ConfigObjection{kClusterAuthorizationFailed, std::string(kClusterDenied)};
+}
+
+std::optional<ConfigObjection> config_change_denial(const Permissions& permissions, const MetadataImage& image,
+                                                    const ConfigWish& change) {
+  using enum protocol::ErrorCode;
+  if (auto denial = config_denial(permissions, AclOperation::kAlterConfigs, change.type, change.name)) return denial;
+  const auto defines_view = [](const ConfigChange& each) {
+    return each.key == "view.source" || each.key == "view.tags";
+  };
+  if (permissions.unrestricted() || change.type != ConfigResource::kTopic ||
+      std::ranges::none_of(change.changes, defines_view))
+    return std::nullopt;
+  const TopicImage* const topic = image.find(change.name);
+  // Fail now, because a view that appears before the commit would escape the check.
+  if (topic == nullptr) return ConfigObjection{kUnknownTopicOrPartition, "This server does not host this topic."};
+  const auto& view = topic->settings->view;
+  if (!view || permissions.authorize(AclOperation::kRead, topic_resource(view->source))) return std::nullopt;
+  return ConfigObjection{kTopicAuthorizationFailed, std::string(kViewSourceDenied)};
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/records.h"
+#include "broker/runtime/shared_index.h"
+#include "broker/security/acl/acl_set.h"
+#include "broker/security/quota/quota_set.h"
+#include "broker/security/sasl/scram_credential.h"
+#include "protocol/base/result.h"
+#include "protocol/wire/reader.h"
+
+namespace braid::broker {
+
+struct UserScramCredential {
+  std::string user;
+  ScramMechanism mechanism = ScramMechanism::kSha256;
+  ScramCredential credential;
+};
+
+struct ScramCredentialsByUser {
+  using Key = std::pair<std::string_view, ScramMechanism>;
+  static Key key(const UserScramCredential& stored) { return {stored.user, stored.mechanism}; }
+  static bool less(const Key& a, const Key& b) { return a < b; }
+};
+
+/// The ACLs, quotas and SCRAM credentials of a MetadataImage. It is immutable once published. `acls` and `quotas` keep
+/// their addresses until they change.
+struct SecurityImage {
+  std::shared_ptr<const AclSet> acls = std::make_shared<AclSet>();
+  std::shared_ptr<const QuotaSet> quotas = std::make_shared<QuotaSet>();
+  SharedIndex<UserScramCredential, ScramCredentialsByUser> scram_credentials;
+
+  /// Null if the user has no credential for the mechanism.
+  const ScramCredential* find_scram(std::string_view user, ScramMechanism mechanism) const;
+
+  /// A copy with one kAcl, kQuota or kScramCredential record applied. Fails if the record's body is malformed.
+  protocol::Result<std::shared_ptr<const SecurityImage>> with_record(MetadataType type, protocol::Reader& body) const;
+  /// Appends the records that rebuild this image.
+  void append_records(std::vector<MetadataRecord>& records) const;
+};
+
+MetadataRecord record_of_acl(const Acl& acl);
+MetadataRecord record_of_acl_removal(const Acl& acl);
+/// No limit removes the quota.
+MetadataRecord record_of_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit);
+/// A null credential removes the stored one.
+MetadataRecord record_of_scram_credential(std::string_view user, ScramMechanism mechanism,
+                                          const ScramCredential* credential);
+
+}  // namespace braid::broker

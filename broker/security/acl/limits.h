@@ -1,0 +1,12 @@
+#pragma once
+
+#include <cstddef>
+
+namespace braid::broker {
+
+/// Decisions that each thread caches. A miss costs a few tree lookups.
+inline constexpr std::size_t kAclCacheSlots = 8192;
+/// Longer resource names are not cached. Every topic name fits.
+inline constexpr std::size_t kAclCachedNameBytesMax = 249;
+
+}  // namespace braid::broker
