@@ -10,6 +10,7 @@
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
 #include "broker/logging/warn_once.h"
+#include "broker/metadata/image.h"
 
 namespace braid::broker {
 namespace {
@@ -192,6 +193,10 @@ std::optional<ConfigObjection> configs_objection(ConfigResource type, std::strin
                              invalid_value(known->key, value, *why)};
     }
   }
+  if (const auto mode = own.find("replication.mode"); type == ConfigResource::kTopic && is_internal_topic(name) &&
+                                                      mode != own.end() && trimmed(mode->second) == "async")
+    return ConfigObjection{ErrorCode::kInvalidConfig,
+                           "The replication.mode of an internal topic must be sync or majority."};
   if (auto why = reason(type, own, broker))
     return ConfigObjection{of_broker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig, *std::move(why)};
   return std::nullopt;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/cluster/model/cluster_image.h"
+
 namespace braid::broker {
 namespace {
 
@@ -25,6 +27,21 @@ const OwnConfigs* MetadataImage::own_configs(ConfigResource type, std::string_vi
   static const OwnConfigs kNone;
   const auto& found = resources.find({type, name});
   return found == nullptr ? &kNone : &found->configs;
+}
+
+bool MetadataImage::clustered() const { return cluster->last_broker_epoch > 0; }
+
+std::int32_t MetadataImage::leader(const TopicImage& topic, std::int32_t index) const {
+  if (index < 0 || index >= topic.partition_count) return kNoBroker;
+  if (!clustered()) return node_id;
+  const PartitionState* const state = stored_topic(topic).partitions.find(index);
+  return state == nullptr ? kNoBroker : state->leader;
+}
+
+bool MetadataImage::hosts(const TopicImage& topic, std::int32_t index, std::int32_t broker_id) const {
+  if (topic.settings->view || index < 0 || index >= topic.partition_count) return false;
+  const PartitionState* const state = topic.partitions.find(index);
+  return state == nullptr ? broker_id == node_id : has_broker(state->replicas, broker_id);
 }
 
 bool TopicsByMetricName::less(Key a, Key b) {

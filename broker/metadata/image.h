@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/cluster/model/partition_table.h"
 #include "broker/config/resource_key.h"
 #include "broker/partition/topic_settings.h"
 #include "broker/runtime/shared_index.h"
@@ -16,6 +17,9 @@ namespace braid::broker {
 
 struct SecurityImage;
 
+struct ClusterImage;
+struct ReplicationPolicy;
+
 /// A topic as clients see it. Immutable.
 struct TopicImage {
   protocol::Uuid id;
@@ -23,6 +27,7 @@ struct TopicImage {
   std::int32_t partition_count = 0;
   OwnConfigs configs;  // its own
   std::shared_ptr<const TopicSettings> settings;
+  PartitionTable partitions = {};  // empty on a single broker and for a view
 };
 
 /// What a resource of another type than a topic says itself. Immutable. A broker is named by its id, all of them
@@ -66,7 +71,10 @@ struct MetadataImage {
   SharedIndex<TopicImage, TopicsByName> views;
   std::size_t partition_count = 0;
   SharedIndex<ResourceImage, ResourcesByName> resources;
-  std::shared_ptr<const Config> broker;  // this one's: what it started with, below what was altered since
+  std::shared_ptr<const Config> broker;         // this one's: what it started with, below what was altered since
+  std::int32_t node_id = 0;                     // this broker's
+  std::shared_ptr<const ClusterImage> cluster;  // never null
+  std::shared_ptr<const ReplicationPolicy> replication_defaults;  // the controller's; null until it publishes them
 
   /// Null when there is none.
   const TopicImage* find(std::string_view name) const { return by_name.find(name).get(); }
@@ -84,6 +92,13 @@ struct MetadataImage {
   }
   /// What a resource says itself; null for a topic that is not there.
   const OwnConfigs* own_configs(ConfigResource type, std::string_view name) const;
+
+  /// Whether a broker has ever registered. It is false on a single broker.
+  bool clustered() const;
+  /// The broker that leads a partition, or -1. A view is led where its source is.
+  std::int32_t leader(const TopicImage& topic, std::int32_t index) const;
+  /// Whether a broker stores a replica of a partition.
+  bool hosts(const TopicImage& topic, std::int32_t index, std::int32_t broker_id) const;
 };
 
 /// Topics that the broker keeps for itself and clients may only read.

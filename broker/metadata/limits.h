@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 
 namespace braid::broker {
@@ -11,5 +12,12 @@ inline constexpr std::int64_t kMemoryBytesPerPartition = 4096;
 
 /// How often creating or removing a replica is retried while the disk is full.
 inline constexpr std::chrono::seconds kReplicaRetryInterval{1};
+
+/// A partition with three replicas takes at most about 150 bytes in a record, which must fit into a quarter of the
+/// smallest log file.
+inline constexpr std::size_t kPartitionsPerRecordMax = 1024;
+
+/// Keeps a decision about many partitions below half of etcd's request limit of 1.5 MiB.
+inline constexpr std::size_t kPartitionChangesPerCommitMax = 4096;
 
 }  // namespace braid::broker

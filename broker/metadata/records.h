@@ -17,6 +17,11 @@ enum class MetadataType : std::int16_t {
   kTopicRemoved = 3,  // and all that was said about it
   kConfig = 4,        // a value of a resource; null: none any more
   kProducerIds = 5,   // ids below were given out, or may have been
+  kBroker = 6,        // a registration and its status
+  kBrokerRemoved = 7,
+  kController = 8,
+  kReplicationDefaults = 9,
+  kPartitions = 10,  // the assignment and leadership of some partitions of a topic
   kAcl = 16,
   kQuota = 17,
   kScramCredential = 18,

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/config/settings.h"
+#include "broker/metadata/cluster_records.h"
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/security_image.h"
 #include "protocol/base/errc.h"
@@ -50,6 +51,8 @@ MetadataState::MetadataState(const Config& started_with)
       plain_settings_(derive_topic_settings({}, started_with)),
       image_(std::make_shared<MetadataImage>()) {
   image_->broker = started_with_;
+  image_->node_id = static_cast<std::int32_t>(started_with.integer("node.id"));
+  image_->cluster = std::make_shared<ClusterImage>();
   image_->security = std::make_shared<SecurityImage>();
 }
 
@@ -77,6 +80,16 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
       return replay_removal(in, arena);
     case MetadataType::kConfig:
       return replay_config(in, arena);
+    case MetadataType::kBroker:
+    case MetadataType::kBrokerRemoved:
+    case MetadataType::kController:
+    case MetadataType::kReplicationDefaults:
+      return replay_membership(type, in, changed_image());
+    case MetadataType::kPartitions: {
+      TRY(std::optional<TopicImage> topic, replay_partitions(in, *image_));
+      if (topic) put(*std::move(topic));
+      return protocol::ok();
+    }
     case MetadataType::kProducerIds: {
       protocol::MetaProducerIdsData ids;
       TRY_DO(protocol::decode(in, kVersion, arena, ids));
@@ -202,6 +215,7 @@ std::vector<MetadataRecord> MetadataState::all_records() const {
     for (MetadataRecord& record : records_of_topic(topic->id, topic->name, topic->partition_count, topic->configs))
       records.push_back(std::move(record));
   }
+  append_cluster_records(*image_, records);
   return records;
 }
 

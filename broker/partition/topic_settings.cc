@@ -5,6 +5,7 @@
 #include <limits>
 #include <string>
 
+#include "broker/cluster/model/partition_state.h"
 #include "broker/config/value.h"
 #include "protocol/base/check.h"
 
@@ -50,6 +51,11 @@ class Values {
 };
 
 FlushMode flush_mode(std::string_view text) { return text == "async" ? FlushMode::kAsync : FlushMode::kSync; }
+
+ReplicationMode parse_replication_mode(std::string_view text) {
+  if (text == "async") return ReplicationMode::kAsync;
+  return text == "majority" ? ReplicationMode::kMajority : ReplicationMode::kSync;
+}
 
 /// What a client may send.
 protocol::BatchRules batch_rules(const Values& values) {
@@ -129,6 +135,10 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   settings->indexes_keys = parse_boolean(values.text("index.enable")).value_or(false);
   settings->view = view_settings(values);
   settings->in_sync_replicas_min = static_cast<std::int32_t>(values.integer("min.insync.replicas"));
+  settings->replication_mode = parse_replication_mode(trimmed(values.text("replication.mode")));
+  settings->unclean_election = parse_boolean(values.text("unclean.leader.election.enable")).value_or(false);
+  settings->leader_throttled = ThrottledReplicas(values.text("leader.replication.throttled.replicas"));
+  settings->follower_throttled = ThrottledReplicas(values.text("follower.replication.throttled.replicas"));
   settings->segments = {.bytes = values.own_integer("internal.segment.bytes").value_or(values.integer("segment.bytes")),
                         .roll_ms = values.integer("segment.ms"),
                         .jitter_ms = values.integer("segment.jitter.ms"),

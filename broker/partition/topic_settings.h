@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/model/throttled_replicas.h"
 #include "broker/config/resource_key.h"
 #include "protocol/records/batch_validation.h"
 #include "protocol/records/recompression.h"
@@ -13,6 +14,8 @@
 #include "storage/flush_policy.h"
 
 namespace braid::broker {
+
+enum class ReplicationMode : std::uint8_t;
 
 /// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
 struct ViewSettings {
@@ -29,6 +32,10 @@ struct TopicSettings {
   bool indexes_keys = false;
   std::optional<ViewSettings> view;
   std::int32_t in_sync_replicas_min = 1;
+  ReplicationMode replication_mode = {};  // as configured; the mode in effect is in each PartitionState
+  bool unclean_election = false;
+  ThrottledReplicas leader_throttled = {};
+  ThrottledReplicas follower_throttled = {};
   storage::SegmentPolicy segments;
   storage::FlushSettings flush;
   storage::CleaningPolicy cleaning;
