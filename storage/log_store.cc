@@ -19,8 +19,8 @@ void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget
   read.limited = true;
 }
 
-Result<Appended> LogStore::append_at(PartitionId partition, const Batch& batch, Purpose purpose) {
-  TRY_DO(skip_to(partition, Offset{protocol::RecordBatch(batch.bytes).base_offset()}, batch, purpose));
+Result<Appended> LogStore::append_at(PartitionId partition, Offset base, const Batch& batch, Purpose purpose) {
+  TRY_DO(skip_to(partition, base, batch, purpose));
   TRY(Reservation reservation, reserve(entry_bytes(batch.bytes.size()), purpose));
   return append(partition, batch, reservation);
 }

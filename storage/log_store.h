@@ -165,9 +165,9 @@ class LogStore {
   /// checked.
   virtual Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) = 0;
 
-  /// Appends a replicated batch at the base offset in its header, which must not be below the end. Reserves its own
+  /// Appends a replicated batch at `base`, which must not be below the end. Reserves its own
   /// space and fails like reserve(). A gap before the batch is covered as by skip_to(), even if the batch is refused.
-  Result<Appended> append_at(PartitionId partition, const Batch& batch, Purpose purpose);
+  Result<Appended> append_at(PartitionId partition, Offset base, const Batch& batch, Purpose purpose);
   /// Raises the end over offsets that compaction has removed from another replica. They are stored as gap batches
   /// (gap_batch.h) with the timestamp and settings of `next`, the batch that follows. Fails like reserve().
   Result<LogPosition> skip_to(PartitionId partition, Offset end, const Batch& next, Purpose purpose);

@@ -32,6 +32,7 @@ Result<Survey> StoreAccess::survey() {
     if (cleanable) {
       partition.policy = partition.configured = cleanable->policy;
       partition.stable_end = cleanable->stable_end;
+      partition.applies_retention = cleanable->applies_retention;
       partition.replicated_end = cleanable->replicated_end;
     }
   };

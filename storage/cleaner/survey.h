@@ -18,6 +18,7 @@ struct SurveyedPartition {
   PartitionId id = {};
   std::string topic_name = {};
   bool internal = false;
+  bool applies_retention = true;
   CleaningPolicy configured = {};
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};

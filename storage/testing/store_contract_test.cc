@@ -94,7 +94,7 @@ TEST_P(StoreContract, AppendsAtTheOffsetsOfACompactedReplica) {
     Batch batch;
     batch.bytes = bytes;
     batch.epoch = LeaderEpoch{epoch};
-    const auto appended = store().append_at(id, batch, Purpose::kProduce);
+    const auto appended = store().append_at(id, Offset{base}, batch, Purpose::kProduce);
     if (appended.has_value()) model_.append_at(model_.partitions.at({kOrders, 0}), batch.epoch, bytes);
     subject_->settle();
     return appended;
