@@ -16,6 +16,8 @@ class MetadataBackend {
 
   /// Brings the loaded metadata up to date, or initialises it. Returns why the broker cannot start, or nothing.
   virtual boost::asio::awaitable<std::string> open(std::string cluster_id_if_new) = 0;
+  /// Called at the end of a successful startup.
+  virtual void start() {}
   /// See MetadataLog::commit().
   virtual boost::asio::awaitable<protocol::Result<void>> commit(DecideMetadata decide) = 0;
 };

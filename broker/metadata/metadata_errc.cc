@@ -10,8 +10,8 @@ class MetadataErrcCategory final : public boost::system::error_category {
     switch (static_cast<MetadataErrc>(code)) {
       case MetadataErrc::unavailable:
         return "etcd did not respond in time";
-      case MetadataErrc::not_controller:
-        return "this broker is no longer the controller";
+      case MetadataErrc::lease_lost:
+        return "this broker's lease in etcd has expired";
       case MetadataErrc::diverged:
         return "etcd lacks metadata that this broker has applied";
       case MetadataErrc::corrupt:

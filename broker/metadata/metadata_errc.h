@@ -10,7 +10,7 @@ namespace braid::broker {
 /// Why a cluster's metadata cannot be read or changed.
 enum class MetadataErrc {
   unavailable = 1,  // etcd did not confirm the change in time; it may still take effect
-  not_controller,   // the change was conditional on this broker being the controller
+  lease_lost,       // the change was conditional on this broker's lease
   diverged,         // etcd's history lacks metadata that this broker has applied
   corrupt,          // a value in etcd is missing or damaged
 };

@@ -23,6 +23,7 @@ asio::awaitable<std::string> MetadataLog::start(std::string_view cluster_id_if_n
   if (loaded.has_error()) co_return "cannot read or create the metadata log: " + loaded.error().message();
   std::string problem = co_await backend_->open(cluster_id);
   if (problem.empty()) problem = co_await applied_->open_replicas();
+  if (problem.empty()) backend_->start();
   co_return problem;
 }
 
