@@ -32,7 +32,7 @@ PROGRAMS = {
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
                "transport", "security/sasl", "security/acl", "security/quota",
-               "cluster/model", "cluster/controller", "replication/protocol", "replication/machine",
+               "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition", "etcd", "metadata", "metadata/shared",
                "peer", "replication/service", "cluster/service", "indexing", "cleaner",
                "coordinator/runtime", "coordinator/consumer", "coordinator/groups", "coordinator/transactions",

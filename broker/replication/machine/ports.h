@@ -3,11 +3,11 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <span>
 #include <string_view>
 #include <vector>
 
 #include "broker/cluster/model/partition_state.h"
+#include "broker/replication/protocol/safety_rules.h"
 #include "broker/replication/protocol/stream_message.h"
 #include "protocol/base/result.h"
 #include "storage/types.h"
@@ -23,13 +23,6 @@ struct ReplicatorSettings {
   std::int64_t follower_bytes_per_second = 0;        // follower.replication.throttled.rate; 0: unlimited
   std::size_t unsent_bytes_max = 16 << 20;           // above it, a slow peer is served from the log instead
   std::size_t chunk_bytes_max = 2 << 20;             // the most catch-up traffic of a class ahead of a live batch
-};
-
-/// Valid until the log changes. It includes changes that are not durable yet, except that `start` may lag.
-struct ReplicaLogView {
-  storage::Offset start = {};
-  storage::Offset end = {};
-  std::span<const storage::EpochStart> epochs = {};  // the last one may have no records
 };
 
 struct CatchUpRange {
@@ -57,6 +50,7 @@ class ReplicaLogs {
   /// Raises the end to `next.start` if it is lower, and begins `next.epoch` there unless that is the last epoch.
   virtual Change advance(const ReplicaKey& key, storage::EpochStart next) = 0;
   /// Drops the records and epochs from `next.start` on, which may equal the end, and then acts like advance().
+  /// An offset inside a batch stands for that batch's base offset, or for the log start if that is higher.
   /// A crash must leave either the old or the new epoch at that offset. Producer state is rebuilt.
   virtual Change truncate(const ReplicaKey& key, storage::EpochStart next) = 0;
   /// Drops all records, epochs and producer state. The log starts and ends at `next`, which may be below its start.

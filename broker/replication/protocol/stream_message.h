@@ -11,6 +11,8 @@
 /// The messages between two brokers. docs/formats/replication_stream.md has their encoding. Byte views are borrowed.
 namespace braid::broker {
 
+inline constexpr storage::Offset kNoReplicaOffset{-1};
+
 /// One attempt of a leader to replicate a partition to a follower. Messages of other sessions are ignored.
 struct ReplicaSession {
   ReplicaKey key = {};
@@ -84,7 +86,7 @@ struct StreamProducers {
   protocol::ByteView snapshot = {};
 };
 
-/// Leader: its watermarks.
+/// Leader: its watermarks. `start` is -1 while the follower is catching up.
 struct StreamCommit {
   ReplicaSession session = {};
   storage::Offset start = {};
@@ -93,6 +95,7 @@ struct StreamCommit {
 };
 
 /// Follower: it has adopted the leader's epoch, and holds [start, end) as durably as the partition requires.
+/// `start` is -1 until the follower has received the leader's log start, and with it all other state.
 struct StreamAck {
   ReplicaSession session = {};
   storage::Offset start = {};

@@ -1,0 +1,149 @@
+#include "broker/replication/machine/follower_machine.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/replication/machine/limits.h"
+#include "broker/replication/protocol/safety_rules.h"
+
+namespace braid::broker {
+namespace {
+
+protocol::Result<void> require_fit(bool condition) {
+  if (!condition) return make_error_code(protocol::Errc::malformed);
+  return protocol::ok();
+}
+
+/// A replica may drop committed records only if nobody relies on it: it is recovering, and has acknowledged nothing
+/// to the current leader.
+bool may_repair(const TrackedReplica& replica, BrokerId self) {
+  return replica.damaged_at != kNoReplicaOffset && !replica.term.started && has_broker(replica.state.recovering, self);
+}
+
+}  // namespace
+
+void FollowerMachine::step(TrackedReplica& replica) {
+  TrackedReplica::Term& term = replica.term;
+  const BrokerId leader = replica.state.leader;
+  if (!context_.peers.contains(leader)) return;  // the leader opens a session on every new stream
+  if (term.reopen_due) {
+    if (context_.now < term.reopen_at) return context_.table.push(ReplicaTable::List::kTimed, replica);
+    term.reopen_due = false;
+    context_.host.send(leader, StreamReopen{replica.session(0)});
+  }
+  if (term.session == 0 || !term.synced || !std::exchange(term.ack_due, false)) return;
+  const storage::Offset start =
+      term.leader_start == kNoReplicaOffset ? kNoReplicaOffset : context_.logs.view(replica.key).start;
+  context_.host.send(leader, StreamAck{replica.session(term.session), start, term.durable_end});
+}
+
+void FollowerMachine::abandon_session(TrackedReplica& replica) {
+  replica.term.session = 0;
+  replica.term.reopen_due = true;
+  replica.term.reopen_at = context_.now + kReplicaRetryDelay;
+  context_.table.changed(replica);
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamOpen& open) {
+  const ReplicaLogView leader{open.start, open.end, open.epochs};
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  std::optional<storage::Offset> end = common_log_end(log, leader);
+  const bool repairs = may_repair(replica, context_.self);
+  if (repairs && end) {
+    end = std::min(*end, replica.damaged_at);
+    if (*end <= std::max(log.start, leader.start)) end.reset();
+  }
+  if (end) {
+    const storage::EpochStart next{leader.epoch_at(*end), *end};
+    if (next.start < log.end || next.epoch < log.last_epoch()) {
+      TRY_DO(context_.logs.truncate(replica.key, next));
+    } else if (next.epoch > log.last_epoch()) {
+      TRY_DO(context_.logs.advance(replica.key, next));
+    }
+    if (repairs) replica.damaged_at = kNoReplicaOffset;
+    restart_from_log(replica);
+  } else {
+    context_.table.forget_durability(replica);
+  }
+  TrackedReplica::Term& term = replica.term;
+  term.session = open.session.number;
+  term.reopen_due = false;
+  term.reset_due = !end;
+  context_.host.send(replica.state.leader, StreamOpened{open.session, end ? term.end : kNoReplicaOffset});
+  return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamAppend& append) {
+  TrackedReplica::Term& term = replica.term;
+  TRY_DO(require_fit(!term.reset_due && append.batch.base >= term.end && append.batch.epoch == term.log_epoch));
+  TRY(const storage::LogPosition position, context_.logs.append(replica.key, append.batch, replica.state.fsync));
+  term.end = append.batch.end;
+  context_.table.await_write(replica, position);
+  return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamAdvance& advance) {
+  TrackedReplica::Term& term = replica.term;
+  const storage::EpochStart next = advance.next;
+  TRY_DO(require_fit(!term.reset_due && next.start >= term.end));
+  TRY_DO(require_fit(next.epoch >= term.log_epoch && next.epoch <= replica.epoch()));
+  TRY_DO(context_.logs.advance(replica.key, next));
+  term.end = next.start;
+  term.log_epoch = next.epoch;
+  request_fsync(replica);
+  return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamReset& reset) {
+  TRY_DO(require_fit(reset.next.epoch <= replica.epoch()));
+  TRY_DO(context_.logs.reset(replica.key, reset.next));
+  replica.term.reset_due = false;
+  replica.damaged_at = kNoReplicaOffset;
+  restart_from_log(replica);
+  return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamProducers& producers) {
+  TRY_DO(require_fit(!replica.term.reset_due));
+  TRY_DO(context_.logs.install_producers(replica.key, producers.snapshot));
+  restart_from_log(replica);
+  return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamCommit& commit) {
+  TrackedReplica::Term& term = replica.term;
+  if (term.reset_due) return protocol::ok();
+  if (commit.start > term.leader_start) {
+    TRY_DO(require_fit(commit.start <= term.end));
+    if (commit.start > context_.logs.view(replica.key).start) {
+      TRY_DO(context_.logs.trim(replica.key, commit.start));
+      request_fsync(replica);
+    }
+    term.leader_start = commit.start;
+    term.ack_due = true;
+    context_.table.changed(replica);
+  }
+  term.leader_high_watermark = commit.high_watermark;
+  context_.publish(replica, {std::max(replica.watermarks.high_watermark, std::min(commit.high_watermark, term.end)),
+                             std::min(commit.fully_replicated, term.end)});
+  return protocol::ok();
+}
+
+void FollowerMachine::restart_from_log(TrackedReplica& replica) {
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  TrackedReplica::Term& term = replica.term;
+  term.started = true;
+  term.end = log.end;
+  term.log_epoch = log.last_epoch();
+  term.leader_start = kNoReplicaOffset;
+  context_.table.forget_durability(replica);
+  request_fsync(replica);
+  context_.publish(replica, {std::min(std::max(replica.watermarks.high_watermark, log.start), log.end)});
+}
+
+void FollowerMachine::request_fsync(const TrackedReplica& replica) {
+  context_.table.await_fsync(replica, context_.logs.sync(), replica.term.log_epoch == replica.epoch());
+}
+
+}  // namespace braid::broker

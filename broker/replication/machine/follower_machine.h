@@ -1,0 +1,35 @@
+#pragma once
+
+#include "broker/replication/machine/replica_table.h"
+#include "protocol/base/result.h"
+
+namespace braid::broker {
+
+/// Applies a leader's messages to the local log, and acknowledges what has become durable.
+class FollowerMachine {
+ public:
+  explicit FollowerMachine(ReplicatorContext& context) : context_(context) {}
+
+  /// Sends what is due to the leader.
+  void step(TrackedReplica& replica);
+  /// Ends the session after an error. A new one is requested after a delay.
+  void abandon_session(TrackedReplica& replica);
+
+  /// The message is from the replica's leader, in its epoch and, except for StreamOpen, in its session. These fail
+  /// with malformed if it does not fit the log, or with the log's error, and then have changed nothing.
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamOpen& open);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamAppend& append);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamAdvance& advance);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamReset& reset);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamProducers& producers);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamCommit& commit);
+
+ private:
+  /// Acknowledges nothing more until the log, as it is now, is fsynced.
+  void restart_from_log(TrackedReplica& replica);
+  void request_fsync(const TrackedReplica& replica);
+
+  ReplicatorContext& context_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,210 @@
+#include "broker/replication/machine/leader_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "broker/replication/machine/limits.h"
+#include "broker/replication/protocol/safety_rules.h"
+
+namespace braid::broker {
+namespace {
+
+storage::Offset end_held_by_isr(const TrackedReplica& replica) {
+  storage::Offset end = replica.acknowledged_end();
+  for (const FollowerProgress& follower : replica.term.followers)
+    if (counts_as_in_sync(replica.state, replica.proposal.isr, follower.broker))
+      end = std::min(end, follower.acked_end);
+  return end;
+}
+
+/// Replicas that are being added do not vote. The leader must hold the records too, because it serves them.
+storage::Offset end_held_by_majority(const TrackedReplica& replica) {
+  const PartitionState& state = replica.state;
+  const auto has_majority = [&](storage::Offset end) {
+    std::size_t holders = has_broker(state.adding, state.leader) ? 0 : 1;
+    for (const FollowerProgress& follower : replica.term.followers)
+      if (follower.acked_end >= end && !has_broker(state.adding, follower.broker)) ++holders;
+    return 2 * holders > state.replicas.size() - state.adding.size();
+  };
+  if (has_majority(replica.acknowledged_end())) return replica.acknowledged_end();
+  storage::Offset end = kNoReplicaOffset;
+  for (const FollowerProgress& follower : replica.term.followers)
+    if (follower.acked_end > end && has_majority(follower.acked_end)) end = follower.acked_end;
+  return end;
+}
+
+storage::Offset committed_end(const TrackedReplica& replica) {
+  if (replica.state.mode == ReplicationMode::kMajority) return end_held_by_majority(replica);
+  return has_enough_replicas(replica.state) ? end_held_by_isr(replica) : kNoReplicaOffset;
+}
+
+}  // namespace
+
+void LeaderMachine::start(TrackedReplica& replica) {
+  TrackedReplica::Term& term = replica.term;
+  term.followers.reserve(replica.state.replicas.size() - 1);
+  for (const BrokerId broker : replica.state.replicas)
+    if (broker != context_.self && replica.find_follower(broker) == nullptr)
+      term.followers.push_back({.broker = broker});
+  if (term.started) return;
+
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  if (log.last_epoch() > replica.epoch()) return;
+  if (context_.logs.advance(replica.key, {replica.epoch(), log.end}).has_error()) {
+    context_.table.push(ReplicaTable::List::kBlocked, replica);
+    context_.table.push(ReplicaTable::List::kTimed, replica);
+    return;
+  }
+  term.started = true;
+  term.start = log.start;
+  term.epoch_start = term.end = log.end;
+  const storage::LogPosition position = context_.logs.sync();
+  context_.table.await_fsync(replica, position, true);
+  shipper_.epoch_started(position);
+}
+
+std::optional<ReplicaProposal::Kind> LeaderMachine::step(TrackedReplica& replica) {
+  if (!replica.term.started) {
+    // Only a log that was written outside this cluster's history has a higher epoch.
+    if (context_.logs.view(replica.key).last_epoch() > replica.epoch()) return ReplicaProposal::Kind::kRaiseEpoch;
+    return std::nullopt;
+  }
+  move_watermarks(replica);
+  for (FollowerProgress& follower : replica.term.followers) {
+    if (follower.stage == FollowerProgress::Stage::kClosed && context_.peers.contains(follower.broker))
+      open_session(replica, follower);
+    if (follower.commit_due) send_commit(replica, follower);
+  }
+  review_isr(replica);
+  if (!replica.proposal.isr.empty()) return ReplicaProposal::Kind::kChangeIsr;
+  if (replica.state.phase != PartitionPhase::kServing && end_held_by_isr(replica) == replica.term.end)
+    return ReplicaProposal::Kind::kDrained;
+  return std::nullopt;
+}
+
+void LeaderMachine::close_session(TrackedReplica& replica, BrokerId peer) {
+  FollowerProgress* follower = replica.find_follower(peer);
+  if (follower == nullptr) return;
+  *follower = {.broker = peer,
+               .needs_producers = follower->needs_producers,
+               .lag_target = follower->lag_target,
+               .lag_since = follower->lag_since};
+  context_.table.changed(replica);
+}
+
+void LeaderMachine::trimmed(TrackedReplica& replica) {
+  replica.term.start = context_.logs.view(replica.key).start;
+  for (FollowerProgress& follower : replica.term.followers)
+    if (follower.stage == FollowerProgress::Stage::kLive) follower.commit_due = true;
+  context_.table.changed(replica);
+}
+
+void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const StreamOpened& opened) {
+  FollowerProgress* follower = replica.find_follower(peer);
+  if (follower == nullptr || follower->session != opened.session.number) return;
+  if (follower->stage == FollowerProgress::Stage::kOpening) shipper_.start(replica, *follower, opened.end);
+}
+
+void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const StreamReopen& /*reopen*/) {
+  close_session(replica, peer);
+}
+
+void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const StreamAck& ack) {
+  FollowerProgress* follower = replica.find_follower(peer);
+  if (follower == nullptr || follower->session != ack.session.number || ack.end > follower->sent_end) return;
+  follower->acked_start = ack.start;
+  follower->acked_end = ack.end;
+  context_.table.changed(replica);
+}
+
+void LeaderMachine::open_session(const TrackedReplica& replica, FollowerProgress& follower) {
+  if (++last_session_ == 0) ++last_session_;
+  follower.session = last_session_;
+  follower.stage = FollowerProgress::Stage::kOpening;
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  context_.host.send(
+      follower.broker,
+      StreamOpen{replica.session(follower.session), log.start, log.end, {log.epochs.begin(), log.epochs.end()}});
+}
+
+void LeaderMachine::move_watermarks(TrackedReplica& replica) {
+  const ReplicaWatermarks& old = replica.watermarks;
+  storage::Offset committed = committed_end(replica);
+  for (const FollowerProgress& follower : replica.term.followers) {
+    if (context_.now >= follower.awaited_until) continue;
+    committed = std::min(committed, follower.acked_end);
+    context_.table.push(ReplicaTable::List::kTimed, replica);
+  }
+  const storage::Offset high_watermark = std::max(old.high_watermark, committed);
+  ReplicaWatermarks next{high_watermark, high_watermark, replica.term.start};
+  for (const FollowerProgress& follower : replica.term.followers) {
+    if (must_hold_tombstones(replica.state, follower.broker))
+      next.fully_replicated = std::clamp(follower.acked_end, storage::Offset{}, next.fully_replicated);
+    if (has_broker(replica.state.isr, follower.broker))
+      next.low_watermark = std::clamp(follower.acked_start, storage::Offset{}, next.low_watermark);
+  }
+  if (next.high_watermark != old.high_watermark || next.fully_replicated != old.fully_replicated) {
+    for (FollowerProgress& follower : replica.term.followers)
+      if (follower.stage == FollowerProgress::Stage::kLive) follower.commit_due = true;
+  }
+  context_.publish(replica, next);
+}
+
+void LeaderMachine::send_commit(const TrackedReplica& replica, FollowerProgress& follower) {
+  follower.commit_due = false;
+  const ReplicaLogView log{replica.term.start, replica.term.end};
+  const storage::Offset start = may_follow_log_start(log, follower.sent_end) ? log.start : kNoReplicaOffset;
+  context_.host.send(follower.broker,
+                     StreamCommit{replica.session(follower.session), start, replica.watermarks.high_watermark,
+                                  replica.watermarks.fully_replicated});
+}
+
+void LeaderMachine::review_isr(TrackedReplica& replica) {
+  const auto is_member = [&](const FollowerProgress& each) { return has_broker(replica.state.isr, each.broker); };
+  const auto belongs = [&](FollowerProgress& each) {
+    return is_member(each) ? keeps_up(replica, each) : can_join(replica, each);
+  };
+  bool differs = false;
+  for (FollowerProgress& follower : replica.term.followers)
+    if (belongs(follower) != is_member(follower)) differs = true;
+  if (!differs || !replica.proposal.isr.empty()) return;
+
+  replica.proposal.isr.push_back({context_.self, context_.epoch});
+  for (FollowerProgress& follower : replica.term.followers)
+    if (belongs(follower))
+      replica.proposal.isr.push_back({follower.broker, context_.brokers.status(follower.broker).epoch});
+}
+
+bool LeaderMachine::keeps_up(TrackedReplica& replica, FollowerProgress& follower) {
+  if (follower.acked_end == replica.term.end) {
+    follower.lag_target = kNoReplicaOffset;
+    return true;
+  }
+  if (follower.acked_end >= follower.lag_target) {
+    follower.lag_target = replica.term.end;
+    follower.lag_since = context_.now;
+  }
+  context_.table.push(ReplicaTable::List::kTimed, replica);
+  const auto lag = context_.now - follower.lag_since;
+  return lag <= context_.settings.lag_time_max &&
+         (replica.state.phase == PartitionPhase::kServing || lag <= kDrainLagTimeMax);
+}
+
+bool LeaderMachine::can_join(TrackedReplica& replica, FollowerProgress& follower) {
+  // An acknowledgement implies the log up to the epoch's start, which covers what earlier leaders committed.
+  if (follower.stage != FollowerProgress::Stage::kLive || follower.acked_start == kNoReplicaOffset) return false;
+  if (follower.acked_end < follower.lag_target) return false;
+  if (!may_join_isr(context_.brokers.status(follower.broker), context_.peers.at(follower.broker).epoch)) {
+    context_.table.push(ReplicaTable::List::kTimed, replica);
+    return false;
+  }
+  if (follower.acked_end >= replica.watermarks.high_watermark) return true;
+  // Elections in `majority` do not rely on the ISR, except that joining it ends a recovery.
+  if (replica.state.mode == ReplicationMode::kMajority && !has_broker(replica.state.recovering, follower.broker))
+    return true;
+  if (context_.now >= follower.awaited_until + kJoinWaitInterval) follower.awaited_until = context_.now + kJoinWaitMax;
+  return false;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/replication/machine/log_shipper.h"
+#include "broker/replication/machine/replica_table.h"
+
+namespace braid::broker {
+
+/// What a leader decides: it opens sessions, moves the watermarks by its followers' acknowledgements, and proposes
+/// changes of the ISR.
+class LeaderMachine {
+ public:
+  LeaderMachine(ReplicatorContext& context, LogShipper& shipper) : context_(context), shipper_(shipper) {}
+
+  /// Begins the leader's epoch in its log if that is still to do and possible, and tracks newly assigned followers.
+  void start(TrackedReplica& replica);
+  /// Acts on everything that has happened to the replica, and returns what it should propose.
+  std::optional<ReplicaProposal::Kind> step(TrackedReplica& replica);
+  void close_session(TrackedReplica& replica, BrokerId peer);
+  void trimmed(TrackedReplica& replica);
+
+  void receive(TrackedReplica& replica, BrokerId peer, const StreamOpened& opened);
+  void receive(TrackedReplica& replica, BrokerId peer, const StreamReopen& reopen);
+  void receive(TrackedReplica& replica, BrokerId peer, const StreamAck& ack);
+
+ private:
+  void open_session(const TrackedReplica& replica, FollowerProgress& follower);
+  void move_watermarks(TrackedReplica& replica);
+  void send_commit(const TrackedReplica& replica, FollowerProgress& follower);
+  void review_isr(TrackedReplica& replica);
+  /// These two also schedule the replica for the next tick if time alone may change their answer.
+  bool keeps_up(TrackedReplica& replica, FollowerProgress& follower);
+  bool can_join(TrackedReplica& replica, FollowerProgress& follower);
+
+  ReplicatorContext& context_;
+  LogShipper& shipper_;
+  std::uint32_t last_session_ = 0;
+};
+
+}  // namespace braid::broker

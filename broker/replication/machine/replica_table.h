@@ -1,0 +1,98 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <unordered_map>
+
+#include "broker/replication/machine/tracked_replica.h"
+
+namespace braid::broker {
+
+/// A broker's replicas, and what each of them is waiting for. An idle replica is in no list and costs no time.
+class ReplicaTable {
+ public:
+  enum class List : std::uint8_t {
+    kChanged,    // to be examined in the next flush
+    kTimed,      // at the next tick
+    kBlocked,    // when the log has progressed
+    kProposing,  // its proposal has yet to be taken
+  };
+  struct KeyHash {
+    std::size_t operator()(const ReplicaKey& key) const noexcept;
+  };
+  using Replicas = std::unordered_map<ReplicaKey, TrackedReplica, KeyHash>;
+
+  Replicas& all() { return replicas_; }
+  TrackedReplica* find(const ReplicaKey& key);
+
+  /// Adds the replica unless it is in the list already.
+  void push(List list, TrackedReplica& replica);
+  /// Returns null if the list is empty.
+  TrackedReplica* pop(List list);
+  bool empty(List list) const { return lists_[static_cast<std::size_t>(list)].empty(); }
+  void changed(TrackedReplica& replica) { push(List::kChanged, replica); }
+  /// Moves a list's replicas to kChanged.
+  void wake(List list);
+
+  /// From now on only the waits that follow make the replica durable.
+  void forget_durability(TrackedReplica& replica);
+  /// Raises `durable_end` to the replica's current end once the log is as durable as the partition requires.
+  void await_write(const TrackedReplica& replica, storage::LogPosition position);
+  /// The same once the log is fsynced. It then also sets `synced` if `completes_term` is true.
+  void await_fsync(const TrackedReplica& replica, storage::LogPosition position, bool completes_term);
+  void progressed(storage::LogPosition written, storage::LogPosition synced);
+  /// Ends the waits whose positions were reached.
+  void release_waits();
+  storage::LogPosition written() const { return writes_.reached; }
+
+ private:
+  struct Wait {
+    ReplicaKey key;
+    bool completes_term = false;
+    std::uint64_t generation = 0;
+    storage::Offset end;
+    storage::LogPosition position;
+  };
+  struct WaitQueue {
+    std::deque<Wait> waits;  // bounded by the log's own limit on writes in progress
+    storage::LogPosition reached;
+  };
+
+  Replicas replicas_;
+  std::array<std::deque<ReplicaKey>, 4> lists_;
+  WaitQueue writes_;
+  WaitQueue fsyncs_;
+  std::uint64_t last_generation_ = 0;
+};
+
+/// What the parts of a Replicator share.
+struct ReplicatorContext {
+  struct Peer {
+    BrokerEpoch epoch = 0;
+    bool heard = true;  // since the last flush
+    protocol::Instant heard_at = {};
+    protocol::Instant heartbeat_at = {};
+    bool chunk_ack_due = false;  // it is held back by the follower throttle
+  };
+
+  const BrokerId self;
+  const BrokerEpoch epoch;
+  ReplicaLogs& logs;
+  ReplicatorHost& host;
+  const BrokerStatuses& brokers;
+  ReplicatorSettings settings = {};
+  ReplicaTable table = {};
+  std::map<BrokerId, Peer> peers = {};  // those with a stream
+  protocol::Instant now = {};           // of the latest flush
+
+  void publish(TrackedReplica& replica, const ReplicaWatermarks& watermarks) const {
+    if (watermarks == replica.watermarks) return;
+    replica.watermarks = watermarks;
+    host.watermarks_changed(replica.key, watermarks);
+  }
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,301 @@
+#include "broker/replication/machine/replicator.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "broker/replication/machine/catch_up_throttle.h"
+#include "broker/replication/machine/follower_machine.h"
+#include "broker/replication/machine/leader_machine.h"
+#include "broker/replication/machine/limits.h"
+#include "broker/replication/machine/log_shipper.h"
+#include "broker/replication/machine/replica_table.h"
+#include "broker/replication/protocol/safety_rules.h"
+#include "protocol/base/check.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+struct Replicator::Parts {
+  using Role = TrackedReplica::Role;
+  using List = ReplicaTable::List;
+  using Kind = ReplicaProposal::Kind;
+
+  ReplicatorContext context;
+  LogShipper shipper{context};
+  LeaderMachine leader{context, shipper};
+  FollowerMachine follower{context};
+  CatchUpThrottle follower_throttle = {};
+  protocol::Instant tick_at = {};
+
+  Role role_in(const PartitionState& state) const {
+    if (!accounts_for(state, context.epoch)) return Role::kNone;
+    if (state.phase == PartitionPhase::kElecting) return Role::kVoter;
+    return state.leader == context.self ? Role::kLeader : Role::kFollower;
+  }
+
+  void take_up_duty(TrackedReplica& replica) {
+    const PartitionState& state = replica.state;
+    if (replica.term.role == Role::kLeader) leader.start(replica);
+    const bool has_epoch = replica.term.role == Role::kLeader && replica.term.started;
+    const ReplicaDuty duty{.leads = has_epoch || (replica.term.role == Role::kVoter && state.leader == context.self),
+                           .writable = has_epoch && accepts_appends(state),
+                           .enough_replicas = has_epoch && has_enough_replicas(state),
+                           .fsync = state.fsync,
+                           .mode = state.mode,
+                           .leader_epoch = replica.epoch(),
+                           .epoch_start = replica.term.epoch_start};
+    if (std::exchange(replica.duty, duty) != duty) context.host.role_changed(replica.key, duty);
+  }
+
+  void step(TrackedReplica& replica) {
+    std::optional<Kind> kind;
+    switch (replica.term.role) {
+      case Role::kNone:
+        return;
+      case Role::kVoter:
+        return propose(replica, step_voter(replica));
+      case Role::kLeader:
+        if (!replica.term.started) take_up_duty(replica);
+        kind = leader.step(replica);
+        break;
+      case Role::kFollower:
+        follower.step(replica);
+        break;
+    }
+    if (!kind && wants_repair(replica)) kind = Kind::kDamaged;
+    propose(replica, kind);
+  }
+
+  /// A vote describes a fsynced log, so that the winner still has it after a crash.
+  std::optional<Kind> step_voter(TrackedReplica& replica) {
+    if (!std::exchange(replica.term.started, true)) context.table.await_fsync(replica, context.logs.sync(), true);
+    const std::vector<ReplicaVote>& votes = replica.state.votes;
+    if (!replica.term.synced || std::ranges::find(votes, context.self, &ReplicaVote::broker) != votes.end())
+      return std::nullopt;
+    return Kind::kVote;
+  }
+
+  bool wants_repair(TrackedReplica& replica) const {
+    if (replica.damaged_at == kNoReplicaOffset) return false;
+    if (replica.damaged_at < context.logs.view(replica.key).start) {
+      replica.damaged_at = kNoReplicaOffset;
+      return false;
+    }
+    return replica.term.started && (replica.state.isr.size() > 1 || replica.term.role == Role::kFollower);
+  }
+
+  void propose(TrackedReplica& replica, std::optional<Kind> kind) {
+    const bool is_new = std::exchange(replica.proposal.kind, kind) != kind;
+    if (!kind) return;
+    context.table.push(List::kTimed, replica);
+    if (!is_new && context.now < replica.proposal.repeat_at) return;
+    replica.proposal.repeat_at = context.now + kReplicaRetryDelay;
+    context.table.push(List::kProposing, replica);
+  }
+
+  void end_sessions(BrokerId peer) {
+    shipper.disconnected(peer);
+    for (auto& [key, replica] : context.table.all()) {
+      leader.close_session(replica, peer);
+      if (replica.state.leader == peer) replica.term.session = 0;
+    }
+  }
+
+  /// Handles heartbeats, timeouts and the follower throttle, and returns when the next of them is due.
+  protocol::Instant tend_streams() {
+    const protocol::Instant now = context.now;
+    protocol::Instant next = now + context.settings.stream_timeout;
+    BrokerIds silent;
+    for (auto& [id, peer] : context.peers) {
+      if (std::exchange(peer.heard, false)) peer.heard_at = now;
+      if (now - peer.heard_at > context.settings.stream_timeout) silent.push_back(id);
+      if (now >= peer.heartbeat_at) {
+        if (context.host.unsent_bytes(id) == 0) context.host.send(id, StreamHeartbeat{});
+        peer.heartbeat_at = now + context.settings.stream_timeout / kHeartbeatsPerStreamTimeout;
+      }
+      next = std::min(next, peer.heartbeat_at);
+      if (!peer.chunk_ack_due) continue;
+      const protocol::Instant due = follower_throttle.ready_at(now, context.settings.follower_bytes_per_second);
+      peer.chunk_ack_due = due > now;
+      if (peer.chunk_ack_due) {
+        next = std::min(next, due);
+      } else {
+        context.host.send(id, StreamChunkAck{CatchUpClass::kThrottled});
+      }
+    }
+    for (const BrokerId id : silent) {
+      context.peers.erase(id);
+      end_sessions(id);
+      context.host.close(id, "heartbeat timeout");
+    }
+    return next;
+  }
+
+  static bool receive(BrokerId /*peer*/, const StreamHello& /*hello*/) { return true; }
+  static bool receive(BrokerId /*peer*/, const StreamHeartbeat& /*heartbeat*/) { return true; }
+
+  bool receive(BrokerId peer, const StreamChunkEnd& chunk) {
+    if (chunk.throttled_bytes > 0) {
+      follower_throttle.charge(chunk.throttled_bytes);
+      context.peers.at(peer).chunk_ack_due = true;
+    } else {
+      context.host.send(peer, StreamChunkAck{chunk.traffic});
+    }
+    return true;
+  }
+
+  bool receive(BrokerId peer, const StreamChunkAck& ack) {
+    shipper.chunk_acknowledged(peer, ack.traffic);
+    return true;
+  }
+
+  /// A message about a partition counts only if both brokers see the same leader epoch in their metadata.
+  template <class Message>
+  bool receive(BrokerId peer, const Message& message) {
+    TrackedReplica* replica = context.table.find(message.session.key);
+    if (replica == nullptr || message.session.leader_epoch != replica->state.leader_epoch) return true;
+    if constexpr (requires { leader.receive(*replica, peer, message); }) {
+      leader.receive(*replica, peer, message);
+    } else {
+      if (replica->term.role != Role::kFollower || replica->state.leader != peer) return true;
+      const bool in_session = std::is_same_v<Message, StreamOpen> || message.session.number == replica->term.session;
+      if (!in_session || message.session.number == 0) return true;
+      const protocol::Result<void> applied = follower.receive(*replica, message);
+      if (applied.has_value()) return true;
+      if (applied.error() == storage::StorageErrc::not_yet) return false;
+      follower.abandon_session(*replica);
+    }
+    return true;
+  }
+};
+
+Replicator::Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicatorHost& host,
+                       const BrokerStatuses& brokers)
+    : parts_(new Parts{{self, epoch, logs, host, brokers}}) {}
+
+Replicator::~Replicator() = default;
+
+void Replicator::configure(const ReplicatorSettings& settings) { parts_->context.settings = settings; }
+
+protocol::Instant Replicator::flush(protocol::Instant now) {
+  ReplicaTable& table = parts_->context.table;
+  parts_->context.now = now;
+  protocol::Instant next = parts_->tend_streams();
+  if (now >= parts_->tick_at) {
+    table.wake(Parts::List::kTimed);
+    parts_->tick_at = now + kReplicaTick;
+  }
+  for (table.release_waits(); !table.empty(Parts::List::kChanged); table.release_waits())
+    while (TrackedReplica* replica = table.pop(Parts::List::kChanged)) parts_->step(*replica);
+  next = std::min(next, parts_->shipper.flush());
+  return table.empty(Parts::List::kTimed) ? next : std::min(next, parts_->tick_at);
+}
+
+void Replicator::update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed) {
+  ReplicatorContext& context = parts_->context;
+  const auto [entry, is_new] = context.table.all().try_emplace(key);
+  TrackedReplica& replica = entry->second;
+  if (!is_new && state.partition_epoch <= replica.state.partition_epoch) return;
+
+  const Parts::Role role = parts_->role_in(state);
+  const bool new_term = is_new || role != replica.term.role || state.leader_epoch != replica.state.leader_epoch;
+  replica.key = key;
+  replica.state = state;
+  replica.proposal = {};
+  if (new_term) {
+    replica.term = {.role = role};
+    context.table.forget_durability(replica);
+  }
+  context.table.changed(replica);
+  if (is_new) {
+    const ReplicaLogView log = context.logs.view(key);
+    context.publish(replica, {std::clamp(committed, log.start, log.end)});
+  }
+  parts_->take_up_duty(replica);
+  if (new_term) context.publish(replica, {replica.watermarks.high_watermark});
+}
+
+void Replicator::remove(const ReplicaKey& key) { parts_->context.table.all().erase(key); }
+
+std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
+  ReplicatorContext& context = parts_->context;
+  std::vector<ReplicaProposal> proposals;
+  while (proposals.size() < count_max) {
+    const TrackedReplica* replica = context.table.pop(Parts::List::kProposing);
+    if (replica == nullptr) break;
+    if (!replica->proposal.kind) continue;
+    const ReplicaLogView log = context.logs.view(replica->key);
+    proposals.push_back({.key = replica->key,
+                         .kind = *replica->proposal.kind,
+                         .sender = {context.self, context.epoch},
+                         .leader_epoch = replica->state.leader_epoch,
+                         .partition_epoch = replica->state.partition_epoch,
+                         .isr = replica->proposal.isr,
+                         .vote = {context.self, log.last_epoch().value, log.end.value}});
+  }
+  return proposals;
+}
+
+bool Replicator::has_proposals() const { return !parts_->context.table.empty(Parts::List::kProposing); }
+
+void Replicator::connected(BrokerId peer, BrokerEpoch epoch) {
+  parts_->context.peers[peer] = {.epoch = epoch};
+  parts_->end_sessions(peer);
+}
+
+void Replicator::disconnected(BrokerId peer) {
+  if (parts_->context.peers.erase(peer) > 0) parts_->end_sessions(peer);
+}
+
+bool Replicator::receive(BrokerId peer, const StreamMessage& message) {
+  const auto stream = parts_->context.peers.find(peer);
+  if (stream == parts_->context.peers.end()) return true;
+  stream->second.heard = true;
+  return std::visit([&](const auto& each) { return parts_->receive(peer, each); }, message);
+}
+
+void Replicator::appended(const ReplicaKey& key, const ReplicaBatch& batch, storage::LogPosition position) {
+  ReplicaTable& table = parts_->context.table;
+  TrackedReplica* replica = table.find(key);
+  protocol::check(replica != nullptr && replica->duty.writable, "only a writable leader appends");
+  protocol::check(batch.base == replica->term.end, "every append of a leader is reported");
+  replica->term.end = batch.end;
+  table.await_write(*replica, position);
+  parts_->shipper.appended(*replica, batch, position);
+}
+
+void Replicator::trimmed(const ReplicaKey& key) {
+  if (TrackedReplica* replica = parts_->context.table.find(key)) parts_->leader.trimmed(*replica);
+}
+
+void Replicator::progressed(storage::LogPosition written, storage::LogPosition synced) {
+  parts_->context.table.progressed(written, synced);
+}
+
+void Replicator::read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results) {
+  parts_->shipper.read_finished(read_id, results);
+}
+
+void Replicator::damaged(const ReplicaKey& key, storage::Offset offset) {
+  TrackedReplica* replica = parts_->context.table.find(key);
+  if (replica == nullptr) return;
+  if (replica->damaged_at == kNoReplicaOffset || offset < replica->damaged_at) replica->damaged_at = offset;
+  parts_->context.table.changed(*replica);
+}
+
+std::optional<storage::Offset> Replicator::follower_end(const ReplicaKey& key, BrokerId follower) const {
+  TrackedReplica* replica = parts_->context.table.find(key);
+  const FollowerProgress* progress = replica != nullptr ? replica->find_follower(follower) : nullptr;
+  if (progress == nullptr || progress->acked_end == kNoReplicaOffset) return std::nullopt;
+  return progress->acked_end;
+}
+
+std::int64_t Replicator::lag(const ReplicaKey& key) const {
+  const TrackedReplica* replica = parts_->context.table.find(key);
+  if (replica == nullptr) return 0;
+  return std::max<std::int64_t>(replica->term.leader_high_watermark.value - replica->term.end.value, 0);
+}
+
+}  // namespace braid::broker

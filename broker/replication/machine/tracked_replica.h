@@ -1,0 +1,100 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "broker/replication/machine/ports.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// What a leader knows about one follower.
+struct FollowerProgress {
+  enum class Stage : std::uint8_t {
+    kClosed,   // there is no session
+    kOpening,  // the follower has not reported its log end yet
+    kQueued,   // it waits for its turn to catch up
+    kReading,  // the log is being read for it
+    kLive,     // it was sent the whole log, and gets each batch as it is appended
+  };
+  /// A batch that was appended during a read. Reads see only written data, so under constant load they alone would
+  /// never reach the log end.
+  struct BufferedBatch {
+    storage::Offset base;
+    storage::Offset end;
+    protocol::Bytes bytes;
+  };
+
+  BrokerId broker = kNoBroker;
+  std::uint32_t session = 0;
+  Stage stage = Stage::kClosed;
+  CatchUpClass traffic = CatchUpClass::kInSync;
+  bool needs_producers = false;  // it may have missed batches that the log no longer has
+  bool commit_due = false;
+  storage::LeaderEpoch sent_epoch = {};
+  storage::Offset sent_end = kNoReplicaOffset;
+  storage::Offset acked_start = kNoReplicaOffset;
+  storage::Offset acked_end = kNoReplicaOffset;
+  storage::Offset lag_target = kNoReplicaOffset;  // the leader's log end at `lag_since`, until it is acknowledged
+  protocol::Instant lag_since = {};
+  protocol::Instant awaited_until = {};  // see kJoinWaitMax
+  std::vector<BufferedBatch> buffered = {};
+};
+
+/// The replication state of one partition on this broker.
+struct TrackedReplica {
+  enum class Role : std::uint8_t { kNone, kLeader, kFollower, kVoter };
+
+  /// What is forgotten when the leader epoch changes.
+  struct Term {
+    Role role = Role::kNone;
+    bool started = false;          // a leader began its epoch, a follower opened a session, a voter requested its fsync
+    bool synced = false;           // the log is fsynced up to the epoch's start; for a voter, up to its end
+    std::uint64_t generation = 0;  // identifies the writes whose completion counts
+    storage::Offset end = {};
+    storage::Offset durable_end = {};  // written or fsynced, as the partition requires
+
+    // -- a leader's
+    storage::Offset start = {};
+    storage::Offset epoch_start = {};
+    std::vector<FollowerProgress> followers = {};
+
+    // -- a follower's
+    std::uint32_t session = 0;  // 0: none
+    storage::LeaderEpoch log_epoch = {};
+    storage::Offset leader_start = kNoReplicaOffset;
+    storage::Offset leader_high_watermark = {};
+    protocol::Instant reopen_at = {};
+    bool reopen_due = true;
+    bool reset_due = false;
+    bool ack_due = false;
+  };
+
+  /// What is forgotten when the state changes in any way.
+  struct Proposal {
+    std::optional<ReplicaProposal::Kind> kind = {};
+    std::vector<ReplicaProposal::Member> isr = {};  // once set, it may be committed at any time
+    protocol::Instant repeat_at = {};
+  };
+
+  ReplicaKey key;
+  PartitionState state;
+  Term term;
+  Proposal proposal;
+  ReplicaDuty duty;              // as last reported to the host
+  ReplicaWatermarks watermarks;  // likewise
+  storage::Offset damaged_at = kNoReplicaOffset;
+  std::uint8_t lists = 0;  // one bit for each list of the ReplicaTable that it is in
+
+  ReplicaSession session(std::uint32_t number) const { return {key, state.leader_epoch, number}; }
+  storage::LeaderEpoch epoch() const { return storage::LeaderEpoch{state.leader_epoch}; }
+  storage::Offset acknowledged_end() const { return term.synced ? term.durable_end : kNoReplicaOffset; }
+  FollowerProgress* find_follower(BrokerId broker) {
+    const auto found = std::ranges::find(term.followers, broker, &FollowerProgress::broker);
+    return found != term.followers.end() ? &*found : nullptr;
+  }
+};
+
+}  // namespace braid::broker

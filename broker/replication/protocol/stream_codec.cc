@@ -1,0 +1,162 @@
+#include "broker/replication/protocol/stream_codec.h"
+
+#include <algorithm>
+#include <tuple>
+#include <type_traits>
+#include <variant>
+#include <vector>
+
+#include "protocol/wire/frame.h"
+#include "protocol/wire/reader.h"
+#include "protocol/wire/writer.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ByteView;
+using storage::EpochStart;
+using storage::LeaderEpoch;
+using storage::Offset;
+
+constexpr std::size_t kEpochStartBytes = 12;
+/// Leaves space for arithmetic on any offset that is accepted.
+constexpr Offset kStreamOffsetMax{std::int64_t{1} << 62};
+
+template <class Value, class... Candidates>
+concept OneOf = (std::is_same_v<std::remove_const_t<Value>, Candidates> || ...);
+
+// The fields of each structure in wire order, for both directions.
+auto fields(OneOf<Offset, LeaderEpoch> auto& m) { return std::tie(m.value); }
+auto fields(OneOf<EpochStart> auto& m) { return std::tie(m.epoch, m.start); }
+auto fields(OneOf<ReplicaSession> auto& m) { return std::tie(m.key.topic, m.key.index, m.leader_epoch, m.number); }
+auto fields(OneOf<ReplicaBatch> auto& m) { return std::tie(m.base, m.end, m.epoch, m.bytes); }
+auto fields(OneOf<StreamHello> auto& m) {
+  return std::tie(m.version, m.cluster_id, m.sender, m.sender_epoch, m.receiver);
+}
+auto fields(OneOf<StreamHeartbeat> auto&) { return std::tie(); }
+auto fields(OneOf<StreamOpen> auto& m) { return std::tie(m.session, m.start, m.end, m.epochs); }
+auto fields(OneOf<StreamOpened> auto& m) { return std::tie(m.session, m.end); }
+auto fields(OneOf<StreamReopen> auto& m) { return std::tie(m.session); }
+auto fields(OneOf<StreamAppend> auto& m) { return std::tie(m.session, m.batch); }
+auto fields(OneOf<StreamAdvance, StreamReset> auto& m) { return std::tie(m.session, m.next); }
+auto fields(OneOf<StreamProducers> auto& m) { return std::tie(m.session, m.snapshot); }
+auto fields(OneOf<StreamCommit> auto& m) { return std::tie(m.session, m.start, m.high_watermark, m.fully_replicated); }
+auto fields(OneOf<StreamAck> auto& m) { return std::tie(m.session, m.start, m.end); }
+auto fields(OneOf<StreamChunkEnd> auto& m) { return std::tie(m.traffic, m.throttled_bytes); }
+auto fields(OneOf<StreamChunkAck> auto& m) { return std::tie(m.traffic); }
+
+// What must hold for a decoded structure, beyond what holds for its fields.
+bool is_valid(const auto&) { return true; }
+bool is_valid(const Offset& m) { return m >= kNoReplicaOffset && m <= kStreamOffsetMax; }
+bool is_valid(const LeaderEpoch& m) { return m.value >= 0; }
+bool is_valid(const EpochStart& m) { return m.start.value >= 0; }
+bool is_valid(const ReplicaSession& m) { return m.key.index >= 0 && m.leader_epoch >= 0; }
+bool is_valid(const ReplicaBatch& m) { return m.base.value >= 0 && m.base < m.end; }
+bool is_valid(const StreamCommit& m) { return m.high_watermark.value >= 0 && m.fully_replicated.value >= 0; }
+bool is_valid(const StreamOpen& m) {
+  const auto out_of_order = [](const EpochStart& a, const EpochStart& b) {
+    return a.epoch >= b.epoch || a.start > b.start;
+  };
+  return m.start.value >= 0 && m.start <= m.end && !m.epochs.empty() && m.epochs.back().start <= m.end &&
+         m.epochs.back().epoch.value == m.session.leader_epoch &&
+         std::ranges::adjacent_find(m.epochs, out_of_order) == m.epochs.end();
+}
+
+struct FieldSizer {
+  std::size_t size_bytes = 0;
+
+  void add(const ByteView& bytes) { size_bytes += sizeof(std::uint32_t) + bytes.size(); }
+  void add(const std::vector<EpochStart>& epochs) {
+    size_bytes += sizeof(std::uint32_t) + epochs.size() * kEpochStartBytes;
+  }
+  void add(const auto& value) {
+    if constexpr (requires { fields(value); }) {
+      std::apply([&](const auto&... each) { (add(each), ...); }, fields(value));
+    } else {
+      size_bytes += sizeof value;
+    }
+  }
+};
+
+struct FieldWriter {
+  protocol::Writer out;
+
+  void write(std::int16_t value) { out.i16(value); }
+  void write(std::int32_t value) { out.i32(value); }
+  void write(std::uint32_t value) { out.u32(value); }
+  void write(std::int64_t value) { out.i64(value); }
+  void write(CatchUpClass value) { out.u8(static_cast<std::uint8_t>(value)); }
+  void write(const protocol::Uuid& value) { out.uuid(value); }
+  void write(ByteView bytes) {
+    out.u32(static_cast<std::uint32_t>(bytes.size()));
+    out.bytes(bytes);
+  }
+  void write(const std::vector<EpochStart>& epochs) {
+    out.u32(static_cast<std::uint32_t>(epochs.size()));
+    for (const EpochStart& epoch : epochs) write(epoch);
+  }
+  void write(const auto& value) {
+    std::apply([&](const auto&... each) { (write(each), ...); }, fields(value));
+  }
+};
+
+struct FieldReader {
+  protocol::Reader in;
+
+  void read(std::int16_t& value) { value = in.i16(); }
+  void read(std::int32_t& value) { value = in.i32(); }
+  void read(std::uint32_t& value) { value = in.u32(); }
+  void read(std::int64_t& value) { value = in.i64(); }
+  void read(protocol::Uuid& value) { value = in.uuid(); }
+  void read(ByteView& bytes) { bytes = in.bytes(in.u32()); }
+  void read(CatchUpClass& value) {
+    value = static_cast<CatchUpClass>(in.u8());
+    if (value > CatchUpClass::kThrottled) in.fail();
+  }
+  void read(std::vector<EpochStart>& epochs) {
+    const std::size_t count = in.u32();
+    if (count > in.remaining() / kEpochStartBytes) return in.fail();
+    epochs.resize(count);
+    for (EpochStart& epoch : epochs) read(epoch);
+  }
+  void read(auto& value) {
+    std::apply([&](auto&... each) { (read(each), ...); }, fields(value));
+    if (!is_valid(value)) in.fail();
+  }
+
+  template <std::size_t kType = 0>
+  void read_message(std::size_t type, StreamMessage& message) {
+    if constexpr (kType == std::variant_size_v<StreamMessage>) {
+      in.fail();
+    } else if (type == kType) {
+      read(message.emplace<kType>());
+    } else {
+      read_message<kType + 1>(type, message);
+    }
+  }
+};
+
+}  // namespace
+
+std::size_t stream_frame_bytes(const StreamMessage& message) {
+  FieldSizer sizer{protocol::kFramePrefixBytes + 1};
+  std::visit([&](const auto& each) { sizer.add(each); }, message);
+  return sizer.size_bytes;
+}
+
+void encode_stream_frame(const StreamMessage& message, protocol::MutableBytes out) {
+  FieldWriter writer{protocol::Writer(out)};
+  writer.out.u32(static_cast<std::uint32_t>(out.size() - protocol::kFramePrefixBytes));
+  writer.out.u8(static_cast<std::uint8_t>(message.index()));
+  std::visit([&](const auto& each) { writer.write(each); }, message);
+}
+
+protocol::Result<StreamMessage> decode_stream_message(protocol::ByteView body) {
+  FieldReader reader{protocol::Reader(body)};
+  StreamMessage message;
+  reader.read_message(reader.in.u8(), message);
+  if (!reader.in.ok() || reader.in.remaining() != 0) return make_error_code(protocol::Errc::malformed);
+  return message;
+}
+
+}  // namespace braid::broker
