@@ -10,6 +10,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
+#include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
@@ -35,8 +36,24 @@ TopicOutcome succeeded(MetadataImage::TopicPointer topic) { return {ErrorCode::k
 /// Some clients always send a count, so that of a view is overridden rather than refused.
 std::int32_t partition_count_of(const NewTopic& wanted, const MetadataImage& image) {
   if (const TopicImage* const source = view_source(image, wanted.configs)) return source->partition_count;
+  if (!wanted.assignments.empty()) return static_cast<std::int32_t>(wanted.assignments.size());
   if (wanted.partition_count != -1) return wanted.partition_count;
   return static_cast<std::int32_t>(image.broker->integer("num.partitions"));
+}
+
+std::int64_t requested_replication_factor(const NewTopic& wanted, const MetadataImage& image) {
+  if (!wanted.assignments.empty()) return std::ssize(wanted.assignments.front());
+  if (const TopicImage* const source = view_source(image, wanted.configs)) return replication_factor_of(image, *source);
+  return wanted.replication_factor == -1 ? default_replication_factor(image, wanted.name) : wanted.replication_factor;
+}
+
+std::optional<TopicOutcome> placement_error(const MetadataImage& image, std::int64_t factor,
+                                            const ReplicaAssignments& assignments) {
+  if (auto error = assignments_error(image, assignments, factor))
+    return refused(ErrorCode::kInvalidReplicaAssignment, *std::move(error));
+  if (auto error = replication_factor_error(image, factor))
+    return refused(ErrorCode::kInvalidReplicationFactor, *std::move(error));
+  return std::nullopt;
 }
 
 /// Fetch sessions of a view follow the partitions of its source.
@@ -121,9 +138,9 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   if (partitions > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
                    "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  if (wanted.replication_factor != -1 && wanted.replication_factor != 1)
-    return refused(ErrorCode::kInvalidReplicationFactor,
-                   "The replication factor must be 1 or -1, because the cluster has one broker.");
+  if (image->clustered() && !wanted.assignments.empty() && view_source(*image, wanted.configs) != nullptr)
+    return refused(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
+  if (auto no = placement_error(*image, requested_replication_factor(wanted, *image), wanted.assignments)) return no;
   if (is_internal_topic(wanted.name)) return std::nullopt;  // consumer groups must work on a full broker too
   return capacity_objection(partitions);
 }
@@ -142,31 +159,32 @@ TopicOutcome Topics::preview(const NewTopic& wanted) const {
   if (auto no = objection(wanted)) return *std::move(no);
   TopicImage topic = planned(wanted);
   topic.id = random_uuid();
-  return {ErrorCode::kNone, {}, std::make_shared<const TopicImage>(std::move(topic))};
+  const std::int64_t factor = requested_replication_factor(wanted, *metadata_.state().image());
+  return {
+      ErrorCode::kNone, {}, std::make_shared<const TopicImage>(std::move(topic)), static_cast<std::int16_t>(factor)};
 }
 
 asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
-  std::optional<TopicOutcome> no = objection(wanted);
-  if (!no && follower_ != nullptr) {
+  if (follower_ != nullptr && !objection(wanted)) {
     const bool is_new = co_await follower_->forgotten();
     if (!is_new) co_return no_room();
   }
-  const protocol::Uuid id = random_uuid();
-  TopicImage topic;
+  TopicOutcome outcome;
   const auto make_it = [&] {
-    no = objection(wanted);
-    if (no) return MetadataDecision{};
-    topic = planned(wanted);
-    topic.id = id;
-    return records_of_topic(id, wanted.name, topic.partition_count, wanted.configs);
+    outcome = preview(wanted);
+    if (!outcome.good()) return MetadataDecision{};
+    const TopicImage& topic = *outcome.topic;
+    MetadataDecision records = records_of_topic(topic.id, topic.name, topic.partition_count, topic.configs);
+    append_new_partitions(*metadata_.state().image(), topic,
+                          {0, topic.partition_count, outcome.replication_factor, wanted.assignments}, records);
+    return records;
   };
   const auto committed = co_await metadata_.commit(make_it);
   if (committed.has_error()) co_return commit_failed(committed.error());
-  if (no) co_return *std::move(no);
-  if (!is_internal_topic(topic.name)) {
-    for (const auto& config : topic.configs) warn_if_ineffective(ConfigResource::kTopic, topic.name, config.first);
+  if (outcome.good() && !is_internal_topic(wanted.name)) {
+    for (const auto& config : wanted.configs) warn_if_ineffective(ConfigResource::kTopic, wanted.name, config.first);
   }
-  co_return succeeded(std::make_shared<const TopicImage>(std::move(topic)));
+  co_return outcome;
 }
 
 asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
@@ -185,7 +203,8 @@ asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
   co_return succeeded(topic);
 }
 
-std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std::int32_t partition_count) const {
+std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std::int32_t partition_count,
+                                                     const std::optional<ReplicaAssignments>& assignments) const {
   const auto image = metadata_.state().image();
   const TopicImage* const topic = image->find(name);
   if (topic == nullptr) return unknown_topic();
@@ -204,19 +223,32 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (partition_count > kPartitionsPerTopicMax)
     return refused(ErrorCode::kInvalidPartitions,
                    "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  return capacity_objection((partition_count - topic->partition_count) * (1 + std::ssize(views_of(*image, name))));
+  const std::int32_t added = partition_count - topic->partition_count;
+  if (assignments && std::ssize(*assignments) != added)
+    return refused(ErrorCode::kInvalidReplicaAssignment,
+                   "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
+                       std::to_string(assignments->size()) + " assignment(s) were specified.");
+  if (auto no =
+          placement_error(*image, replication_factor_of(*image, *topic), assignments.value_or(ReplicaAssignments{})))
+    return no;
+  return capacity_objection(added * (1 + std::ssize(views_of(*image, name))));
 }
 
-asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count) {
+asio::awaitable<TopicOutcome> Topics::grow(std::string name, std::int32_t partition_count,
+                                           std::optional<ReplicaAssignments> assignments) {
   std::optional<TopicOutcome> no;
   const auto grow_it = [&] {
-    no = growth_objection(name, partition_count);
+    no = growth_objection(name, partition_count, assignments);
     if (no) return MetadataDecision{};
     const auto image = metadata_.state().image();
     const TopicImage* const topic = image->find(name);
     MetadataDecision records{record_of_partition_count(*topic, partition_count)};
     for (const auto& view : views_of(*image, name))
       records.push_back(record_of_partition_count(*view, partition_count));
+    const ReplicaAssignments chosen = assignments.value_or(ReplicaAssignments{});
+    append_new_partitions(*image, *topic,
+                          {topic->partition_count, partition_count, replication_factor_of(*image, *topic), chosen},
+                          records);
     return records;
   };
   const auto committed = co_await metadata_.commit(grow_it);

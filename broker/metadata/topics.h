@@ -6,11 +6,15 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "broker/metadata/metadata_log.h"
 #include "protocol/messages/error_code.h"
 
 namespace braid::broker {
+
+/// The brokers of each new partition, preferred leader first.
+using ReplicaAssignments = std::vector<std::vector<std::int32_t>>;
 
 /// What a topic is to be; -1: the broker's default.
 struct NewTopic {
@@ -18,13 +22,15 @@ struct NewTopic {
   std::int32_t partition_count = -1;
   std::int16_t replication_factor = -1;
   OwnConfigs configs;
+  ReplicaAssignments assignments = {};  // if not empty, it replaces the two counts
 };
 
 /// What became of a wish about a topic.
 struct TopicOutcome {
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  std::string message;                // for people; empty: none
-  MetadataImage::TopicPointer topic;  // as it is, or would be, without an error
+  std::string message;                  // for people; empty: none
+  MetadataImage::TopicPointer topic;    // as it is, or would be, without an error
+  std::int16_t replication_factor = 1;  // of a created topic
 
   bool good() const { return error == protocol::ErrorCode::kNone; }
 };
@@ -43,7 +49,7 @@ class TopicFollower {
 };
 
 /// Makes, changes and removes topics: decides by what the metadata log says, writes what it decides, and follows up in
-/// the shard. Outcomes are durable. The lane's; rules as in Kafka's controller on a single node.
+/// the shard. Outcomes are durable. The lane's; rules as in Kafka's controller.
 class Topics {
  public:
   /// Both outlive it.
@@ -61,8 +67,10 @@ class Topics {
   /// All of its records are gone for good.
   boost::asio::awaitable<TopicOutcome> remove(protocol::Uuid id);
   /// Why it can't get so many partitions: INVALID_PARTITIONS unless it has fewer now.
-  std::optional<TopicOutcome> growth_objection(std::string_view name, std::int32_t partition_count) const;
-  boost::asio::awaitable<TopicOutcome> grow(std::string name, std::int32_t partition_count);
+  std::optional<TopicOutcome> growth_objection(std::string_view name, std::int32_t partition_count,
+                                               const std::optional<ReplicaAssignments>& assignments) const;
+  boost::asio::awaitable<TopicOutcome> grow(std::string name, std::int32_t partition_count,
+                                            std::optional<ReplicaAssignments> assignments = std::nullopt);
 
  private:
   /// POLICY_VIOLATION if `added` more partitions would exceed max.broker.partitions.

@@ -2,7 +2,7 @@
 //
 // - Each topic for itself: one that can't be made keeps no other from being made. A name twice in a request:
 //   INVALID_REQUEST for it. -1 for partitions or replicas is the broker's default (from 4 on; earlier clients never
-//   send it). An assignment in place of both must give each partition, from 0 on, to this broker.
+//   send it). An assignment in place of both must give each partition, from 0 on, equally many brokers.
 // - Answered when all of it is durable; the topic is in the next Metadata answer. validate_only checks everything and
 //   makes nothing.
 // - POLICY_VIOLATION above kNewPartitionsPerRequestMax (for every topic) or max.broker.partitions.
@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/configs/config_access.h"
 #include "broker/api/configs/config_lines.h"
 #include "broker/api/denials.h"
@@ -49,8 +50,8 @@ struct Wish {
 
 TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
 
-/// Partitions 0, 1, 2 …, each on this broker alone.
-std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_t node_id) {
+/// Checks the form of an assignment. Topics checks its brokers.
+std::optional<TopicOutcome> assignment_objection(const Asked& asked) {
   if (asked.num_partitions != -1)
     return refused(ErrorCode::kInvalidRequest,
                    "A manual partition assignment was specified, but numPartitions was not set to -1.");
@@ -63,22 +64,24 @@ std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_
     if (!in_range || seen[static_cast<std::size_t>(each.partition_index)])
       return refused(ErrorCode::kInvalidReplicaAssignment, "Partitions must be consecutive 0-based integers.");
     seen[static_cast<std::size_t>(each.partition_index)] = true;
-    if (each.broker_ids.size() != 1 || each.broker_ids[0].value != node_id)
-      return refused(ErrorCode::kInvalidReplicaAssignment,
-                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only broker.");
   }
   return std::nullopt;
 }
 
-Wish wish_of(const Asked& asked, std::int32_t node_id) {
+Wish wish_of(const Asked& asked) {
   Wish wish;
   wish.topic.name = asked.name;
   wish.topic.partition_count = asked.num_partitions;
   wish.topic.replication_factor = asked.replication_factor;
   if (!asked.assignments.empty()) {
-    wish.to_assignment = assignment_objection(asked, node_id);
+    wish.to_assignment = assignment_objection(asked);
     wish.topic.partition_count = static_cast<std::int32_t>(asked.assignments.size());
     wish.topic.replication_factor = 1;
+  }
+  if (!wish.to_assignment) {
+    wish.topic.assignments.resize(asked.assignments.size());
+    for (const auto& each : asked.assignments)
+      wish.topic.assignments[static_cast<std::size_t>(each.partition_index)] = broker_ids_of(each.broker_ids);
   }
   for (const auto& config : asked.configs) {
     if (!config.value && !wish.objection)
@@ -135,7 +138,7 @@ Told told_of(const TopicOutcome& outcome, std::string_view name) {
   told.error_message = std::nullopt;
   told.topic_id = outcome.topic->id;
   told.num_partitions = outcome.topic->partition_count;
-  told.replication_factor = 1;
+  told.replication_factor = outcome.replication_factor;
   return told;
 }
 
@@ -159,15 +162,13 @@ using Creation = NamedTopic<Asked>;
 
 boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissions, Creation& creation,
                                         bool validate_only) {
-  Wish wish = wish_of(*creation.asked, node.facts.node_id);
+  Wish wish = wish_of(*creation.asked);
   if (!creation.named_once) {
     creation.outcome = refused(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
   } else if (auto denied = denial(permissions, wish.topic)) {
     creation.outcome = *std::move(denied);
-  } else if (auto no = node.topics.name_objection(wish.topic.name)) {
-    creation.outcome = *std::move(no);
   } else if (wish.objection) {
-    creation.outcome = *std::move(wish.objection);
+    creation.outcome = node.topics.name_objection(wish.topic.name).value_or(*wish.objection);
   } else if (validate_only || wish.to_assignment) {
     creation.outcome = node.topics.preview(wish.topic);
     if (creation.outcome.good() && wish.to_assignment) creation.outcome = *std::move(wish.to_assignment);
@@ -201,8 +202,9 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
         withhold_configs(told.back());
       }
     }
-    if (each.outcome.error == ErrorCode::kInvalidReplicationFactor && each.asked->replication_factor > 1)
-      warn_unsupported("replication", *request);
+    if (each.outcome.error == ErrorCode::kInvalidReplicationFactor && each.asked->replication_factor > 1 &&
+        !node.metadata.clustered())
+      warn_unsupported("replication without cluster.etcd.endpoints", *request);
   }
   CreateTopicsResponse response;
   response.topics = told;

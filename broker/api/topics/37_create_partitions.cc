@@ -2,7 +2,7 @@
 //
 // - One result for each topic; one that fails keeps no other from succeeding. A topic twice: INVALID_REQUEST.
 // - The count must grow, else INVALID_PARTITIONS; UNKNOWN_TOPIC_OR_PARTITION. Assignments, if there are any, must give
-//   each new partition to this broker, else INVALID_REPLICA_ASSIGNMENT.
+//   each new partition as many distinct, registered brokers as the first has, else INVALID_REPLICA_ASSIGNMENT.
 // - Answered when all of it is durable. validate_only checks everything and makes nothing.
 // - 2 is flexible; 3 is as 2, and its clients know that they may be throttled.
 #include "broker/api/handlers.h"
@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/topics/named_topics.h"
@@ -34,27 +35,12 @@ using Told = CreatePartitionsResponse::CreatePartitionsTopicResult;
 
 TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
 
-/// Each new partition on this broker alone.
-std::optional<TopicOutcome> assignment_objection(const Asked& asked, std::int32_t partition_count,
-                                                 std::int32_t node_id) {
+std::optional<ReplicaAssignments> assignments_of(const Asked& asked) {
   if (!asked.assignments) return std::nullopt;
-  const std::size_t added = static_cast<std::size_t>(asked.count - partition_count);
-  if (asked.assignments->size() != added)
-    return refused(ErrorCode::kInvalidReplicaAssignment,
-                   "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
-                       std::to_string(asked.assignments->size()) + " assignment(s) were specified.");
-  for (const auto& each : *asked.assignments) {
-    if (each.broker_ids.size() != 1 || each.broker_ids[0].value != node_id)
-      return refused(ErrorCode::kInvalidReplicaAssignment,
-                     "Every partition must be assigned to broker " + std::to_string(node_id) + ", the only broker.");
-  }
-  return std::nullopt;
-}
-
-std::optional<TopicOutcome> objection(const Node& node, const Asked& asked) {
-  if (auto no = node.topics.growth_objection(asked.name, asked.count)) return no;
-  const auto image = node.metadata.image();
-  return assignment_objection(asked, image->find(asked.name)->partition_count, node.facts.node_id);
+  ReplicaAssignments assignments;
+  assignments.reserve(asked.assignments->size());
+  for (const auto& partition : *asked.assignments) assignments.push_back(broker_ids_of(partition.broker_ids));
+  return assignments;
 }
 
 using Growth = NamedTopic<Asked>;
@@ -65,11 +51,12 @@ boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions
     growth.outcome = refused(ErrorCode::kInvalidRequest, "Duplicate topic name.");
   } else if (!permissions.authorize(AclOperation::kAlter, topic_resource(asked.name))) {
     growth.outcome = refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
-  } else if (auto no = objection(node, asked)) {
-    growth.outcome = *std::move(no);
-  } else if (!validate_only) {
-    std::string name(asked.name);
-    growth.outcome = co_await node.topics.grow(std::move(name), asked.count);
+  } else if (validate_only) {
+    growth.outcome =
+        node.topics.growth_objection(asked.name, asked.count, assignments_of(asked)).value_or(TopicOutcome{});
+  } else {
+    auto growing = node.topics.grow(std::string(asked.name), asked.count, assignments_of(asked));
+    growth.outcome = co_await std::move(growing);
   }
 }
 

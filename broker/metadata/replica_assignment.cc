@@ -1,0 +1,90 @@
+#include "broker/metadata/replica_assignment.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+
+#include "broker/cluster/controller/placement.h"
+#include "broker/metadata/partition_changes.h"
+
+namespace braid::broker {
+
+BrokerIds registered_brokers(const MetadataImage& image) {
+  if (!image.clustered()) return {image.node_id};
+  BrokerIds ids;
+  ids.reserve(image.cluster->brokers.size());
+  for (const auto& entry : image.cluster->brokers) ids.push_back(entry.first);
+  return ids;
+}
+
+std::size_t internal_replication_factor(const MetadataImage& image, std::string_view name) {
+  const std::int64_t configured = image.broker->integer(
+      name == "__transaction_state" ? "transaction.state.log.replication.factor" : "offsets.topic.replication.factor");
+  return std::clamp<std::size_t>(image.cluster->active_brokers().size(), 1, static_cast<std::size_t>(configured));
+}
+
+std::int64_t default_replication_factor(const MetadataImage& image, std::string_view name) {
+  if (!image.clustered()) return 1;
+  if (is_internal_topic(name)) return static_cast<std::int64_t>(internal_replication_factor(image, name));
+  return image.broker->integer("default.replication.factor");
+}
+
+std::int64_t replication_factor_of(const MetadataImage& image, const TopicImage& topic) {
+  const PartitionState* const state = image.stored_topic(topic).partitions.find(0);
+  return state == nullptr ? 1 : std::ssize(target_replicas(*state));
+}
+
+std::optional<std::string> replication_factor_error(const MetadataImage& image, std::int64_t factor) {
+  if (!image.clustered()) {
+    if (factor == 1) return std::nullopt;
+    return "The replication factor must be 1 or -1, because the cluster has one broker.";
+  }
+  if (factor < 1) return "The replication factor must be larger than 0, or -1 for default.replication.factor.";
+  if (factor > std::ssize(image.cluster->brokers))
+    return std::string("The replication factor of ")
+        .append(std::to_string(factor))
+        .append(" cannot be reached because only ")
+        .append(std::to_string(image.cluster->brokers.size()))
+        .append(" broker(s) are registered.");
+  if (image.cluster->active_brokers().empty()) return "All brokers are fenced or shutting down.";
+  return std::nullopt;
+}
+
+std::optional<std::string> assignments_error(const MetadataImage& image, const std::vector<BrokerIds>& assignments,
+                                             std::int64_t factor) {
+  const BrokerIds registered = registered_brokers(image);
+  const BrokerIds active = image.clustered() ? image.cluster->active_brokers() : registered;
+  for (const BrokerIds& replicas : assignments) {
+    if (auto error = assignment_error(replicas, registered)) return error;
+    if (std::ssize(replicas) != factor)
+      return std::string("Every partition must have as many replicas as the first, which has ")
+          .append(std::to_string(factor))
+          .append(".");
+    if (std::ranges::find_first_of(replicas, active) == replicas.end())
+      return "All brokers assigned to a partition are fenced or shutting down.";
+  }
+  return std::nullopt;
+}
+
+void append_new_partitions(const MetadataImage& image, const TopicImage& topic, const NewPartitions& added,
+                           std::vector<MetadataRecord>& records) {
+  if (!image.clustered() || topic.settings->view) return;
+  const ReplicationPolicy policy = replication_policy(image, topic);
+  // Continuing the rotation of earlier topics spreads many small topics as evenly as a large one.
+  ReplicaPlacer placer(*image.cluster, image.partition_count);
+  std::map<BrokerIds, PartitionTable::Pointer> by_replicas;
+  PartitionsByIndex partitions;
+  for (std::int32_t index = added.begin; index < added.end; ++index) {
+    const BrokerIds replicas = added.assignments.empty()
+                                   ? placer.place(static_cast<std::size_t>(added.replication_factor))
+                                   : added.assignments[static_cast<std::size_t>(index - added.begin)];
+    PartitionTable::Pointer& shared = by_replicas[replicas];
+    if (shared == nullptr)
+      shared = std::make_shared<const PartitionImage>(
+          PartitionImage{initial_partition_state(replicas, policy, *image.cluster)});
+    partitions.emplace_hint(partitions.end(), index, shared);
+  }
+  append_partition_records(topic.id, partitions, records);
+}
+
+}  // namespace braid::broker
