@@ -85,6 +85,7 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kUpdateFeatures, needs(kAlter, kCluster), answer_update_features),
       whole(ApiKey::kDescribeCluster, kAnyPrincipal, answer_describe_cluster),
       whole(ApiKey::kDescribeProducers, needs(kRead, kTopic), answer_describe_producers),
+      whole(ApiKey::kUnregisterBroker, needs(kAlter, kCluster), answer_unregister_broker),
       whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
       whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
   };

@@ -41,6 +41,7 @@ protocol::Result<Answer> answer_describe_quorum(RequestContext& context);
 protocol::Result<Answer> answer_update_features(RequestContext& context);
 protocol::Result<Answer> answer_describe_cluster(RequestContext& context);
 protocol::Result<Answer> answer_describe_producers(RequestContext& context);
+protocol::Result<Answer> answer_unregister_broker(RequestContext& context);
 protocol::Result<Answer> answer_list_config_resources(RequestContext& context);
 protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& context);
 

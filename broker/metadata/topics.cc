@@ -86,6 +86,7 @@ Topics::Topics(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(m
 }
 
 void Topics::metadata_changed(const MetadataChange& change) {
+  events_.observe(change);
   for (const auto& [before, after] : change.topics) {
     if (before == nullptr) {
       log_topic("created topic", *after);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/metadata/metadata_log.h"
+#include "broker/metadata/partition_events.h"
 #include "protocol/messages/error_code.h"
 
 namespace braid::broker {
@@ -72,6 +73,9 @@ class Topics {
   boost::asio::awaitable<TopicOutcome> grow(std::string name, std::int32_t partition_count,
                                             std::optional<ReplicaAssignments> assignments = std::nullopt);
 
+  /// What has happened to the partitions of all topics since the start.
+  const PartitionEvents& events() const { return events_; }
+
  private:
   /// POLICY_VIOLATION if `added` more partitions would exceed max.broker.partitions.
   std::optional<TopicOutcome> capacity_objection(std::int64_t added) const;
@@ -81,6 +85,7 @@ class Topics {
   Shard& shard_;
   MetadataLog& metadata_;
   TopicFollower* follower_ = nullptr;
+  PartitionEvents events_;
 };
 
 }  // namespace braid::broker

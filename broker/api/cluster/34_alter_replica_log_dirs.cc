@@ -1,8 +1,8 @@
 // AlterReplicaLogDirs, key 34, versions 1-2: partitions move to another directory of their broker.
 //
 // - There is one directory: a partition that is asked to be in it is there already, which is a success.
-// - Any other directory: LOG_DIR_NOT_FOUND for each partition. A partition that is not here:
-//   UNKNOWN_TOPIC_OR_PARTITION.
+// - Any other directory: LOG_DIR_NOT_FOUND for each partition. A partition that does not exist:
+//   UNKNOWN_TOPIC_OR_PARTITION. One without a replica on this broker: REPLICA_NOT_AVAILABLE.
 // - 2 is flexible.
 #include "broker/api/handlers.h"
 
@@ -28,8 +28,10 @@ using ToldPartition = AlterReplicaLogDirsResponse::AlterReplicaLogDirPartitionRe
 
 ErrorCode outcome(const Node& node, const TopicImage* topic, std::int32_t index, std::string_view directory) {
   if (directory != node.facts.log_dir) return ErrorCode::kLogDirNotFound;
-  const bool here = topic != nullptr && index >= 0 && index < topic->partition_count;
-  return here ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition;
+  if (topic == nullptr || index < 0 || index >= topic->partition_count) return ErrorCode::kUnknownTopicOrPartition;
+  const auto image = node.metadata.image();
+  const bool here = image->hosts(image->stored_topic(*topic), index, image->node_id);
+  return here ? ErrorCode::kNone : ErrorCode::kReplicaNotAvailable;
 }
 
 }  // namespace alter_replica_log_dirs_api

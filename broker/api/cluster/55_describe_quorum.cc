@@ -1,15 +1,18 @@
 // DescribeQuorum, key 55, versions 0-2: who leads the log of the cluster's metadata, and who follows.
 //
-// - This broker leads it and is its only voter; nobody observes. The offsets are those of our own metadata log.
+// - The controller is reported as the leader and only voter, because a cluster's real quorum is etcd's. The offsets
+//   are those of this broker's copy of the metadata.
 // - The log is partition 0 of __cluster_metadata; another: UNKNOWN_TOPIC_OR_PARTITION for it.
 // - 1 when a replica fetched last: a leader has always just done so. 2 nodes with their listeners, and messages.
 #include "broker/api/handlers.h"
 
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
+#include "broker/cluster/model/cluster_image.h"
 #include "broker/metadata/metadata_topic.h"
 #include "protocol/messages/55_describe_quorum.h"
 
@@ -27,8 +30,8 @@ using ToldPartition = DescribeQuorumResponse::PartitionData;
 /// The quorum of one.
 class Quorum {
  public:
-  explicit Quorum(const Node& node) : log_(node.metadata.log()) {
-    leader_.replica_id = protocol::BrokerId{node.facts.node_id};
+  Quorum(const Node& node, protocol::BrokerId controller) : log_(node.metadata.log()) {
+    leader_.replica_id = controller;
     leader_.log_end_offset = node.shard.view(log_).end.value;
     leader_.last_fetch_timestamp = node.clock.wall_now().milliseconds;
     leader_.last_caught_up_timestamp = leader_.last_fetch_timestamp;
@@ -55,7 +58,9 @@ class Quorum {
 };
 
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeQuorumRequest>> request) {
-  const Quorum quorum(node);
+  const auto image = node.metadata.image();
+  const protocol::BrokerId controller = advertised_controller(node.facts, *image, request->client.listener);
+  const Quorum quorum(node, controller);
   DescribeQuorumResponse response;
   if (!request->client.permissions.authorize(AclOperation::kDescribe, kClusterResource)) {
     response.error_code = ErrorCode::kClusterAuthorizationFailed;
@@ -71,12 +76,15 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
   response.topics = topics;
   std::vector<DescribeQuorumResponse::Listener> listeners;
   listeners.reserve(node.facts.addresses.size());
-  for (const AdvertisedAddress& address : node.facts.addresses)
-    listeners.push_back({address.listener, address.host, address.port});
-  DescribeQuorumResponse::Node self;
-  self.node_id = protocol::BrokerId{node.facts.node_id};
-  self.listeners = listeners;
-  if (request->head.version >= 2) response.nodes = {&self, 1};
+  if (const BrokerRegistration* const registration = image->cluster->find(controller.value)) {
+    for (const Endpoint& endpoint : registration->endpoints)
+      listeners.push_back({endpoint.name, endpoint.host, endpoint.port});
+  } else {
+    for (const AdvertisedAddress& address : node.facts.addresses)
+      listeners.push_back({address.listener, address.host, address.port});
+  }
+  const DescribeQuorumResponse::Node voter{controller, listeners};
+  if (request->head.version >= 2) response.nodes = {&voter, 1};
   request->reply(response);
   co_return;
 }

@@ -1,11 +1,14 @@
 // DescribeCluster, key 60, versions 0-2: the cluster's id, its controller, its brokers.
 //
-// - There is one broker, which is the controller; its address is that of the listener that the client came by.
+// - Brokers are listed with their address on the client's listener.
 // - 1 the kind of endpoint that is wanted: brokers, or controllers, which have no listener here:
-//   MISMATCHED_ENDPOINT_TYPE; another kind: UNSUPPORTED_ENDPOINT_TYPE. 2 fenced brokers too: there are none.
+//   MISMATCHED_ENDPOINT_TYPE; another kind: UNSUPPORTED_ENDPOINT_TYPE. 2 can include fenced brokers.
 // - Authorised operations, when asked for: none without Describe on the cluster.
 #include "broker/api/handlers.h"
 
+#include <vector>
+
+#include "broker/api/broker_address.h"
 #include "broker/api/node.h"
 #include "protocol/messages/60_describe_cluster.h"
 
@@ -33,15 +36,15 @@ protocol::Result<Answer> answer_describe_cluster(RequestContext& context) {
     response.error_message = "This is a broker endpoint; it cannot describe controllers.";
     return Answer(make_reply(context.head, response));
   }
-  const AdvertisedAddress& address = facts.address_for(context.client.listener);
-  DescribeClusterResponse::DescribeClusterBroker broker;
-  broker.broker_id = protocol::BrokerId{facts.node_id};
-  broker.host = address.host;
-  broker.port = address.port;
-  if (!facts.rack.empty()) broker.rack = facts.rack;
-  response.brokers = {&broker, 1};
+  const auto image = context.node.metadata.image();
+  std::vector<DescribeClusterResponse::DescribeClusterBroker> brokers;
+  for (const BrokerAddress& broker : broker_addresses(facts, *image, context.client.listener)) {
+    if (!broker.fenced || request.include_fenced_brokers)
+      brokers.push_back({broker.id, broker.host, broker.port, broker.rack, broker.fenced});
+  }
+  response.brokers = brokers;
   response.cluster_id = facts.cluster_id;
-  response.controller_id = broker.broker_id;
+  response.controller_id = advertised_controller(facts, *image, context.client.listener);
   const Permissions& permissions = context.client.permissions;
   if (request.include_cluster_authorized_operations)
     response.cluster_authorized_operations =

@@ -7,8 +7,8 @@
 // - A named topic that is missing is made, if the request (from 4 on), auto.create.topics.enable and its name allow it,
 //   and answered whole when it is durable; else UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID or
 //   INVALID_TOPIC_EXCEPTION.
-// - There is one broker: it leads every partition and is the controller. Its address is that of the listener that the
-//   client came by.
+// - Live brokers are listed with their address on the client's listener. A partition without a live leader has
+//   LEADER_NOT_AVAILABLE; from 6 on, one whose leader lacks that listener has LISTENER_NOT_FOUND.
 // - 8 authorised operations, for topics, known or not, and (8-10) the cluster. 7 leader epochs.
 #include "broker/api/handlers.h"
 
@@ -19,9 +19,12 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
+#include "broker/api/topics/partition_describer.h"
+#include "broker/logging/warn_once.h"
 #include "broker/metadata/topics.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/03_metadata.h"
@@ -29,12 +32,12 @@
 namespace braid::broker {
 namespace {
 
-using protocol::BrokerId;
 using protocol::ErrorCode;
 using protocol::MetadataRequest;
 using protocol::MetadataResponse;
 
 constexpr std::int16_t kNullMeansAllFrom = 1;
+constexpr std::int16_t kListenerErrorsFrom = 6;
 constexpr std::int16_t kIdsFrom = 12;
 
 struct Question {
@@ -60,17 +63,20 @@ bool wants_auto_creation(const Node& node, const MetadataRequest& request) {
 class MetadataAnswer {
  public:
   MetadataAnswer(Node& node, const Question& question)
-      : node_(node), question_(question), image_(node.metadata.image()), self_{node.facts.node_id} {}
+      : node_(node),
+        question_(question),
+        image_(node.metadata.image()),
+        describer_(node.metadata, *image_, question.client.listener) {}
 
   Reply build() {
     if (names_by_id_too_early(question_.request, question_.head.version)) return refusal();
     MetadataResponse response;
-    const AdvertisedAddress& address = node_.facts.address_for(question_.client.listener);
-    MetadataResponse::Broker broker{self_, address.host, address.port, std::nullopt};
-    if (!node_.facts.rack.empty()) broker.rack = node_.facts.rack;
-    response.brokers = {&broker, 1};
+    std::vector<MetadataResponse::Broker> brokers;
+    for (const BrokerAddress& broker : broker_addresses(node_.facts, *image_, question_.client.listener))
+      if (!broker.fenced) brokers.push_back({broker.id, broker.host, broker.port, broker.rack});
+    response.brokers = brokers;
     response.cluster_id = node_.facts.cluster_id;
-    response.controller_id = self_;
+    response.controller_id = advertised_controller(node_.facts, *image_, question_.client.listener);
     const std::int16_t version = question_.head.version;
     if (version >= 8 && version <= 10 && question_.request.include_cluster_authorized_operations)
       response.cluster_authorized_operations = permissions().allows(AclOperation::kDescribe, kClusterResource)
@@ -167,11 +173,9 @@ class MetadataAnswer {
     auto& partitions = partitions_.emplace_back(static_cast<std::size_t>(image.partition_count));
     for (std::int32_t i = 0; i < image.partition_count; ++i) {
       MetadataResponse::Partition& partition = partitions[static_cast<std::size_t>(i)];
-      partition.partition_index = i;
-      partition.leader_id = self_;
-      partition.leader_epoch = node_.metadata.leader_epoch(image.id, i);
-      partition.replica_nodes = {&self_, 1};
-      partition.isr_nodes = {&self_, 1};
+      partition.error_code = describer_.fill(image, i, partition).error;
+      if (partition.error_code == ErrorCode::kListenerNotFound && question_.head.version < kListenerErrorsFrom)
+        partition.error_code = ErrorCode::kLeaderNotAvailable;
     }
     topic.partitions = partitions;
     topics_.push_back(topic);
@@ -180,7 +184,7 @@ class MetadataAnswer {
   Node& node_;
   const Question question_;
   const std::shared_ptr<const MetadataImage> image_;
-  const BrokerId self_;
+  PartitionDescriber describer_;
   std::vector<MetadataResponse::Topic> topics_;
   std::vector<std::vector<MetadataResponse::Partition>> partitions_;
 };
@@ -213,7 +217,9 @@ std::vector<std::string> names_to_make(const Node& node, const Permissions& perm
 boost::asio::awaitable<void> make(Node& node, const std::string& name) {
   NewTopic wanted;
   wanted.name = name;
-  static_cast<void>(co_await node.topics.create(std::move(wanted)));
+  const TopicOutcome outcome = co_await node.topics.create(std::move(wanted));
+  if (outcome.error == ErrorCode::kInvalidReplicationFactor)
+    warn_once("metadata", "cannot auto-create topics with default.replication.factor", {{"reason", outcome.message}});
 }
 
 boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptRequest<MetadataRequest>> request) {

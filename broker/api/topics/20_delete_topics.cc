@@ -121,6 +121,10 @@ boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, 
 boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptRequest<DeleteTopicsRequest>> request) {
   const std::int16_t version = request->head.version;
   const bool enabled = node.config.boolean("delete.topic.enable");
+  // A topic may have been created through another broker just now.
+  protocol::Result<void> current = protocol::ok();
+  if (node.metadata.clustered()) current = co_await node.metadata.catch_up();
+  const std::string failure = current.has_error() ? commit_error_message(current.error()) : std::string();
   const auto image = node.metadata.image();
   Wishes named(*image);
   for (const auto& topic : request->message.topics) named.add(topic.name, topic.topic_id);
@@ -130,6 +134,7 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
   for (std::size_t i = 0; i < wishes.size(); ++i) {
     outcomes[i].name = wishes[i].name;
     outcomes[i].topic_id = wishes[i].id;
+    if (current.has_error()) refuse(outcomes[i], commit_error_code(current.error()), failure);
     if (!enabled)
       refuse(outcomes[i],
              version < kDeletionDisabledFrom ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
@@ -145,7 +150,7 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
   const auto remove_it = [&](std::size_t i) {
     return remove(node, request->client.permissions, wishes[order[i]], request->arena, outcomes[order[i]]);
   };
-  if (enabled) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
+  if (enabled && current.has_value()) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
   DeleteTopicsResponse response;
   response.responses = outcomes;
   request->reply(response);

@@ -16,12 +16,12 @@
 #include <vector>
 
 #include "broker/api/node.h"
+#include "broker/api/topics/partition_describer.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 
 namespace braid::broker {
 namespace {
 
-using protocol::BrokerId;
 using protocol::DescribeTopicPartitionsRequest;
 using protocol::DescribeTopicPartitionsResponse;
 using protocol::ErrorCode;
@@ -31,14 +31,13 @@ using Partition = DescribeTopicPartitionsResponse::Partition;
 /// Builds one page; what it points at lives as long as itself.
 class Page {
  public:
-  Page(const Node& node, const Permissions& permissions, const DescribeTopicPartitionsRequest& request,
+  Page(const Node& node, const ClientFacts& client, const DescribeTopicPartitionsRequest& request,
        protocol::Arena& arena)
-      : node_(node),
-        permissions_(permissions),
+      : permissions_(client.permissions),
         request_(request),
         arena_(arena),
         image_(node.metadata.image()),
-        self_{node.facts.node_id},
+        describer_(node.metadata, *image_, client.listener),
         room_(std::max<std::int64_t>(1, std::min<std::int64_t>(node.config.integer("max.request.partition.size.limit"),
                                                                request.response_partition_limit))) {}
 
@@ -133,25 +132,19 @@ class Page {
     const auto partitions = arena_.array<Partition>(static_cast<std::size_t>(count));
     std::int32_t index = first;
     for (Partition& partition : partitions) {
-      partition.partition_index = index;
-      partition.leader_id = self_;
-      partition.leader_epoch = node_.metadata.leader_epoch(image.id, index);
-      partition.replica_nodes = {&self_, 1};
-      partition.isr_nodes = {&self_, 1};
-      partition.eligible_leader_replicas = std::span<const BrokerId>{};
-      partition.last_known_elr = std::span<const BrokerId>{};
+      partition.eligible_leader_replicas = describer_.fill(image, index, partition).eligible;
+      partition.last_known_elr = std::span<const protocol::BrokerId>{};
       ++index;
     }
     topic.partitions = partitions;
     topics_.push_back(topic);
   }
 
-  const Node& node_;
   const Permissions& permissions_;
   const DescribeTopicPartitionsRequest& request_;
   protocol::Arena& arena_;
   const std::shared_ptr<const MetadataImage> image_;
-  const BrokerId self_;
+  PartitionDescriber describer_;
   std::int64_t room_;  // partitions that may still be added
   std::vector<Topic> topics_;
   std::optional<DescribeTopicPartitionsResponse::Cursor> next_;
@@ -164,7 +157,7 @@ protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& contex
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const ReplyHead head = context.head;
-  Reply reply = Page(context.node, context.client.permissions, request, context.arena).build(head);
+  Reply reply = Page(context.node, context.client, request, context.arena).build(head);
   if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
   return Answer(std::move(reply));
 }

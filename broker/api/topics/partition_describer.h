@@ -1,0 +1,54 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "broker/metadata/metadata_log.h"
+#include "protocol/messages/entity.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::broker {
+
+/// A partition as the clients of one listener see it.
+struct PartitionDescription {
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;  // why there is no leader
+  protocol::BrokerId leader{-1};
+  std::int32_t leader_epoch = -1;
+  std::vector<protocol::BrokerId> replicas;
+  std::vector<protocol::BrokerId> isr;
+  std::vector<protocol::BrokerId> eligible;
+  std::vector<protocol::BrokerId> offline;
+};
+
+/// Describes the partitions of one response. Partitions in the same state share their lists.
+class PartitionDescriber {
+ public:
+  /// The arguments must outlive this object.
+  PartitionDescriber(const MetadataLog& metadata, const MetadataImage& image, std::string_view listener)
+      : metadata_(metadata), image_(image), listener_(listener) {}
+
+  /// Sets the fields that Metadata and DescribeTopicPartitions have in common. The lists live as long as this object.
+  template <class ResponsePartition>
+  const PartitionDescription& fill(const TopicImage& topic, std::int32_t index, ResponsePartition& partition) {
+    const PartitionDescription& description = describe(image_.stored_topic(topic).partitions.find(index));
+    partition.partition_index = index;
+    partition.leader_id = description.leader;
+    partition.leader_epoch = image_.clustered() ? description.leader_epoch : metadata_.leader_epoch(topic.id, index);
+    partition.replica_nodes = description.replicas;
+    partition.isr_nodes = description.isr;
+    partition.offline_replicas = description.offline;
+    return description;
+  }
+
+ private:
+  const PartitionDescription& describe(const PartitionState* state);
+
+  const MetadataLog& metadata_;
+  const MetadataImage& image_;
+  const std::string_view listener_;
+  std::unordered_map<const PartitionState*, PartitionDescription> descriptions_;
+};
+
+}  // namespace braid::broker
