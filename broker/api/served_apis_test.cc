@@ -40,6 +40,7 @@
 #include "protocol/messages/57_update_features.h"
 #include "protocol/messages/60_describe_cluster.h"
 #include "protocol/messages/61_describe_producers.h"
+#include "protocol/messages/64_unregister_broker.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 #include "protocol/wire/writer.h"
@@ -97,6 +98,7 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<UpdateFeaturesRequest, UpdateFeaturesResponse>(node, asked);
   ask_each_version<DescribeClusterRequest, DescribeClusterResponse>(node, asked);
   ask_each_version<DescribeProducersRequest, DescribeProducersResponse>(node, asked);
+  ask_each_version<UnregisterBrokerRequest, UnregisterBrokerResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);
   ask_each_version<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>(node, asked);
   for (const ServedApi& served : served_apis())

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/node.h"
 #include "broker/metadata/config_resource.h"
 #include "protocol/messages/74_list_config_resources.h"
@@ -39,14 +40,15 @@ std::vector<std::int8_t> wanted_types(const ListConfigResourcesRequest& request,
   return types;
 }
 
-void add(std::int8_t type, const MetadataImage& image, std::string_view node_id, std::vector<Told>& all) {
+void add(std::int8_t type, const MetadataImage& image, const std::vector<std::string>& brokers,
+         std::vector<Told>& all) {
   switch (static_cast<ConfigResource>(type)) {
     case ConfigResource::kTopic:
       for (const auto& topic : image.by_name) all.push_back({topic->name, type});
       break;
     case ConfigResource::kBroker:
     case ConfigResource::kBrokerLogger:
-      all.push_back({node_id, type});
+      for (const std::string& broker : brokers) all.push_back({broker, type});
       break;
     case ConfigResource::kClientMetrics:
     case ConfigResource::kGroup:
@@ -64,7 +66,9 @@ protocol::Result<Answer> answer_list_config_resources(RequestContext& context) {
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const auto image = context.node.metadata.image();
-  const std::string node_id = std::to_string(context.node.facts.node_id);
+  std::vector<std::string> brokers;
+  for (const BrokerAddress& broker : broker_addresses(context.node.facts, *image, context.client.listener))
+    brokers.push_back(std::to_string(broker.id.value));
   ListConfigResourcesResponse response;
   if (!context.client.permissions.authorize(AclOperation::kDescribeConfigs, kClusterResource)) {
     response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
@@ -74,7 +78,7 @@ protocol::Result<Answer> answer_list_config_resources(RequestContext& context) {
   for (const std::int8_t type : list_config_resources_api::wanted_types(request, context.version())) {
     if (std::ranges::find(list_config_resources_api::kAllTypes, type) == list_config_resources_api::kAllTypes.end())
       response.error_code = protocol::ErrorCode::kUnsupportedVersion;
-    list_config_resources_api::add(type, *image, node_id, all);
+    list_config_resources_api::add(type, *image, brokers, all);
   }
   if (response.error_code == protocol::ErrorCode::kNone) response.config_resources = all;
   return Answer(make_reply(context.head, response));
