@@ -67,7 +67,7 @@ class EventSummary {
 
 void log_lossy_election(const PartitionTransition& transition) {
   const LossyElection& election = transition.after.last_lossy_election;
-  log(LogLevel::kWarn, "metadata",
+  log(LogLevel::kWarning, "metadata",
       election.unclean
           ? "unclean leader election: records from this offset on may be lost"
           : "elected the longest log, as no replica is known to be complete: records from this offset on may be lost",

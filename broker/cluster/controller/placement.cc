@@ -1,17 +1,26 @@
 #include "broker/cluster/controller/placement.h"
 
 #include <algorithm>
+#include <map>
+#include <string_view>
 #include <tuple>
+#include <utility>
 
 #include "protocol/base/check.h"
 
 namespace braid::broker {
 
 ReplicaPlacer::ReplicaPlacer(const ClusterImage& cluster, std::size_t rotation)
-    : cluster_(cluster), leaders_(cluster.active_brokers()), rotation_(rotation) {
+    : cluster_(cluster), rotation_(rotation) {
+  // Alternating between racks gives all brokers of a rack an equal chance to win a tie.
+  std::map<std::string_view, std::size_t> rack_sizes;
+  std::map<std::pair<std::size_t, std::string_view>, const BrokerRegistration*> alternating;
+  for (const auto& [id, broker] : cluster.brokers) alternating[{rack_sizes[broker.rack]++, broker.rack}] = &broker;
+  for (const auto& [position, broker] : alternating) {
+    candidates_.push_back({broker});
+    if (broker->is_active()) leaders_.push_back(broker->id);
+  }
   protocol::check(!leaders_.empty(), "placement needs an active broker");
-  candidates_.reserve(cluster.brokers.size());
-  for (const auto& entry : cluster.brokers) candidates_.push_back({&entry.second});
 }
 
 BrokerIds ReplicaPlacer::place(std::size_t count) {

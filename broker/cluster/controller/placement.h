@@ -31,7 +31,7 @@ class ReplicaPlacer {
   Candidate& best_follower(const BrokerIds& replicas);
 
   const ClusterImage& cluster_;
-  const BrokerIds leaders_;
+  BrokerIds leaders_;
   std::size_t rotation_;
   std::vector<Candidate> candidates_;
 };
