@@ -73,10 +73,18 @@ braid_embed(braid_explorer_assets
   kExplorerTopics http/explorer/web/topics.js
   kExplorerTrace http/explorer/web/trace.js)
 
+# What `braid bench` shares with the broker, to connect with TLS and SASL.
+set(foundation_folders logging runtime config metrics transport security/sasl)
+braid_library(braid_broker_foundation
+  FOLDERS ${foundation_folders}
+  SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
+  DEPS braid_messages braid_storage braid_boost spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
+add_dependencies(braid_broker_foundation braid_revision)
+target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
+
 set(folders
   .
-  logging runtime config metrics
-  transport security/sasl security/acl security/quota
+  security/acl security/quota
   cluster/model cluster/controller replication/protocol replication/machine
   partition
   etcd metadata metadata/shared
@@ -90,16 +98,15 @@ set(folders
   cli)
 braid_library(braid_broker
   FOLDERS ${folders}
-  SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc ${metadata_sources}
-  DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core PkgConfig::libsystemd)
+  SOURCES ${metadata_sources}
+  DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core braid_broker_foundation)
 target_link_libraries(braid_broker PRIVATE braid_bench)
-target_link_libraries(braid_broker PRIVATE braid_explorer_assets ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
-add_dependencies(braid_broker braid_revision)
+target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
 braid_program(braid SOURCES main.cc DEPS braid_broker)
 
 braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
-braid_test(broker_test FOLDERS ${folders}
+braid_test(broker_test FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

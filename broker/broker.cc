@@ -43,9 +43,11 @@ std::size_t loop_count(unsigned configured) {
 
 }  // namespace
 
-Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config, const protocol::Clock& given_clock)
+Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config, Authentication& given_authentication,
+                       const protocol::Clock& given_clock)
     : settings(std::move(given_settings)),
       config(given_config),
+      authentication(given_authentication),
       clock(given_clock),
       facts(facts_from(settings)),
       request_bytes(settings.request_bytes_max),
@@ -75,6 +77,7 @@ std::string Broker::Wiring::open_storage() {
                                                           .store = relocating != nullptr ? *relocating : data->store(),
                                                           .config = config,
                                                           .clock = clock,
+                                                          .authentication = authentication,
                                                           .facts = facts,
                                                           .request_bytes = request_bytes,
                                                           .fetch_bytes = fetch_bytes,
@@ -170,12 +173,14 @@ int Broker::Wiring::run() {
   return exit_code;
 }
 
-Broker::Broker(BrokerSettings settings, const Config& config, const protocol::Clock& clock)
-    : wiring_(std::make_unique<Wiring>(std::move(settings), config, clock)) {}
+Broker::Broker(BrokerSettings settings, const Config& config, Authentication& authentication,
+               const protocol::Clock& clock)
+    : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock)) {}
 Broker::~Broker() = default;
 
 std::string Broker::open() {
   if (std::string problem = wiring_->open_storage(); !problem.empty() || wiring_->stopping) return problem;
+  if (std::string problem = wiring_->open_authentication(); !problem.empty() || wiring_->stopping) return problem;
   wiring_->open_sets();
   if (std::string problem = wiring_->open_listeners(); !problem.empty()) return problem;
   return wiring_->open_http();

@@ -9,11 +9,13 @@
 
 namespace braid::broker {
 
+class Authentication;
+
 /// The broker as a whole: the only place where loops, listeners and connections are wired together.
 class Broker {
  public:
-  /// `config` and `clock` outlive it.
-  Broker(BrokerSettings settings, const Config& config, const protocol::Clock& clock);
+  /// `config`, `authentication` and `clock` outlive it.
+  Broker(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock);
   ~Broker();
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;

@@ -23,7 +23,7 @@ void Broker::Wiring::open_sets() {
         .closed = [this, &first](const Peer& peer) { asio::post(first, [this, peer] { connection_closed(peer); }); },
         .drained = [this, &first] { asio::post(first, [this] { set_drained(); }); }};
     sets.push_back(std::make_unique<ConnectionSet>(loop->context(), settings.connection, served_apis(), facts,
-                                                   parts->node, clock, std::move(events)));
+                                                   parts->node, clock, handshake_workers.get(), std::move(events)));
   }
 }
 
@@ -83,6 +83,7 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->detail = detail;
   snapshot->layout = settings.storage_layout;
   snapshot->tail_bytes_max = settings.storage.tail_bytes;
+  snapshot->authentication = &authentication;
   snapshot->running = !stopping;
   snapshot->footprint = data->footprint();
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();

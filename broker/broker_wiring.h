@@ -28,12 +28,15 @@ namespace braid::broker {
 ///
 /// Members are in the order of construction: whatever runs on a loop is destroyed before it.
 struct Broker::Wiring final : StatusSource {
-  Wiring(BrokerSettings given_settings, const Config& given_config, const protocol::Clock& given_clock);
+  Wiring(BrokerSettings given_settings, const Config& given_config, Authentication& given_authentication,
+         const protocol::Clock& given_clock);
   ~Wiring() override;
 
   std::string open_storage();
   std::string open_relocated();
   void take_altered(const Config& altered);
+  std::string open_authentication();
+  std::string create_bootstrap_users();
   void open_sets();
   std::string open_listeners();
   std::string open_http();
@@ -61,6 +64,7 @@ struct Broker::Wiring final : StatusSource {
 
   const BrokerSettings settings;
   const Config& config;
+  Authentication& authentication;
   const protocol::Clock& clock;
   BrokerFacts facts;  // constant once it serves
   // What is left in a loop at its end still holds shares of these.
@@ -72,6 +76,7 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<NodeParts> parts;
   std::unique_ptr<LogCleaner> cleaner;               // likewise
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
+  std::unique_ptr<Workers> handshake_workers;        // null without TLS
   Admission admission;
   std::uint64_t limits_requested = 0;  // updates of the admission limits, whose DNS lookups may finish in any order
   std::uint64_t limits_applied = 0;

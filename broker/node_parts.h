@@ -7,6 +7,7 @@
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
+#include "broker/peer/peers.h"
 #include "broker/runtime/lane.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/security/quota/client_quotas.h"
@@ -22,6 +23,7 @@ struct NodeParts {
     storage::LogStore& store;
     const Config& config;
     const protocol::Clock& clock;
+    const Authentication& authentication;
     const BrokerFacts& facts;
     ByteBudget& request_bytes;
     ByteBudget& fetch_bytes;
@@ -39,6 +41,7 @@ struct NodeParts {
   Authorizer authorizer;
   ClientQuotas quotas;
   Lane lane;
+  Peers peers;
   Shard shard;
   MetadataLog metadata;
   Topics topics;

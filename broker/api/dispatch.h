@@ -36,6 +36,7 @@ class Dispatcher {
   /// Of the requests that came by this loop.
   RequestCounters& counters() { return counters_; }
   const RequestCounters& counters() const { return counters_; }
+  Node& node() const { return node_; }
   const protocol::Clock& clock() const;
   ByteBudget& request_bytes() const;
   ByteBudget& fetch_bytes() const;

@@ -13,11 +13,13 @@
 
 namespace braid::broker {
 
+class Authentication;
 class Authorizer;
 class ClientQuotas;
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
+class Peers;
 class TransactionCoordinator;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
@@ -25,6 +27,8 @@ struct Node {
   const BrokerFacts& facts;
   const Config& config;  // that it started with; what may be altered since is in the metadata's image
   const protocol::Clock& clock;
+  const Authentication& authentication;
+  Peers& peers;
   Authorizer& authorizer;
   ClientQuotas& quotas;
   Shard& shard;

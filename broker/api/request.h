@@ -26,6 +26,7 @@
 
 namespace braid::broker {
 
+class SaslSession;
 struct LoopTools;
 struct Node;
 struct ServedApi;
@@ -67,6 +68,7 @@ struct ClientFacts {
   std::string principal = "User:ANONYMOUS";
   Permissions permissions = {};        // the dispatcher refreshes them for each request
   protocol::Instant muted_until = {};  // a quota is exceeded: no request starts before this time
+  SaslSession* sasl = nullptr;         // null without SASL; valid only until the handler returns
 };
 
 /// What a reply needs of its request.

@@ -19,6 +19,7 @@
 #include "protocol/messages/14_sync_group.h"
 #include "protocol/messages/15_describe_groups.h"
 #include "protocol/messages/16_list_groups.h"
+#include "protocol/messages/17_sasl_handshake.h"
 #include "protocol/messages/18_api_versions.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/20_delete_topics.h"
@@ -29,6 +30,7 @@
 #include "protocol/messages/33_alter_configs.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
 #include "protocol/messages/35_describe_log_dirs.h"
+#include "protocol/messages/36_sasl_authenticate.h"
 #include "protocol/messages/37_create_partitions.h"
 #include "protocol/messages/42_delete_groups.h"
 #include "protocol/messages/43_elect_leaders.h"
@@ -77,6 +79,7 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<SyncGroupRequest, SyncGroupResponse>(node, asked);
   ask_each_version<DescribeGroupsRequest, DescribeGroupsResponse>(node, asked);
   ask_each_version<ListGroupsRequest, ListGroupsResponse>(node, asked);
+  ask_each_version<SaslHandshakeRequest, SaslHandshakeResponse>(node, asked);
   ask_each_version<ApiVersionsRequest, ApiVersionsResponse>(node, asked);
   ask_each_version<CreateTopicsRequest, CreateTopicsResponse>(node, asked);
   ask_each_version<DeleteTopicsRequest, DeleteTopicsResponse>(node, asked);
@@ -87,6 +90,7 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<AlterConfigsRequest, AlterConfigsResponse>(node, asked);
   ask_each_version<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse>(node, asked);
   ask_each_version<DescribeLogDirsRequest, DescribeLogDirsResponse>(node, asked);
+  ask_each_version<SaslAuthenticateRequest, SaslAuthenticateResponse>(node, asked);
   ask_each_version<CreatePartitionsRequest, CreatePartitionsResponse>(node, asked);
   ask_each_version<DeleteGroupsRequest, DeleteGroupsResponse>(node, asked);
   ask_each_version<ElectLeadersRequest, ElectLeadersResponse>(node, asked);

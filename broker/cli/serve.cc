@@ -27,6 +27,7 @@
 #include "broker/limits.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/system_clock.h"
+#include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
 namespace {
@@ -137,11 +138,11 @@ bool colours_wanted() {
   std::_Exit(kExitFailure);
 }
 
-int run_broker(BrokerSettings settings, const Config& config) {
-  const SystemClock clock;
+int run_broker(BrokerSettings settings, const Config& config, Authentication& authentication,
+               const protocol::Clock& clock) {
   std::string problem;
   try {  // the machine may have no descriptor or entropy left, which libraries say by throwing
-    Broker broker(std::move(settings), config, clock);
+    Broker broker(std::move(settings), config, authentication, clock);
     problem = broker.open();
     if (problem.empty()) return broker.run();
   } catch (const std::exception& failure) {
@@ -173,9 +174,15 @@ int prepare_and_act(const ServeOptions& options) {
   log_notices(prepared.derived_notices);
   if (options.print_config)
     return print(options.print_json ? config_as_json(prepared.config) : config_as_text(prepared.config));
+  const SystemClock clock;
+  Authentication authentication(clock);
+  if (const auto loaded = authentication.load(prepared.config, prepared.settings.listeners); loaded.has_error()) {
+    log(LogLevel::kError, "config", loaded.error().text);
+    return kExitUsage;
+  }
   if (options.check_config) return kExitOk;
   if (options.dev) warn_of_dev_mode(prepared.settings);
-  return run_broker(std::move(prepared.settings), prepared.config);
+  return run_broker(std::move(prepared.settings), prepared.config, authentication, clock);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/config/listeners.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
 #include "protocol/base/check.h"
@@ -25,7 +26,8 @@ void check_entry(const ConfigEntry& entry, LoadedConfig& loaded) {
     loaded.problems.add(problem_text(entry, *why));
     return;
   }
-  if (setting.key->effect == Effect::kNone || setting.for_one_listener)
+  if (setting.key->effect == Effect::kNone ||
+      (setting.for_one_listener && !is_listener_security_key(setting.key->name)))
     loaded.notices.add({false, excerpt(entry.key), "is accepted but has no effect"});
 }
 

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <utility>
@@ -32,17 +33,15 @@ class OpenFile {
   const int descriptor_;
 };
 
-/// Up to `bytes_max` bytes; errno when that fails.
+/// Stops once it has `bytes_max` bytes; errno when that fails.
 int read_all(int descriptor, std::size_t bytes_max, std::string& text) {
-  text.resize(bytes_max);
-  std::size_t end = 0;
-  while (end < bytes_max) {
-    const ssize_t count = ::read(descriptor, text.data() + end, bytes_max - end);
+  std::array<char, 16 * 1024> chunk{};
+  while (text.size() < bytes_max) {
+    const ssize_t count = ::read(descriptor, chunk.data(), chunk.size());
     if (count == 0) break;
     if (count < 0 && errno != EINTR) return errno;
-    if (count > 0) end += static_cast<std::size_t>(count);
+    if (count > 0) text.append(chunk.data(), static_cast<std::size_t>(count));
   }
-  text.resize(end);
   return 0;
 }
 
@@ -67,6 +66,12 @@ std::string read_text(const std::string& path, std::string& problem) {
 }
 
 }  // namespace
+
+TextFile load_text_file(const std::string& path) {
+  TextFile file;
+  file.text = read_text(path, file.problem);
+  return file;
+}
 
 ConfigFile load_config_file(const std::string& path) {
   ConfigFile file;

@@ -16,4 +16,12 @@ struct ConfigFile {
 /// wait for one that never comes.
 ConfigFile load_config_file(const std::string& path);
 
+struct TextFile {
+  std::string text;
+  std::string problem;  // empty when the file was read
+};
+
+/// Reads a file that the configuration names, such as a certificate, with the same restrictions.
+TextFile load_text_file(const std::string& path);
+
 }  // namespace braid::broker

@@ -40,6 +40,16 @@ void append_separators(std::size_t underscores, std::string& key) {
   if (underscores == 1) key += '.';
 }
 
+/// Kafka takes the path of its JAAS file from a JVM option.
+void add_jaas_file(std::string_view options, std::vector<ConfigEntry>& entries) {
+  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
+  const std::size_t at = options.find(kOption);
+  if (at == std::string_view::npos) return;
+  options.remove_prefix(at + kOption.size());
+  entries.push_back({"java.security.auth.login.config", std::string(options.substr(0, options.find_first_of(" \t\n"))),
+                     ConfigOrigin::kEnvironment, "KAFKA_OPTS"});
+}
+
 }  // namespace
 
 std::optional<std::string> key_of_variable(std::string_view variable) {
@@ -70,6 +80,7 @@ std::vector<ConfigEntry> environment_entries(std::span<const std::string_view> v
     const std::size_t equals = variable.find('=');
     if (equals == std::string_view::npos) continue;
     const std::string_view name = variable.substr(0, equals);
+    if (name == "KAFKA_OPTS") add_jaas_file(variable, entries);
     if (auto key = key_of_variable(name)) {
       entries.push_back(
           {std::move(*key), std::string(variable.substr(equals + 1)), ConfigOrigin::kEnvironment, excerpt(name)});

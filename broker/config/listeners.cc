@@ -40,12 +40,11 @@ class Planner {
 
   void read_protocols() {
     constexpr std::string_view kKey = "listener.security.protocol.map";
-    static const std::set<std::string, std::less<>> kKnown = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
     for (const std::string_view pair : config_.list(kKey)) {
       const std::size_t colon = pair.rfind(':');
       const std::string name = upper_case(pair.substr(0, colon));
       const std::string protocol = colon == std::string_view::npos ? "" : upper_case(pair.substr(colon + 1));
-      if (!kKnown.contains(protocol)) {
+      if (!find_security_protocol(protocol)) {
         problem(kKey, pair, "must be LISTENER:PROTOCOL, with PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
       } else if (!protocols_.emplace(name, protocol).second) {
         problem(kKey, pair, "names " + excerpt(name) + " twice");
@@ -105,12 +104,8 @@ class Planner {
                                ":PLAINTEXT");
       return;
     }
-    if (protocol->second != "PLAINTEXT") {
-      problem("listeners", "listener " + shown_name + " is configured for " + protocol->second +
-                               ", but only PLAINTEXT is supported; refusing to open it unprotected");
-      return;
-    }
     ListenerSettings listener{endpoint.name, endpoint.host, endpoint.port, endpoint.host, 0};
+    listener.security = *find_security_protocol(protocol->second);
     if (const auto found = advertised_.find(endpoint.name); found != advertised_.end()) {
       listener.advertised_host = found->second.host;
       listener.advertised_port = found->second.port;
@@ -136,6 +131,24 @@ class Planner {
 };
 
 }  // namespace
+
+std::optional<SecurityProtocol> find_security_protocol(std::string_view name) {
+  if (name != "PLAINTEXT" && name != "SSL" && name != "SASL_PLAINTEXT" && name != "SASL_SSL") return std::nullopt;
+  return SecurityProtocol{.tls = name.ends_with("SSL"), .sasl = name.starts_with("SASL")};
+}
+
+std::string inter_broker_listener(const Config& config) {
+  for (const std::string_view key : {"inter.broker.listener.name", "security.inter.broker.protocol"})
+    if (config.given(key) && !config.text(key).empty()) return upper_case(config.text(key));
+  const ListenerPlan plan = plan_listeners(config, "localhost");
+  return plan.listeners.empty() ? std::string{} : plan.listeners.front().name;
+}
+
+bool is_listener_security_key(std::string_view key) {
+  return key.starts_with("ssl.") || (key.starts_with("sasl.") && key != "sasl.scram.bootstrap.users") ||
+         key == "connections.max.reauth.ms" || key == "connections.authentication.timeout.ms" ||
+         key == "connection.failed.authentication.delay.ms" || key == "java.security.auth.login.config";
+}
 
 ListenerPlan plan_listeners(const Config& config, std::string_view host_name) {
   return Planner(config, host_name).plan();

@@ -118,9 +118,6 @@ TEST_P(Refused, StopsTheStartAndSaysWhy) {
 INSTANTIATE_TEST_SUITE_P(
     Settings, Refused,
     testing::Values(
-        RefusedCase{"tls_listener", {{"listeners", "SSL://:9093"}}, "refusing to open it unprotected"},
-        RefusedCase{
-            "sasl_by_map", {{"listeners", "A://:9093"}, {"listener.security.protocol.map", "A:SASL_SSL"}}, "SASL_SSL"},
         RefusedCase{"authorizer", {{"authorizer.class.name", "com.example.Authorizer"}}, "unsafe"},
         RefusedCase{"policy", {{"create.topic.policy.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"principals", {{"principal.builder.class", "x.Y"}}, "unsafe"},
@@ -176,7 +173,7 @@ TEST(Settings, ShowNoMoreThanTheBeginOfALongName) {
   for (const Values& values :
        {Values{{"listeners", huge + "://:1"}}, Values{{"listeners", same}}, Values{{"listeners", broken}},
         Values{{"listener.security.protocol.map", same}}, Values{{"advertised.listeners", huge + "://h:1"}},
-        Values{{"listeners", huge + "://:1"}, {"listener.security.protocol.map", huge + ":SSL"}},
+        Values{{"listeners", huge + "://:1"}, {"listener.security.protocol.map", huge + ":TLS"}},
         Values{{"listeners", huge + "://:1"},
                {"listener.security.protocol.map", huge + ":PLAINTEXT"},
                {"advertised.listeners", huge + "://0.0.0.0:1"}},

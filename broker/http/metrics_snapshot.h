@@ -18,6 +18,8 @@
 
 namespace braid::broker {
 
+class Authentication;
+
 struct TopicFigures {
   std::string name;
   std::size_t partitions = 0;
@@ -77,6 +79,7 @@ struct MetricsSnapshot {
   // Of the loops.
   std::map<std::int16_t, RequestSum> requests;
   std::vector<ConnectionFigures> loops;
+  const Authentication* authentication = nullptr;  // its counters are read when the page is rendered
   // Of the lane.
   TopicCounters all_topics;
   std::size_t topic_count = 0;

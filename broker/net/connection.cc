@@ -14,7 +14,11 @@
 #include <span>
 #include <utility>
 
+#include "broker/api/node.h"
 #include "broker/limits.h"
+#include "broker/peer/peers.h"
+#include "broker/runtime/workers.h"
+#include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
 namespace {
@@ -44,18 +48,27 @@ bool has_hung_up(asio::ip::tcp::socket& socket) {
 
 Connection::Connection(asio::ip::tcp::socket socket, Peer peer, const ConnectionSettings& settings,
                        Dispatcher& dispatcher, const protocol::Clock& clock, protocol::MutableBytes scratch)
-    : socket_(std::move(socket)),
+    : stream_(std::move(socket)),
+      socket_(stream_.socket()),
       peer_(std::move(peer)),
       clock_(clock),
       scratch_(scratch),
       room_(socket_.get_executor(), asio::steady_timer::time_point::max()),
       request_bytes_(dispatcher.request_bytes()),
       fetch_bytes_(dispatcher.fetch_bytes()),
+      peers_(dispatcher.node().peers),
       session_(settings, dispatcher, clock.now()) {}
 
 void Connection::identify(asio::io_context& loop) {
   loop_ = &loop;
   session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address);
+}
+
+void Connection::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
+                               Workers* handshake_workers) {
+  pending_tls_ = security.tls.get();
+  handshake_workers_ = handshake_workers;
+  session_.require_login(security, std::move(login_bytes), clock_.now());
 }
 
 void Connection::complete(ReplySlot slot, Completion completion) {
@@ -71,7 +84,7 @@ void Connection::took_effect(ReplySlot slot) {
 void Connection::settle_soon() {
   if (settles_soon_) return;
   settles_soon_ = true;
-  asio::post(socket_.get_executor(), [self = shared_from_this()] {
+  asio::post(room_.get_executor(), [self = shared_from_this()] {
     self->settles_soon_ = false;
     if (!self->socket_.is_open()) return;
     self->session_.resume(self->clock_.now());
@@ -80,7 +93,50 @@ void Connection::settle_soon() {
   });
 }
 
+void Connection::settle_at(protocol::Instant time) {
+  if (!pause_) pause_ = std::make_unique<asio::steady_timer>(room_.get_executor());
+  pause_->expires_after(time - clock_.now());
+  pause_->async_wait([weak = weak_from_this()](const error_code& cancelled) {
+    if (const auto self = weak.lock(); self && !cancelled) self->settle_soon();
+  });
+}
+
+asio::awaitable<void> Connection::handshake() {
+  protocol::Result<HandshakeProgress> progress = HandshakeProgress::kWantsRead;
+  bool started = false;
+  const auto step = [&] {
+    if (closes_after_worker_) return;  // it timed out in the queue
+    SocketChannel& channel = stream_.channel();
+    const auto ready = std::exchange(started, true) ? protocol::ok() : channel.start_tls(*pending_tls_);
+    progress = ready.has_value() ? channel.continue_handshake() : ready.error();
+  };
+  while (progress.has_value() && *progress != HandshakeProgress::kDone) {
+    const auto event =
+        *progress == HandshakeProgress::kWantsRead ? asio::socket_base::wait_read : asio::socket_base::wait_write;
+    const auto [error] = co_await socket_.async_wait(event, kAsTuple);
+    if (error || !socket_.is_open()) co_return close();
+    on_worker_ = true;
+    co_await handshake_workers_->finish(*loop_, step);
+    on_worker_ = false;
+    if (closes_after_worker_) co_return close();
+  }
+  finish_handshake(progress.error());
+}
+
+void Connection::finish_handshake(const error_code& error) {
+  pending_tls_ = nullptr;
+  if (!error) {
+    session_.tls_established(stream_.channel().peer_subject());
+  } else if (error == asio::error::eof) {
+    session_.break_off("the client closed it");
+  } else {
+    session_.fail_login(std::string("TLS handshake failed: ").append(error.message()));
+  }
+  settle();
+}
+
 asio::awaitable<void> Connection::run() {
+  if (pending_tls_ != nullptr) co_await handshake();
   while (socket_.is_open()) {
     if (finishing_) {
       co_await linger();
@@ -93,8 +149,13 @@ asio::awaitable<void> Connection::run() {
 }
 
 asio::awaitable<void> Connection::read_once() {
-  const auto [wait_error] = co_await socket_.async_wait(asio::socket_base::wait_read, kAsTuple);
-  if (wait_error || !session_.wants_input()) co_return;
+  if (stream_.channel().has_buffered_input()) {
+    co_await asio::post(*loop_, asio::use_awaitable);
+  } else {
+    const auto [wait_error] = co_await socket_.async_wait(asio::socket_base::wait_read, kAsTuple);
+    if (wait_error) co_return;
+  }
+  if (!session_.wants_input()) co_return;
   if (!session_.take_memory(clock_.now())) {
     co_await wait_for_memory();
     if (!socket_.is_open() || !session_.wants_input()) co_return;
@@ -102,15 +163,15 @@ asio::awaitable<void> Connection::read_once() {
 
   const protocol::MutableBytes own = session_.own_room();
   const protocol::MutableBytes into = own.empty() ? scratch_ : own;
-  error_code error;
-  const std::size_t bytes = socket_.read_some(asio::buffer(into.data(), into.size()), error);
-  if (would_block(error)) co_return;
-  if (error) {
+  const protocol::Result<std::size_t> bytes = stream_.try_read(into);
+  if (bytes.has_value() && *bytes == 0) co_return;
+  if (bytes.has_error()) {
+    const error_code error = bytes.error();
     session_.break_off(error == asio::error::eof ? "the client closed it" : error.message());
   } else if (own.empty()) {
-    session_.received_elsewhere(into.first(bytes), clock_.now());
+    session_.received_elsewhere(into.first(*bytes), clock_.now());
   } else {
-    session_.received_in_room(bytes, clock_.now());
+    session_.received_in_room(*bytes, clock_.now());
   }
   settle();
 }
@@ -135,29 +196,36 @@ asio::awaitable<void> Connection::wait_for_memory() {
 }
 
 void Connection::settle() {
+  if (const auto& ending = session_.ending(); ending && clock_.now() < ending->not_before)
+    return settle_at(ending->not_before);
   const bool all_sent = send_ready();
-  if (session_.ending() || session_.drained()) {
+  if (session_.is_muted()) settle_at(session_.client().muted_until);
+  if (session_.becomes_stream()) {
+    hand_over();
+  } else if (session_.ending() || session_.drained()) {
     finish();
   } else if (!all_sent) {
     send_when_writable();
   }
 }
 
+void Connection::hand_over() {
+  const protocol::Result<void> handed = peers_.hand_over(std::move(stream_));
+  session_.end({false, handed.has_value() ? "it became a replication stream" : handed.error().message()});
+  room_.cancel();
+}
+
 bool Connection::send_ready() {
   while (session_.replies().has_output()) {
     std::array<protocol::ByteView, kGatheredRepliesMax> ready;
     const std::size_t count = session_.replies().gather(ready);
-    std::array<asio::const_buffer, kGatheredRepliesMax> buffers;
-    for (std::size_t i = 0; i < count; ++i) buffers[i] = asio::buffer(ready[i].data(), ready[i].size());
-
-    error_code error;
-    const std::size_t bytes = socket_.write_some(std::span(buffers).first(count), error);
-    if (would_block(error)) return false;
-    if (error) {
-      session_.end({false, error.message()});
+    const protocol::Result<std::size_t> bytes = stream_.try_write(std::span(ready).first(count));
+    if (bytes.has_error()) {
+      session_.end({false, bytes.error().message()});
       return true;
     }
-    session_.sent(bytes, clock_.now());
+    if (*bytes == 0) return false;
+    session_.sent(*bytes, clock_.now());
   }
   return true;
 }
@@ -176,9 +244,11 @@ void Connection::send_when_writable() {
 // A kernel that closes a socket over input that nobody read, or that gets more of it afterwards, resets the connection:
 // the client may lose replies that we count as sent.
 void Connection::finish() {
-  if (finishing_) return;
+  if (finishing_ || !socket_.is_open()) return;
+  if (pending_tls_ != nullptr) return close();
   error_code error;
   const bool all_is_said = unconfirmed_bytes(socket_) == 0 && socket_.available(error) == 0;
+  stream_.channel().announce_close();
   if (!all_is_said) socket_.shutdown(asio::socket_base::shutdown_send, error);
   if (all_is_said || error) {
     close();
@@ -214,6 +284,10 @@ std::optional<std::size_t> Connection::discard_input() {
 }
 
 void Connection::check_deadline(protocol::Instant now) {
+  if (session_.login_timed_out(now)) {
+    session_.fail_login("the client did not authenticate within connections.authentication.timeout.ms");
+    return close();
+  }
   if (request_bytes_.is_short() && session_.wastes_memory(now))
     return give_up("the client sends its request too slowly while request memory is exhausted");
   if (fetch_bytes_.is_short() && session_.takes_too_slowly(now))
@@ -240,8 +314,11 @@ void Connection::give_up(std::string reason) {
 }
 
 void Connection::close() {
-  error_code ignored;  // it is over for us, whatever the kernel says
-  socket_.close(ignored);
+  if (on_worker_) {
+    closes_after_worker_ = true;
+    return;
+  }
+  stream_.close();
   room_.cancel();
 }
 

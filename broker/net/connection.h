@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -11,10 +12,14 @@
 
 #include "broker/net/session.h"
 #include "broker/runtime/byte_budget.h"
+#include "broker/transport/stream.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
+
+class Peers;
+class Workers;
 
 /// Who accepted a connection, and from where it came.
 struct Peer {
@@ -32,6 +37,9 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
              const protocol::Clock& clock, protocol::MutableBytes scratch);
   /// Once, before run(); a shared pointer owns it by then.
   void identify(boost::asio::io_context& loop);
+  /// For a listener with TLS or SASL, before run(). `handshake_workers` may be null without TLS.
+  void require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
+                     Workers* handshake_workers);
 
   /// Runs until the connection is closed.
   boost::asio::awaitable<void> run();
@@ -50,6 +58,9 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   const Session& session() const { return session_; }
 
  private:
+  /// Waits for the socket on the loop, and runs each step of the TLS handshake on a worker.
+  boost::asio::awaitable<void> handshake();
+  void finish_handshake(const boost::system::error_code& error);
   boost::asio::awaitable<void> read_once();
   boost::asio::awaitable<void> wait_for_room();
   boost::asio::awaitable<void> wait_for_memory();
@@ -57,6 +68,8 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   void settle();
   /// At the end of this turn, once for all that completes in it.
   void settle_soon();
+  void settle_at(protocol::Instant time);
+  void hand_over();
   /// False: the socket takes no more for now.
   bool send_ready();
   void send_when_writable();
@@ -68,14 +81,21 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   void give_up(std::string reason);
   void close();
 
-  boost::asio::ip::tcp::socket socket_;
+  Stream stream_;
+  boost::asio::ip::tcp::socket& socket_;  // the stream's
   const Peer peer_;
   const protocol::Clock& clock_;
   const protocol::MutableBytes scratch_;
   boost::asio::steady_timer room_;  // never expires: cancelled when the session wants input again, or is over
   ByteBudget& request_bytes_;
   ByteBudget& fetch_bytes_;
+  Peers& peers_;
   boost::asio::io_context* loop_ = nullptr;
+  std::unique_ptr<boost::asio::steady_timer> pause_;  // created for a throttle or a failed login
+  const TlsContext* pending_tls_ = nullptr;           // set until the handshake is over
+  Workers* handshake_workers_ = nullptr;
+  bool on_worker_ = false;  // a worker uses the stream, which must stay open
+  std::atomic<bool> closes_after_worker_ = false;
   bool waits_for_memory_ = false;
   bool waits_for_writable_ = false;
   bool finishing_ = false;

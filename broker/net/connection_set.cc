@@ -5,9 +5,12 @@
 #include <boost/asio/detached.hpp>
 #include <utility>
 
+#include "broker/api/node.h"
 #include "broker/config/endpoint.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/net/limits.h"
+#include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
 namespace {
@@ -27,10 +30,12 @@ std::chrono::milliseconds sweep_period(const ConnectionSettings& settings) {
 
 ConnectionSet::ConnectionSet(asio::io_context& loop, const ConnectionSettings& settings,
                              std::span<const ServedApi> apis, const BrokerFacts& facts, Node& node,
-                             const protocol::Clock& clock, Events events)
+                             const protocol::Clock& clock, Workers* handshake_workers, Events events)
     : loop_(loop),
       settings_(settings),
       clock_(clock),
+      handshake_workers_(handshake_workers),
+      login_bytes_(std::make_shared<ByteBudget>(kLoginBytesPerLoop)),
       events_(std::move(events)),
       sweep_period_(sweep_period(settings)),
       dispatcher_(apis, facts, node),
@@ -43,6 +48,8 @@ void ConnectionSet::add(asio::ip::tcp::socket socket, Peer peer) {
   auto connection = std::make_shared<Connection>(std::move(socket), std::move(peer), settings_, dispatcher_, clock_,
                                                  protocol::MutableBytes(scratch_));
   connection->identify(loop_);
+  if (const ListenerSecurity* const security = dispatcher_.node().authentication.find(connection->peer().listener))
+    connection->require_login(*security, login_bytes_, handshake_workers_);
   connections_.insert(connection);
   start(connection);
   if (draining_) connection->drain();

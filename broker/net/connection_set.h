@@ -26,8 +26,10 @@ class ConnectionSet {
     std::function<void()> drained;            // once after drain(), when the last one is closed
   };
 
+  /// `handshake_workers` is null if no listener uses TLS.
   ConnectionSet(boost::asio::io_context& loop, const ConnectionSettings& settings, std::span<const ServedApi> apis,
-                const BrokerFacts& facts, Node& node, const protocol::Clock& clock, Events events);
+                const BrokerFacts& facts, Node& node, const protocol::Clock& clock, Workers* handshake_workers,
+                Events events);
 
   /// Serves it until it closes; closes it at once when draining.
   void add(boost::asio::ip::tcp::socket socket, Peer peer);
@@ -50,6 +52,8 @@ class ConnectionSet {
   boost::asio::io_context& loop_;
   const ConnectionSettings& settings_;
   const protocol::Clock& clock_;
+  Workers* const handshake_workers_;
+  const std::shared_ptr<ByteBudget> login_bytes_;
   const Events events_;
   const std::chrono::milliseconds sweep_period_;
   Dispatcher dispatcher_;

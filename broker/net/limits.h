@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 
 namespace braid::broker {
 
@@ -10,5 +11,10 @@ inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};
 
 /// Attempts to find a free port that all addresses of a host name have in common.
 inline constexpr int kFreePortAttemptsMax = 10;
+
+/// Incomplete requests of one loop's unauthenticated connections. They are kept out of queued.max.request.bytes, so
+/// that they cannot make authenticated clients wait. Beyond the total, a connection above its own share is closed.
+inline constexpr std::size_t kLoginBytesPerLoop = 16 * 1024 * 1024;
+inline constexpr std::size_t kLoginBytesPerConnection = 16 * 1024;
 
 }  // namespace braid::broker

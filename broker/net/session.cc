@@ -43,6 +43,7 @@ std::size_t Session::lacking_bytes() const {
 }
 
 bool Session::take_memory(Instant now) {
+  if (login_deadline_) return true;  // limit_login_memory() applies instead
   const std::size_t bytes = lacking_bytes();
   if (bytes == 0 && !received_.empty()) return true;  // it has what it needs
   if (!dispatcher_.request_bytes().try_take(bytes)) return false;
@@ -92,6 +93,7 @@ void Session::settle_memory() {
   const std::size_t kept = received_.capacity_bytes();
   const std::size_t whole = frame_waits_ ? 0 : received_.size_bytes() + missing_bytes_;
   held_.become(std::clamp(held_.bytes(), kept, std::max(kept, whole)));
+  if (login_deadline_) limit_login_memory();
 }
 
 void Session::received_in_room(std::size_t bytes, Instant now) {
@@ -124,12 +126,18 @@ void Session::complete(ReplySlot slot, Completion completion, Instant now) {
       measured_from_ = now;
       measured_bytes_ = 0;
     }
-    replies_.fulfil(slot, std::move(*reply), now);
+    fulfil(slot, std::move(*reply), now);
   } else {
     replies_.skip(slot, now);
   }
   took_effect(slot);
   last_whole_at_ = now;
+}
+
+void Session::fulfil(ReplySlot slot, Reply&& reply, Instant now) {
+  if (reply.throttle_ms > 0)
+    client_.muted_until = std::max(client_.muted_until, now + std::chrono::milliseconds(reply.throttle_ms));
+  replies_.fulfil(slot, std::move(reply), now);
 }
 
 void Session::took_effect(ReplySlot slot) {
@@ -140,10 +148,16 @@ void Session::resume(Instant now) {
   if (frame_waits_ && may_take_request()) handle_received(now);
 }
 
-void Session::drain() { draining_ = true; }
+void Session::drain() {
+  draining_ = true;
+  opens_stream_ = false;
+}
 
 void Session::end(Ending ending) {
-  if (!ending_) ending_ = std::move(ending);
+  if (ending_) return;
+  // A client whose token was rejected may leave before the exchange has formally failed.
+  if (sasl_ && !sasl_->failure().empty()) ending = {true, sasl_->failure(), ending.not_before};
+  ending_ = std::move(ending);
 }
 
 void Session::break_off(std::string reason) {
@@ -157,7 +171,7 @@ std::optional<Instant> Session::deadline() const {
   if (!had_request_ && settings_.first_request_max && (!limit || *settings_.first_request_max < *limit))
     limit = settings_.first_request_max;
   if (!limit) return std::nullopt;
-  return last_whole_at_ + *limit;
+  return std::max(last_whole_at_, client_.muted_until) + *limit;
 }
 
 bool Session::is_blocked_by_parked_request(Instant now) const {
@@ -173,8 +187,9 @@ void Session::handle_received(Instant now) {
 std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
   std::size_t used = 0;
   frame_waits_ = false;
+  muted_ = false;
   while (!ending_) {
-    const protocol::Split split = protocol::split_frame(bytes.subspan(used), settings_.frame_bytes_max);
+    const protocol::Split split = protocol::split_frame(bytes.subspan(used), frame_bytes_max_);
     if (const auto* more = std::get_if<protocol::NeedMore>(&split)) {
       missing_bytes_ = more->missing_bytes;
       break;
@@ -184,19 +199,26 @@ std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
       break;
     }
     const auto& frame = std::get<protocol::Frame>(split);
-    if (!may_take_request() || !may_start(frame.body)) {
+    muted_ = now < client_.muted_until;
+    if (muted_ || !may_take_request() || !may_start(frame.body)) {
       frame_waits_ = true;
       if (!held_since_) held_since_ = now;
       break;
     }
     used += frame.consumed_bytes;
-    handle_frame(bytes.subspan(used - frame.body.size(), frame.body.size()), now);
+    const protocol::MutableBytes body = bytes.subspan(used - frame.body.size(), frame.body.size());
+    if (sasl_) {
+      handle_frame_with_sasl(body, now);
+    } else {
+      handle_frame(body, now);
+    }
   }
   return used;
 }
 
 void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
   last_whole_at_ = now;
+  if (requests_stream(frame)) return open_stream(frame, now);
   last_overlaps_ = dispatcher_.overlaps(frame);
   RequestTrack track = dispatcher_.track(frame);
   if (held_since_) track.queued = now - *std::exchange(held_since_, std::nullopt);
@@ -209,7 +231,7 @@ void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
   had_request_ = true;
   const Instant handled_at = dispatcher_.clock().now();
   if (auto* reply = std::get_if<Reply>(&answer)) {
-    replies_.fulfil(slot, std::move(*reply), handled_at);
+    fulfil(slot, std::move(*reply), handled_at);
   } else if (std::holds_alternative<NoReply>(answer)) {
     replies_.skip(slot, handled_at);
   } else {
@@ -228,8 +250,10 @@ void Session::end_at_bad_length(std::int32_t claimed_bytes) {
       reason += ", which looks like TLS: the client expects an encrypted listener";
       break;
     case protocol::ForeignProtocol::kNone:
+      if (login_deadline_) reason += " before authentication (sasl.server.max.receive.size)";
       break;
   }
+  if (login_deadline_) return fail_login(std::move(reason));
   end({true, std::move(reason)});
 }
 

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -10,15 +12,19 @@
 #include "broker/net/receive_buffer.h"
 #include "broker/net/reply_queue.h"
 #include "broker/runtime/byte_budget.h"
+#include "broker/security/sasl/sasl_session.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
 
+struct ListenerSecurity;
+
 /// Why a session is over.
 struct Ending {
   bool misbehaved = false;  // the client sent what can't be answered; worth a line in the log
   std::string reason;
+  protocol::Instant not_before = {};  // the last response and the close wait for this, to slow password guessing
 };
 
 /// One client's dialogue without its socket: bytes come in, frames go through the dispatcher, replies stand in order to
@@ -35,13 +41,22 @@ class Session {
   Session(const ConnectionSettings& settings, Dispatcher& dispatcher, protocol::Instant now)
       : settings_(settings),
         dispatcher_(dispatcher),
-
+        frame_bytes_max_(settings.frame_bytes_max),
         last_whole_at_(now),
         replies_(dispatcher.counters()),
         held_(dispatcher.request_bytes(), 0) {}
 
   /// Before the first byte comes: where completions are sent, and who the client is.
   void identify(ReplyAddress address, std::string listener, std::string host);
+
+  /// For a listener with TLS or SASL, before the first byte. `security` must outlive the session. Until the login,
+  /// received bytes count against `login_bytes`.
+  void require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes, protocol::Instant now);
+  /// `subject` is that of the client's certificate, if it sent one.
+  void tls_established(const std::optional<std::string>& subject);
+  /// Ends the session and counts a failed authentication.
+  void fail_login(std::string reason);
+  bool login_timed_out(protocol::Instant now) const { return login_deadline_ && now >= *login_deadline_; }
 
   /// Bytes may be read from the socket.
   bool wants_input() const;
@@ -83,6 +98,11 @@ class Session {
   const std::optional<Ending>& ending() const { return ending_; }
   bool drained() const { return draining_ && replies_.in_flight() == 0; }
 
+  /// Another broker has opened a replication stream, and the socket is now to be handed over instead of closed.
+  bool becomes_stream() const { return opens_stream_ && drained() && !ending_ && received_.empty(); }
+  /// A request waits for client().muted_until, when resume() must be called.
+  bool is_muted() const { return muted_ && may_take_request(); }
+
   /// When it should be ended as idle if nothing happens before; none: never.
   std::optional<protocol::Instant> deadline() const;
   /// Whether reading has stopped behind a long Fetch or JoinGroup, so that no read will notice that the client left.
@@ -101,12 +121,27 @@ class Session {
   /// Holds as much as is kept now, and what was taken for a frame that came in part.
   void settle_memory();
   void end_at_bad_length(std::int32_t claimed_bytes);
+  void fulfil(ReplySlot slot, Reply&& reply, protocol::Instant now);
+
+  // In session_login.cc:
+  void handle_frame_with_sasl(protocol::MutableBytes frame, protocol::Instant now);
+  void finish_login();
+  void limit_login_memory();
+  bool requests_stream(protocol::ByteView frame) const;
+  void open_stream(protocol::ByteView frame, protocol::Instant now);
 
   const ConnectionSettings& settings_;
   Dispatcher& dispatcher_;
+  std::int32_t frame_bytes_max_;
+  const ListenerSecurity* security_ = nullptr;  // null on a PLAINTEXT listener
+  std::unique_ptr<SaslSession> sasl_;
+  std::optional<protocol::Instant> login_deadline_;  // set until the client has authenticated
+  std::shared_ptr<ByteBudget> login_bytes_;
   protocol::Instant last_whole_at_;  // a request was whole, or a reply had left whole
   bool had_request_ = false;
   bool draining_ = false;
+  bool opens_stream_ = false;
+  bool muted_ = false;
   bool frame_waits_ = false;                     // a whole frame is held back in received_
   std::optional<protocol::Instant> held_since_;  // the first of those
   std::optional<ReplySlot> holds_back_;          // a request that has not had its effect yet

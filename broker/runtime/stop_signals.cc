@@ -22,7 +22,7 @@ void StopSignals::wait() {
 
 void StopSignals::handle(int signal) {
   if (signal == SIGHUP) {
-    log(LogLevel::kInfo, "broker", "SIGHUP ignored: there is nothing to reload");
+    log(LogLevel::kInfo, "broker", "SIGHUP ignored: certificates are reloaded automatically");
     return;
   }
   log(LogLevel::kInfo, "broker", "shutdown requested", {{"signal", signal == SIGTERM ? "SIGTERM" : "SIGINT"}});

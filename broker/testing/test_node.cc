@@ -37,6 +37,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
               .store = store != nullptr ? *store : own_store_,
               .config = config_,
               .clock = clock_,
+              .authentication = authentication_,
               .facts = facts_,
               .request_bytes = request_bytes_,
               .fetch_bytes = fetch_bytes_},

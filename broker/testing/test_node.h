@@ -12,6 +12,7 @@
 #include "broker/node_parts.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/system_clock.h"
+#include "broker/security/sasl/authentication.h"
 #include "protocol/base/bytes.h"
 #include "storage/memory_store.h"
 
@@ -60,6 +61,7 @@ class TestNode {
   boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> has_work_{loop_.get_executor()};
   SystemClock clock_;
+  Authentication authentication_{clock_};
   BrokerFacts facts_;
   storage::MemoryStore own_store_;
   NodeParts parts_;

@@ -49,7 +49,7 @@ class ContainerVariables(unittest.TestCase):
         for variable in ("KAFKA_CFG_LISTENERS", "KAFKA_ADVERTISED_LISTENERS"):
             done = check(**{variable: "SASL_SSL://localhost:9092"})
             self.assertEqual(done.returncode, 2, variable)
-            self.assertIn("only PLAINTEXT is supported", done.stderr)
+            self.assertIn("TLS needs a certificate", done.stderr)
 
 
 class Addresses(unittest.TestCase):

@@ -351,7 +351,7 @@ class Configuration(unittest.TestCase):
         self.addCleanup(broken.close)
         for arguments, says in (
                 (("serve", "--check-config", "--override", "num.partitions=0"), "num.partitions=0 (--override): must be at least 1"),
-                (("serve", "--override", "listeners=SSL://:9093"), "refusing to open it unprotected"),
+                (("serve", "--override", "listeners=SSL://:9093"), "TLS needs a certificate"),
                 (("serve", "--override", "authorizer.class.name=x"), "unsafe"),
                 (("serve", "--override", "num.partitions"), "KEY=VALUE"),
                 (("serve", "/no/such/file"), "cannot open"),

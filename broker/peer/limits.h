@@ -1,0 +1,18 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// Concurrent requests to one broker, each on its own connection. Further requests wait for one to finish.
+inline constexpr std::size_t kPeerRequestsMax = 64;
+
+/// A response from another broker. Records do not travel in these.
+inline constexpr std::int32_t kPeerResponseBytesMax = 64 * 1024 * 1024;
+
+/// A pooled connection is replaced after this time, which is below the default connections.max.idle.ms.
+inline constexpr std::chrono::milliseconds kPeerConnectionAgeMax = std::chrono::minutes(5);
+
+}  // namespace braid::broker

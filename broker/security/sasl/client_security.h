@@ -1,0 +1,27 @@
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+#include "broker/transport/problem.h"
+#include "broker/transport/socket_channel.h"
+
+namespace braid::broker {
+
+struct SaslClientCredentials;
+
+/// How a client secures its connections. The default is plaintext without authentication.
+struct ClientSecurity {
+  std::shared_ptr<const TlsContext> tls = {};
+  std::shared_ptr<const SaslClientCredentials> sasl = {};
+};
+
+/// Reads `security.protocol`, `ssl.*` and `sasl.*` from a Kafka client's properties file, and ignores its other keys.
+OrProblem<ClientSecurity> load_client_security(const std::string& path);
+
+/// Performs the TLS handshake and the SASL login on a connected socket. Blocks for at most `timeout`.
+OrProblem<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
+                                       std::chrono::milliseconds timeout);
+
+}  // namespace braid::broker

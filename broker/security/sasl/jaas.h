@@ -1,0 +1,33 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/transport/problem.h"
+
+namespace braid::broker {
+
+using JaasOptions = std::map<std::string, std::string, std::less<>>;
+
+/// `login.Module required key="value" ...;`
+struct JaasEntry {
+  std::string login_module = {};
+  JaasOptions options = {};
+};
+
+/// `Name { entry ... };`
+struct JaasSection {
+  std::string name = {};
+  std::vector<JaasEntry> entries = {};
+};
+
+/// Parses the value of `sasl.jaas.config`. A problem gives a position and never quotes the text, which holds passwords.
+OrProblem<JaasEntry> parse_jaas_entry(std::string_view text);
+
+/// The same for a JAAS file.
+OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text);
+
+}  // namespace braid::broker

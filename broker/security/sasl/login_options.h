@@ -1,0 +1,20 @@
+#pragma once
+
+#include <string_view>
+
+#include "broker/security/sasl/jaas.h"
+#include "broker/security/sasl/mechanism.h"
+#include "broker/transport/security_config.h"
+
+namespace braid::broker {
+
+/// The JAAS options of a mechanism: from `sasl.jaas.config`, or else from the JAAS file's section for `listener`. Empty
+/// if neither has any. Fails if the configuration names a login module or handler class that is not Kafka's own,
+/// because its checks would not run.
+OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
+                                          std::string_view listener);
+
+/// Empty if the option is missing.
+std::string_view jaas_option(const JaasOptions& options, std::string_view name);
+
+}  // namespace braid::broker

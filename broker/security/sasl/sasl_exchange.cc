@@ -1,0 +1,119 @@
+#include "broker/security/sasl/sasl_exchange.h"
+
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/jwt_validator.h"
+#include "broker/security/sasl/sasl_messages.h"
+
+namespace braid::broker {
+namespace {
+
+SecurityProblem malformed_message() { return {"the message is malformed"}; }
+
+SecurityProblem wrong_password(std::string_view user, bool user_exists) {
+  return {std::string(user_exists ? "wrong password for user " : "unknown user ").append(excerpt(user))};
+}
+
+OrProblem<> forbid_impersonation(std::string_view authorization_id, std::string_view user) {
+  if (authorization_id.empty() || authorization_id == user) return {};
+  return SecurityProblem{std::string("the authorization id differs from the user name ").append(excerpt(user))};
+}
+
+class PlainExchange final : public SaslExchange {
+ public:
+  explicit PlainExchange(const SaslListener& listener) : listener_(listener) {}
+
+  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
+    const auto login = parse_plain_message(message);
+    if (!login) return malformed_message();
+    if (!listener_.has_plain_password(login->user, login->password))
+      return wrong_password(login->user, listener_.plain_password_hashes.contains(login->user));
+    TRY_DO(forbid_impersonation(login->authorization_id, login->user));
+    return SaslStep{.user = std::string(login->user)};
+  }
+
+ private:
+  const SaslListener& listener_;
+};
+
+class ScramExchange final : public SaslExchange {
+ public:
+  ScramExchange(const SaslListener& listener, ScramMechanism mechanism, std::string nonce)
+      : listener_(listener), mechanism_(mechanism), server_nonce_(std::move(nonce)) {}
+
+  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
+    return auth_message_.empty() ? respond_to_first(message) : respond_to_final(message);
+  }
+
+ private:
+  OrProblem<SaslStep> respond_to_first(std::string_view message) {
+    const auto first = parse_scram_client_first(message);
+    if (!first) return malformed_message();
+    if (first->uses_delegation_token) return SecurityProblem{"delegation tokens are not supported"};
+    TRY_DO(forbid_impersonation(first->authorization_id, first->user));
+    user_ = first->user;
+    client_nonce_ = first->nonce;
+    channel_binding_ = sasl_base64(protocol::as_bytes(first->gs2_header));
+    const ScramCredential credential = listener_.scram_credential_or_decoy(user_, mechanism_);
+    std::string challenge = "r=" + client_nonce_;
+    challenge.append(server_nonce_).append(",s=").append(sasl_base64(credential.salt));
+    challenge.append(",i=").append(std::to_string(credential.iterations));
+    auth_message_.append(first->bare).append(",").append(challenge).append(",");
+    return SaslStep{.challenge = std::move(challenge)};
+  }
+
+  OrProblem<SaslStep> respond_to_final(std::string_view message) {
+    const auto last = parse_scram_client_final(message);
+    if (!last) return malformed_message();
+    // Older releases of librdkafka repeat their own nonce before the combined one. That still binds the server's.
+    const std::string nonce = client_nonce_ + server_nonce_;
+    if (last->nonce != nonce && last->nonce != client_nonce_ + nonce) return SecurityProblem{"the nonce has changed"};
+    if (last->channel_binding != channel_binding_) return SecurityProblem{"the channel binding has changed"};
+    auth_message_.append(last->without_proof);
+    // Looked up again, so that a half-finished exchange does not outlive a deleted user.
+    const ScramCredential credential = listener_.scram_credential_or_decoy(user_, mechanism_);
+    const protocol::Bytes client_key = apply_client_signature(mechanism_, credential, auth_message_, last->proof);
+    if (!equal_secrets(scram_hash(mechanism_, client_key), credential.stored_key))
+      return wrong_password(user_, !credential.stored_key.empty());
+    const std::string signature = sasl_base64(scram_hmac(mechanism_, credential.server_key, auth_message_));
+    return SaslStep{.challenge = "v=" + signature, .user = user_};
+  }
+
+  const SaslListener& listener_;
+  const ScramMechanism mechanism_;
+  const std::string server_nonce_;
+  std::string client_nonce_;
+  std::string channel_binding_;
+  std::string user_;
+  std::string auth_message_;
+};
+
+class BearerExchange final : public SaslExchange {
+ public:
+  explicit BearerExchange(JwtValidator& validator) : validator_(validator) {}
+
+  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime now) override {
+    const auto login = parse_bearer_message(message);
+    if (!login) return malformed_message();
+    TRY(ValidToken token, validator_.validate(login->token, now));
+    TRY_DO(forbid_impersonation(login->authorization_id, token.subject));
+    return SaslStep{.user = std::move(token.subject), .credential_lifetime = token.lifetime};
+  }
+
+ private:
+  JwtValidator& validator_;
+};
+
+}  // namespace
+
+std::unique_ptr<SaslExchange> start_sasl_exchange(const SaslListener& listener, SaslMechanism mechanism,
+                                                  std::string nonce) {
+  if (const auto scram = as_scram(mechanism))
+    return std::make_unique<ScramExchange>(listener, *scram, std::move(nonce));
+  if (mechanism == SaslMechanism::kPlain) return std::make_unique<PlainExchange>(listener);
+  return std::make_unique<BearerExchange>(*listener.jwt_validator);
+}
+
+}  // namespace braid::broker

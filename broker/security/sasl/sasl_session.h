@@ -1,0 +1,67 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/metrics/authentication_counters.h"
+#include "broker/security/sasl/sasl_exchange.h"
+#include "protocol/base/clock.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::broker {
+
+/// The content of a SaslAuthenticate response.
+struct SaslResponse {
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  std::string error_message = {};
+  std::string token = {};
+  std::chrono::milliseconds session_lifetime{0};  // zero: unlimited
+};
+
+/// The SASL state of one connection: handshake, authentication, expiry and re-authentication (KIP-368). It does no I/O.
+/// One thread.
+class SaslSession {
+ public:
+  /// All arguments must outlive this object.
+  SaslSession(const SaslListener& listener, AuthenticationCounters& counters, const protocol::Clock& clock)
+      : listener_(listener), counters_(counters), clock_(clock) {}
+
+  /// Whether a request with this API key may be processed. If not, the session has failed.
+  bool admit(std::int16_t api_key, protocol::Instant now);
+  protocol::ErrorCode handshake(std::string_view requested, std::int16_t version);
+  SaslResponse authenticate(std::string_view message);
+
+  /// After SaslHandshake version 0, frames hold SASL messages without a request header.
+  bool expects_raw_token() const { return raw_tokens_ && (state_ == State::kExchange || state_ == State::kErrorSent); }
+  /// "User:NAME", or empty before the first login.
+  const std::string& principal() const { return principal_; }
+  /// The connection must be closed, after the last response.
+  bool has_failed() const { return state_ == State::kFailed; }
+  /// For the log. OAUTHBEARER sets it one round before has_failed().
+  const std::string& failure() const { return failure_; }
+  const SaslListener& listener() const { return listener_; }
+
+ private:
+  enum class State { kHandshake, kExchange, kErrorSent, kAuthenticated, kFailed };
+
+  SaslResponse accept(SaslStep step);
+  SaslResponse reject(std::string_view reason);
+  void fail(std::string_view reason);
+
+  const SaslListener& listener_;
+  AuthenticationCounters& counters_;
+  const protocol::Clock& clock_;
+  State state_ = State::kHandshake;
+  bool raw_tokens_ = false;
+  std::optional<SaslMechanism> mechanism_;
+  std::unique_ptr<SaslExchange> exchange_;  // null in kExchange if a re-authentication changed the mechanism
+  std::optional<protocol::Instant> expires_at_;
+  std::string principal_;
+  std::string failure_;
+};
+
+}  // namespace braid::broker
