@@ -55,7 +55,7 @@ inline constexpr std::int64_t kShortMemoryBytesPerSecond = 64 * 1024;
 /// What a loop reads from a socket at once: the frames of most turns fit, and one buffer serves all of its connections.
 inline constexpr std::size_t kReceiveScratchBytes = 64 * 1024;
 
-/// First own memory of a connection for a frame that came in part. Afterwards it has at most twice what was received.
+/// First own memory of a connection for a frame that came in part. It then grows with what was received.
 inline constexpr std::size_t kReceiveFirstBytes = 4 * 1024;
 
 /// Requests of one connection that are not answered yet; more are not read. Clients have 5 in flight, some tools 64.

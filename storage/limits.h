@@ -79,10 +79,10 @@ inline constexpr std::int64_t kAllocatedPieceBytesMax = std::int64_t{16} << 20;
 /// Zeros of one chore: some 4 ms, so that it delays no other for long.
 inline constexpr std::int64_t kZeroedPieceBytesMax = std::int64_t{4} << 20;
 
-/// A log that grows faster than this (256 MiB/s), seen over some milliseconds, is written into blocks that are only
+/// A log that grows faster than this (64 MiB/s), seen over some milliseconds, is written into blocks that are only
 /// allocated: to zero them would take half of the disk's bandwidth, their syncs cost some 100 us more, and at that rate
 /// groups are large.
-inline constexpr std::int64_t kZeroedBytesPerMsMax = std::int64_t{256} << 10;
+inline constexpr std::int64_t kZeroedBytesPerMsMax = std::int64_t{64} << 10;
 inline constexpr std::int64_t kGrowthWindowMs = 50;
 
 /// Blocks prepared ahead of the log's end: as many as were lately appended, within these. A quiet broker stays small,

@@ -5,6 +5,11 @@
 
 namespace braid::broker {
 
+/// Once this much of a frame has arrived, a rest of up to the producers' default request size is allocated at once.
+/// Doubling the buffer would copy every byte of a bulk Produce request about twice.
+inline constexpr std::size_t kBulkFrameBytesMin = std::size_t{32} << 10;
+inline constexpr std::size_t kBulkFrameRestBytesMax = std::size_t{1} << 20;
+
 /// After a request has been parked for this long, the broker checks whether its client has hung up. The delay lets
 /// acks=0 writes behind a short request take effect although their client has already left.
 inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/limits.h"
+#include "broker/net/limits.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -22,7 +23,10 @@ protocol::MutableBytes ReceiveBuffer::room(std::size_t wanted_bytes) {
   wanted_bytes = std::max<std::size_t>(wanted_bytes, 1);
   // As much again as was received, and only when what is there is used up: however few bytes come at a time, each is
   // moved once or twice.
-  if (memory_.size() == end_) make_room(std::min(wanted_bytes, std::max(size(), kReceiveFirstBytes)));
+  if (memory_.size() == end_) {
+    const bool is_bulk = size() >= kBulkFrameBytesMin && wanted_bytes <= kBulkFrameRestBytesMax;
+    make_room(is_bulk ? wanted_bytes : std::min(wanted_bytes, std::max(size(), kReceiveFirstBytes)));
+  }
   return {memory_.data() + end_, std::min(wanted_bytes, memory_.size() - end_)};
 }
 

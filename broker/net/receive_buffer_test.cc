@@ -69,6 +69,12 @@ TEST(ReceiveBuffer, MovesTheBytesOfALongFrameAFewTimesWhateverThePieces) {
     EXPECT_LE(moves_of_a_long_frame(piece), kDoublingsFrom4KibTo4Mib + 2) << piece << " bytes at a time";
 }
 
+TEST(ReceiveBuffer, TakesTheRestOfABulkFrameAtOnce) {
+  ReceiveBuffer buffer;
+  buffer.append(protocol::Bytes(kReceiveScratchBytes));
+  EXPECT_EQ(buffer.room(900'000).size(), 900'000U);
+}
+
 TEST(ReceiveBuffer, AsksForNoMoreThanIsMissing) {
   ReceiveBuffer buffer;
   buffer.append(as_bytes("abcd"));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <span>
+#include <utility>
 
 #include "broker/partition/limits.h"
 #include "protocol/records/record_batch.h"
@@ -38,7 +39,24 @@ bool ends_before(const storage::ReadBatches& read, storage::Offset end) {
 std::size_t FetchReader::add(const Partition& partition, storage::Offset from, std::size_t bytes_max) {
   reads_.push_back({partition.topic().id, partition.place().index, {from, partition.high_watermark(), bytes_max}, {}});
   totals_.requested_bytes += bytes_max;
+  totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, bytes_max);
+  if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
+    const std::size_t expected = estimate_bytes(shard_.view(partition), reads_.back().request);
+    totals_.expected_bytes += expected;
+    if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
+  }
   return reads_.size() - 1;
+}
+
+// Equal slices keep the partitions at about the same place in a shared log, so that it is read sequentially.
+std::size_t FetchReader::shrink(std::size_t requested, std::int64_t bytes_min) {
+  if (std::cmp_greater(bytes_min, kFetchResponseBytesPreferred / 2)) return requested;
+  const std::size_t preferred = std::max(kFetchResponseBytesPreferred, totals_.partition_bytes_max);
+  if (requested <= preferred) return requested;
+  const bool has_equal_limits = totals_.requested_bytes == reads_.size() * totals_.partition_bytes_max;
+  if (has_equal_limits && totals_.expected_bytes > preferred && totals_.large_reads > 0)
+    totals_.slice_bytes = preferred / totals_.large_reads;
+  return preferred;
 }
 
 void FetchReader::clear() {
@@ -50,6 +68,7 @@ void FetchReader::clear() {
 FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
   if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
   budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0};
+  if (totals_.slice_bytes != SIZE_MAX) budget_.first_batch_bytes_max = totals_.partition_bytes_max;
   round_begin_ = round_end_;
   if (reads_[round_begin_].filtered) {
     ++round_end_;
@@ -65,13 +84,13 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
       continue;
     }
     storage::ReadRequest request = next.request;
-    request.bytes_max = std::min(request.bytes_max, budget_.bytes_left);
+    request.bytes_max = std::min({request.bytes_max, totals_.slice_bytes, budget_.bytes_left});
     auto plan = shard_.plan_read(*partition, request);
     if (plan.has_error()) {
       next.outcome.error = plan.error();
       continue;
     }
-    expected_bytes += estimate_bytes(shard_.view(*partition), next.request);
+    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(shard_.view(*partition), next.request));
     plans_.push_back(*std::move(plan));
   }
   const bool is_small = std::min(expected_bytes, budget_.bytes_left) <= kFetchOnLaneBytesMax;

@@ -40,6 +40,8 @@ class FetchReader {
   bool empty() const { return reads_.empty(); }
   /// The sum of the partitions' limits.
   std::size_t requested_bytes() const { return totals_.requested_bytes; }
+  /// Reduces a response of `requested` bytes to the preferred size, and returns that. Called after the last add().
+  std::size_t shrink(std::size_t requested, std::int64_t bytes_min);
 
   /// Reads up to `bytes_max` in all, then calls `done` on the lane, possibly before returning. `done` must keep this
   /// object alive, and no other function may be called in between.
@@ -64,8 +66,12 @@ class FetchReader {
   };
   struct Totals {
     std::size_t requested_bytes = 0;
+    std::size_t slice_bytes = SIZE_MAX;  // no partition gets more
     std::size_t read_bytes = 0;
     std::size_t available_bytes = 0;
+    std::size_t partition_bytes_max = 0;
+    std::size_t large_reads = 0;  // expected to fill a slice
+    std::size_t expected_bytes = 0;
     bool full = false;
     bool lagging = false;
   };

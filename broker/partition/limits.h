@@ -8,6 +8,14 @@ namespace braid::broker {
 /// A fetch copies at most about this much from memory on the lane. More would delay appends, and goes to a worker.
 inline constexpr std::size_t kFetchOnLaneBytesMax = std::size_t{2} << 20;
 
+/// In a fetch session, a response is cut to this size unless min_bytes or one partition's limit is larger. Larger
+/// responses are slower, because they leave the CPU caches before they are sent, and socket buffers hold no more
+/// anyway.
+inline constexpr std::size_t kFetchResponseBytesPreferred = std::size_t{8} << 20;
+
+/// Lagging partitions share such a response in slices of at least this size.
+inline constexpr std::size_t kFetchSliceBytesMin = std::size_t{64} << 10;
+
 /// A round of a fetch plans this much beyond the response's limit, so that a rough estimate rarely costs another round.
 inline constexpr std::size_t kFetchRoundSlackBytes = std::size_t{64} << 10;
 

@@ -31,10 +31,10 @@ def cpu_seconds(broker):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def interleave(broker, partitions, rounds):
+def interleave(broker, partitions, rounds, batch=BATCH):
     """Appends one batch to each partition of "t" in turn."""
     body = struct.pack(">hhii", -1, 1, 60_000, 1) + text("t") + struct.pack(">i", partitions)
-    body += b"".join(struct.pack(">ii", partition, len(BATCH)) + BATCH for partition in range(partitions))
+    body += b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(partitions))
     request = frame(header(PRODUCE, PRODUCE_VERSION) + body)
     window = max(1, 500 // partitions)
     with Client(broker.port) as client:
@@ -58,6 +58,34 @@ def receive_fetch(client):
         results.append((error, size // len(BATCH)))
         at += 30 + size
     return results
+
+
+def session_fetch_sizes(client, partitions, bytes_min=1):
+    """Opens a fetch session, and returns the record bytes of each partition."""
+    body = struct.pack(">iiiibiii", -1, LONG_MS, bytes_min, 50 * MIB, 0, 0, 0, 1) + text("t") + struct.pack(">i", partitions)
+    body += b"".join(struct.pack(">iqqi", partition, 0, -1, MIB) for partition in range(partitions))
+    client.send(frame(header(FETCH, 7) + body + struct.pack(">i", 0)))
+    response, at, sizes = client.receive_frame(), 25, []
+    while at < len(response):
+        sizes.append(struct.unpack_from(">ihqqqii", response, at)[-1])
+        at += 38 + sizes[-1]
+    return sizes
+
+
+class ResponseSize(unittest.TestCase):
+    def test_lagging_partitions_of_a_session_share_8_mib_unless_min_bytes_needs_more(self):
+        with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", 16)
+            interleave(broker, 16, 1024)
+            self.assertEqual(session_fetch_sizes(client, 16), [MIB // 2] * 16)
+            self.assertEqual(session_fetch_sizes(client, 16, bytes_min=12 * MIB), [MIB] * 16)
+
+    def test_batches_larger_than_their_share_still_fill_the_response(self):
+        batch = record_batch(value=b"x" * 800_000)
+        with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", 16)
+            interleave(broker, 16, 1, batch)
+            self.assertEqual(session_fetch_sizes(client, 16), [len(batch)] * 10 + [0] * 6)
 
 
 class ReadCost(unittest.TestCase):
@@ -89,6 +117,15 @@ class ReadCost(unittest.TestCase):
         self.assertLessEqual(read_bytes, 2 * sent_bytes)
         if partitions.step == 1:
             self.assertLess(calls, sent_bytes // 65536 + len(partitions), "neighbouring entries are read together")
+
+    def test_async_writes_are_read_back_from_the_page_cache(self):
+        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async"}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", 40)
+            interleave(broker, 40, 1024)
+            before = io_counter(broker, "read_bytes")
+            client.send(fetch_many_request(range(40)))
+            self.assertEqual(receive_fetch(client), [(0, 1024)] * 40)
+            self.assertLess(io_counter(broker, "read_bytes") - before, 25 * MIB)  # writes are direct while blocks are being zeroed
 
     def test_48_partitions(self):
         self.check_interleaved_log(48, 220e6 * SCALE)

@@ -139,7 +139,9 @@ bool FetchRun::take_share() {
   ByteBudget& budget = node_.fetch_bytes;
   const auto left = static_cast<double>(budget.limit_bytes() - std::min(budget.limit_bytes(), budget.used_bytes()));
   const auto fair = static_cast<std::size_t>(left * left / (2 * static_cast<double>(budget.limit_bytes())));
-  const std::size_t wanted = std::min(static_cast<std::size_t>(limits_.bytes_max), reader_.requested_bytes());
+  std::size_t wanted = std::min(static_cast<std::size_t>(limits_.bytes_max), reader_.requested_bytes());
+  // Without a session, each further request would list all partitions again.
+  if (session_->id() != 0) wanted = reader_.shrink(wanted, limits_.bytes_min);
   const std::size_t taken = budget.take_up_to(std::clamp<std::size_t>(wanted, 1, std::max(kFetchShareBytesMin, fair)));
   if (share_.bytes() == 0) share_ = ByteShare(budget, 0);
   share_.add(taken);

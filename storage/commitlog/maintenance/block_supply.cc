@@ -54,12 +54,12 @@ void BlockSupply::watch_growth(protocol::Instant now) {
   if (elapsed < std::chrono::milliseconds(kGrowthWindowMs)) return;
   const auto elapsed_ms = std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
   const std::int64_t grown_bytes = tail_.end().value - growth_from_.value;
-  // They make syncs cheaper, and each byte is written twice for it.
-  const bool was_synced = progress_.synced() > growth_synced_;
+  // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
+  const bool was_synced = progress_.sync_awaited() > growth_synced_;
   zeros_pay_ = grown_bytes == 0 || (was_synced && grown_bytes / elapsed_ms <= kZeroedBytesPerMsMax);
   growth_since_ = now;
   growth_from_ = tail_.end();
-  growth_synced_ = progress_.synced();
+  growth_synced_ = progress_.sync_awaited();
 }
 
 std::unique_ptr<StoreChore> BlockSupply::next_chore() {
@@ -96,7 +96,7 @@ std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
 std::unique_ptr<StoreChore> BlockSupply::zero_chore() {
   BlockPreparation next = piece(kZeroedPieceBytesMax);
   next.end = std::min(next.end, allocated_);
-  auto chore = std::make_unique<ZeroBlocks>(files_, next);
+  auto chore = std::make_unique<ZeroBlocks>(files_, next, progress_.page_cache_mutex());
   chore->then([this, end = next.end](bool disk_full) {
     if (!disk_full) room_.prepared(end);
   });

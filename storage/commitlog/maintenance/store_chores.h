@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -75,13 +76,18 @@ class FreeSpace final : public StoreChore {
 
 class ZeroBlocks final : public StoreChore {
  public:
-  ZeroBlocks(FileSystem& files, BlockPreparation preparation) : files_(files), preparation_(preparation) {}
+  ZeroBlocks(FileSystem& files, BlockPreparation preparation, std::mutex& page_cache_mutex)
+      : files_(files), preparation_(preparation), page_cache_mutex_(page_cache_mutex) {}
 
  private:
-  Result<void> work() override { return zero_blocks(files_, preparation_); }
+  Result<void> work() override {
+    const std::lock_guard lock(page_cache_mutex_);
+    return zero_blocks(files_, preparation_);
+  }
 
   FileSystem& files_;
   const BlockPreparation preparation_;
+  std::mutex& page_cache_mutex_;
 };
 
 /// Units of several queues, then one sync for all.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <mutex>
 
 #include "storage/log_store.h"
 #include "storage/types.h"
@@ -53,7 +54,12 @@ class LogProgress {
     return {written(), synced_before, failed(), waits_for_space()};
   }
 
+  /// Held while blocks are zeroed with direct I/O, and during a buffered write. One large folio of the page cache may
+  /// cover both ranges, and if it becomes dirty during a direct write, Linux fails the file's next fsync.
+  std::mutex& page_cache_mutex() const { return page_cache_mutex_; }
+
  private:
+  mutable std::mutex page_cache_mutex_;
   std::atomic<std::int64_t> published_;
   std::atomic<std::int64_t> sync_wanted_;
   std::atomic<std::int64_t> want_sync_of_all_{0};

@@ -41,7 +41,9 @@ Result<Step> LogWriter::work(Instant now) {
   if (published > written_) TRY_DO(write_or_wait(published, now));
   const bool is_due = should_sync(now);
   if (must_sync() || (is_due && !syncs_in_background_)) {
-    TRY_DO(sync());
+    const std::lock_guard lock(sync_mutex_);
+    // The background fsync that held the mutex may have covered enough.
+    if (must_sync() || !syncs_in_background_) TRY_DO(sync_locked());
     return Step::kWorked;
   }
   if (is_due) delegated_.store(written_.value);
@@ -86,9 +88,7 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
     if (last.empty()) gathered_.pieces.pop_back();
     gathered_.pieces.push_back(block);
   }
-  TRY_DO(file_->write(
-      static_cast<std::uint64_t>(options_.geometry.place_in_file(LogPosition{round_down(begin.value, kBlockBytes)})),
-      gathered_.pieces));
+  TRY_DO(write_gathered(begin));
 
   if (written_ == sync_covered()) unsynced_since_ = now;
   const bool file_ends = options_.geometry.file_of(published) != file_begin_;
@@ -97,11 +97,27 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
   return protocol::ok();
 }
 
+Result<void> LogWriter::write_gathered(LogPosition begin) {
+  const auto at = static_cast<std::uint64_t>(round_down(options_.geometry.place_in_file(begin), kBlockBytes));
+  std::unique_lock lock(progress_.page_cache_mutex(), std::defer_lock);
+  if (!prefers_page_cache(begin) || !lock.try_lock()) return file_->write(at, gathered_.pieces);
+  buffered_end_ = gathered_.end;
+  return buffered_file_->write(at, gathered_.pieces);
+}
+
+bool LogWriter::prefers_page_cache(LogPosition begin) const {
+  // A direct write would first wait for the write-back of the dirty block that it continues.
+  if (buffered_end_ > progress_.synced()) return true;
+  const bool is_only_a_mark = gathered_.end.value - begin.value <= kEntryHeaderBytes;
+  return progress_.sync_awaited() <= begin && !is_only_a_mark;
+}
+
 Result<void> LogWriter::open_file(LogPosition file) {
   if (file == file_begin_) return protocol::ok();
   check(file_ == nullptr || written_ == progress_.synced(), "a file is synced before the next one is written");
   if (file_ == nullptr && options_.before_first_write) TRY_DO(options_.before_first_write());
   const std::lock_guard lock(sync_mutex_);
+  TRY(buffered_file_, files_.open(log_file_path(file), {.mode = OpenMode::kWrite}));
   TRY(file_, files_.open(log_file_path(file), {.mode = OpenMode::kWrite, .direct = true}));
   file_begin_ = file;
   return protocol::ok();
@@ -146,6 +162,10 @@ void LogWriter::set_background_sync(bool enabled) {
 
 Result<void> LogWriter::sync() {
   const std::lock_guard lock(sync_mutex_);
+  return sync_locked();
+}
+
+Result<void> LogWriter::sync_locked() {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
   const LogPosition written = progress_.written();  // what is written during the fsync is not covered by it
   if (written == progress_.synced()) return protocol::ok();

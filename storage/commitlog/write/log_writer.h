@@ -19,8 +19,9 @@
 
 namespace braid::storage {
 
-/// Takes the log from the tail to the disk: all that has gathered as one direct write into blocks that exist, then one
-/// sync if it is due. While that is on its way the next group gathers; nobody waits on purpose.
+/// Takes the log from the tail to the disk: all that has gathered as one write into blocks that exist, then one sync if
+/// it is due. While that is on its way the next group gathers; nobody waits on purpose. A group that is about to be
+/// fsynced uses direct I/O. Others go to the page cache, so their acknowledgements do not wait for the device.
 ///
 /// Used by the writer thread, except where noted. A write that finds the disk full is repeated from the tail until it
 /// succeeds; any other error, and any failed fsync, is final.
@@ -56,12 +57,16 @@ class LogWriter {
   Result<void> write_or_wait(LogPosition published, protocol::Instant now);
   Result<void> release_prepared_blocks();
   Result<void> write_group(LogPosition published, protocol::Instant now);
+  Result<void> write_gathered(LogPosition begin);
+  bool prefers_page_cache(LogPosition begin) const;
   Result<void> open_file(LogPosition file);
   /// The first entry of a group says how far the log is synced, so that this is never older than one group.
   void stamp(LogPosition entry);
   /// The position up to which an fsync is complete or delegated.
   LogPosition sync_covered() const;
   bool must_sync() const;
+  /// Called with sync_mutex_ held.
+  Result<void> sync_locked();
   bool should_sync(protocol::Instant now) const;
 
   FileSystem& files_;
@@ -75,6 +80,8 @@ class LogWriter {
   // fsyncs, and the other one would acknowledge lost data.
   std::mutex sync_mutex_;
   std::unique_ptr<File> file_;
+  std::unique_ptr<File> buffered_file_;  // the same file; an fsync of file_ covers its writes
+  LogPosition buffered_end_;             // of the last buffered write
   LogPosition file_begin_{-1};
   LogPosition written_;
   bool syncs_in_background_ = false;
