@@ -67,7 +67,7 @@ Broker::Wiring::~Wiring() = default;
 /// On the thread that will run the first loop: it acts as the lane until the broker serves.
 std::string Broker::Wiring::open_storage() {
   log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dir}});
-  auto opened = open_data_directory(settings.storage, clock);
+  auto opened = open_data_directory(settings.storage, clock, !config.list("cluster.etcd.endpoints").empty());
   if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
   data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
   for (const std::string& finding : data->findings()) log(LogLevel::kWarning, "storage", finding);

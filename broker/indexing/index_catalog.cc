@@ -13,8 +13,27 @@ using storage::IndexedId;
 using storage::IndexedPartition;
 using storage::Offset;
 
+namespace {
+
+/// The epoch of the last record that is indexed or may be indexed next.
+storage::LeaderEpoch indexed_epoch(const Shard& shard, const Partition& partition, Offset indexed_end) {
+  if (!partition.topic().replicated) return partition.leader_epoch();
+  return epoch_at(shard.view(partition), Offset{std::max(indexed_end, partition.high_watermark()).value - 1});
+}
+
+}  // namespace
+
 bool is_truncated(const Shard& shard, const Partition& partition, const IndexedPartition& state) {
-  const EpochEnd end = find_epoch_end(shard.view(partition), partition.leader_epoch().value, state.epoch.value);
+  const storage::PartitionView view = shard.view(partition);
+  if (partition.topic().replicated) {
+    // A follower's leader epoch says nothing about its records. The epoch of the last indexed one identifies them.
+    const Offset indexed_end = state.ends().end;
+    if (indexed_end <= view.start) return false;
+    const auto known = std::ranges::find(view.epochs, state.epoch, &storage::EpochStart::epoch);
+    return known == view.epochs.end() || indexed_end > view.end ||
+           epoch_at(view, Offset{indexed_end.value - 1}) > state.epoch;
+  }
+  const EpochEnd end = find_epoch_end(view, partition.leader_epoch().value, state.epoch.value);
   return end.end_offset < state.ends().end.value;
 }
 
@@ -60,20 +79,26 @@ void IndexCatalog::configure(const MetadataImage& image) {
 
 const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   const Partition* const partition = shard_.find(id.topic, id.queue.value);
-  if (partition == nullptr) return nullptr;
+  if (partition == nullptr) {
+    if (entry.state->ends().end.value > 0) {  // the replica has moved to another broker
+      update(entry, {});
+      entry.outdated = true;
+    }
+    return nullptr;
+  }
   const IndexedPartition& old = *entry.state;
   const Offset start = shard_.view(*partition).start;
   const Offset hashes_start = tags_ == nullptr ? start : tags_->offsets(id.topic, id.queue).begin;
   const bool truncated = is_truncated(shard_, *partition, old) || start < old.start;
   const bool moved = start != old.start || (old.checksums && old.checksums->covered.begin < hashes_start);
-  if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == partition->leader_epoch())
-    return partition;
+  const storage::LeaderEpoch epoch = indexed_epoch(shard_, *partition, truncated ? start : old.ends().end);
+  if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == epoch) return partition;
 
   IndexedPartition state = truncated ? IndexedPartition{} : old;
   if (entry.queues_corrupt) state.queues.clear();
   entry.outdated = entry.queues_corrupt = false;
   apply(wanted_.at(id.topic), state);
-  state.epoch = partition->leader_epoch();
+  state.epoch = epoch;
   state.expire(start);
   if (state.checksums) state.checksums->expire(hashes_start);
   update(entry, std::move(state));

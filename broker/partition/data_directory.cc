@@ -100,7 +100,8 @@ storage::StoreOptions store_options(const StorageSettings& settings, const proto
 }
 
 std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const StorageSettings& settings,
-                                                                              const protocol::Clock& clock) {
+                                                                              const protocol::Clock& clock,
+                                                                              bool clustered) {
   if (settings.in_memory) return std::make_unique<MemoryDirectory>();
   const std::string shard = settings.log_dir + "/shard-0";
   std::error_code looked;
@@ -118,7 +119,9 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   if (files.has_error()) return explanation(files.error(), files.error().message(), shard);
   *files = log_disk_errors(std::move(*files), shard, clock);
   storage::OpenReport report;
-  auto opened = storage::open_store(**files, store_options(settings, clock), report);
+  storage::StoreOptions options = store_options(settings, clock);
+  options.commit_log.raises_epochs = options.partition.raises_epochs = !clustered;
+  auto opened = storage::open_store(**files, options, report);
   if (opened.has_error()) return explanation(opened.error(), report.error, shard);
   if (report.scanned_bytes > 0)
     log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",

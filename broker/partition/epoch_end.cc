@@ -19,4 +19,10 @@ EpochEnd find_epoch_end(const storage::PartitionView& view, std::int32_t current
   return {std::prev(next)->epoch.value, end};
 }
 
+storage::LeaderEpoch epoch_at(const storage::PartitionView& view, storage::Offset offset) {
+  if (view.epochs.empty()) return storage::LeaderEpoch{0};
+  const auto next = std::ranges::upper_bound(view.epochs, offset, {}, &storage::EpochStart::start);
+  return (next == view.epochs.begin() ? next : std::prev(next))->epoch;
+}
+
 }  // namespace braid::broker

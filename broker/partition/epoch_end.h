@@ -16,4 +16,7 @@ struct EpochEnd {
 /// asked epoch with the start of the first (KIP-101, KIP-320). Above the current, or -1: none.
 EpochEnd find_epoch_end(const storage::PartitionView& view, std::int32_t current, std::int32_t asked);
 
+/// The epoch in which the record at `offset` was written. The first known epoch for an earlier one, and 0 without any.
+storage::LeaderEpoch epoch_at(const storage::PartitionView& view, storage::Offset offset);
+
 }  // namespace braid::broker

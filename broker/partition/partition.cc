@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "broker/partition/hosted_replica.h"
 #include "broker/partition/partition_errc.h"
 
 namespace braid::broker {
@@ -26,7 +27,10 @@ void Partition::raise_high_watermark(storage::Offset end, std::size_t bytes) {
   release_commit_waiters(high_watermark_);
 }
 
-storage::Offset Partition::replicated_end() const { return topic_->replicated ? storage::Offset{0} : high_watermark_; }
+storage::Offset Partition::replicated_end() const {
+  if (!topic_->replicated) return high_watermark_;
+  return replica_ == nullptr ? storage::Offset{0} : std::min(replica_->watermarks().fully_replicated, high_watermark_);
+}
 
 protocol::Result<void> Partition::check_writable(Acks acks) const {
   if (!is_writable()) return make_error_code(PartitionErrc::not_leader);

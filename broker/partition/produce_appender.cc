@@ -19,11 +19,16 @@ protocol::Result<void> ProduceAppender::reserve() {
 protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& partition, protocol::ByteView batch,
                                                                   std::span<const std::int64_t> tag_hashes) {
   const auto producer = ProducerBatch::of(protocol::RecordBatch(batch));
+  if (const auto writable = partition.check_writable(acks_); writable.has_error()) {
+    if (producer) shard_.producers(partition).expect_retry(*producer, shard_.age_now());
+    return writable.error();
+  }
   if (producer) {
     TRY(const std::optional<RememberedBatch> original, shard_.producers(partition).judge(*producer));
     if (original) {
-      require(partition, original->end_position);  // the original may not be durable yet
-      return Stored{original->base, original->timestamp_max};
+      // The original may not be durable or replicated yet.
+      const storage::Offset end{original->base.value + original->last_offset_delta + 1};
+      return Stored{original->base, require(partition, end, original->end_position), original->timestamp_max};
     }
   }
   const storage::Appended appended = shard_.append(partition, batch, now_, reservation_, tag_hashes);
@@ -31,8 +36,7 @@ protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& par
     counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);
     counters->bytes_in += batch.size();
   }
-  require(partition, appended.end_position);
-  return Stored{.base = appended.base};
+  return Stored{appended.base, require(partition, appended.end, appended.end_position)};
 }
 
 void ProduceAppender::await(AckWaiter& waiter) const {
@@ -40,9 +44,12 @@ void ProduceAppender::await(AckWaiter& waiter) const {
   shard_.await(storage::Durability::kSynced, synced_, waiter);
 }
 
-void ProduceAppender::require(const Partition& partition, storage::LogPosition position) {
-  storage::LogPosition& required = partition.settings().durability == storage::Durability::kSynced ? synced_ : written_;
+std::optional<storage::Offset> ProduceAppender::require(const Partition& partition, storage::Offset end,
+                                                        storage::LogPosition position) {
+  if (acks_ == Acks::kAll && partition.status().replicates_synchronously) return end;
+  storage::LogPosition& required = partition.durability() == storage::Durability::kSynced ? synced_ : written_;
   required = std::max(required, position);
+  return std::nullopt;
 }
 
 }  // namespace braid::broker

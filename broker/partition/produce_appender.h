@@ -18,26 +18,30 @@ class ProduceAppender {
 
   struct Stored {
     storage::Offset base;
+    std::optional<storage::Offset> commit_end = {};  // set if the caller must use Shard::await_commit for this batch
     std::optional<std::int64_t> original_timestamp = {};  // set for a duplicate, which is not appended again
   };
 
-  ProduceAppender(Shard& shard, protocol::WallTime now) : shard_(shard), now_(now) {}
+  ProduceAppender(Shard& shard, protocol::WallTime now, Acks acks) : shard_(shard), now_(now), acks_(acks) {}
 
   void expect(protocol::ByteView batch);
   /// Reserves space for all expected batches. Fails with not_yet (see Shard::await_room), disk_full, too_large or
   /// failed.
   protocol::Result<void> reserve();
-  /// Appends a validated batch. Fails with old_producer_epoch or out_of_order_sequence.
+  /// Appends a validated batch. Fails with not_leader, not_enough_replicas, old_producer_epoch or
+  /// out_of_order_sequence.
   protocol::Result<Stored> append(Partition& partition, protocol::ByteView batch,
                                   std::span<const std::int64_t> tag_hashes);
-  /// Notifies `waiter` when the batches are as durable as their topics require.
+  /// Notifies `waiter` when the batches without a commit_end are as durable as their topics require.
   void await(AckWaiter& waiter) const;
 
  private:
-  void require(const Partition& partition, storage::LogPosition position);
+  std::optional<storage::Offset> require(const Partition& partition, storage::Offset end,
+                                         storage::LogPosition position);
 
   Shard& shard_;
   const protocol::WallTime now_;
+  const Acks acks_;
   std::size_t expected_bytes_ = 0;
   storage::Reservation reservation_;
   storage::LogPosition written_;

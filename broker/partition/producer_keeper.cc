@@ -81,6 +81,12 @@ void ProducerKeeper::reset(Partition& partition, protocol::ByteView state) {
   save(partition);
 }
 
+void ProducerKeeper::merge(Partition& partition, protocol::ByteView state) {
+  const std::size_t known = partition.producers().size();
+  if (!partition.producers().merge(state)) warn_of_incomplete_state(partition, std::nullopt);
+  if (partition.producers().size() > known) save(partition);
+}
+
 void ProducerKeeper::prune(Partition& partition, Offset below, WallTime now) {
   if (!partition.producers().prune({now.milliseconds - expiration_ms_}, below)) return;
   partition.UnkeptHook::unlink();

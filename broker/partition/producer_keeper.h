@@ -35,6 +35,8 @@ class ProducerKeeper {
   void truncated(Partition& partition, protocol::WallTime now);
   /// The store has emptied the partition. `state` is the leader's ProducerTable::encode_below() of the new log start.
   void reset(Partition& partition, protocol::ByteView state);
+  /// Adds the leader's producers whose batches all lie below its log start.
+  void merge(Partition& partition, protocol::ByteView state);
   /// Frees expired producers, and the aborted transactions below an offset that is durably deleted or compacted.
   void prune(Partition& partition, storage::Offset below, protocol::WallTime now);
   /// Forgets who was silent too long.

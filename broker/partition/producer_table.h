@@ -126,6 +126,8 @@ class ProducerTable {
   protocol::Bytes encode_below(storage::Offset start) const;
   /// Replaces everything. False: the bytes are none of encode()'s, and the table is empty.
   bool decode(protocol::ByteView bytes);
+  /// Adds the producers of another replica's encode_below() that are unknown here. False if the bytes are invalid.
+  bool merge(protocol::ByteView bytes);
 
  private:
   struct Known;

@@ -160,4 +160,12 @@ bool ProducerTable::decode(protocol::ByteView bytes) {
   return false;
 }
 
+bool ProducerTable::merge(protocol::ByteView bytes) {
+  ProducerTable other;
+  if (!other.decode(bytes)) return false;
+  for (const Listed& listed : other.list())
+    if (find(listed.producer) == nullptr) known().put(listed.producer, *other.find(listed.producer));
+  return true;
+}
+
 }  // namespace braid::broker

@@ -32,9 +32,8 @@ class CleanerHost {
   virtual CleanerSettings settings() = 0;
   struct Cleanable {
     CleaningPolicy policy;
-    Offset stable_end;  // the last stable offset: nothing at or above it is deleted, moved or compacted
-    Offset replicated_end = Offset{INT64_MAX};  // every replica has what is below: tombstones and markers may go
-    bool applies_retention = true;              // false on a follower, which takes its log start from the leader
+    Offset stable_end;              // the last stable offset: nothing at or above it is deleted, moved or compacted
+    bool applies_retention = true;  // false on a follower, which takes its log start from the leader
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;

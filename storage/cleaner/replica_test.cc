@@ -46,9 +46,10 @@ INSTANTIATE_TEST_SUITE_P(Layouts, RelocatedReplica, testing::ValuesIn(kTestLayou
 
 TEST_P(RelocatedReplica, IsTruncatedAtAndBelowTheBoundary) {
   for (const std::int64_t end : {30, 27, 11, 0}) {
-    const ReadPlan plan = world.store->plan_read(world.id(1), {Offset{end}, world.view(1).end, 1}).value();
+    ReadPlan plan = world.store->plan_read(world.id(1), {Offset{end}, world.view(1).end, 1}).value();
     truncate(end);
     EXPECT_EQ(world.store->read(plan).error(), make_error_code(StorageErrc::stale_read));
+    plan = {};  // it must not outlive the store
     expect_usable();
   }
 }

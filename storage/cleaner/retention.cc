@@ -136,6 +136,7 @@ Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
   for (std::size_t count = 0, index = first_; count < survey.size(); ++count, ++index) {
     SurveyedPartition& partition = survey[index % survey.size()];
     if (partition.policy.retention_ms < 0 && partition.policy.retention_bytes < 0) continue;
+    if (!partition.applies_retention) continue;
     if (allowance_bytes_ > 0) first_ = (index + 1) % survey.size();
     Cut cut{.offset = partition.entry.start};
     TRY_DO(access_.contain(find_cut(partition, now_ms, cut), "retention", partition));

@@ -33,7 +33,6 @@ Result<Survey> StoreAccess::survey() {
       partition.policy = partition.configured = cleanable->policy;
       partition.stable_end = cleanable->stable_end;
       partition.applies_retention = cleanable->applies_retention;
-      partition.replicated_end = cleanable->replicated_end;
     }
   };
   TRY_DO(visit_each(ids.size(), add));

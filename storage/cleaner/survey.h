@@ -22,7 +22,6 @@ struct SurveyedPartition {
   CleaningPolicy configured = {};
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};
-  Offset replicated_end = {};
   std::uint32_t truncations = 0;
   RelocationEntry entry = {};
   std::vector<Span> spans = {};

@@ -9,6 +9,10 @@
 // - acks 1 and -1 are answered when the high watermark has passed the records: they are on the disk (flush.mode=sync)
 //   or written (async). acks 0 has no answer; any error closes the connection. Others: INVALID_REQUIRED_ACKS.
 // - min.insync.replicas is capped at the number of replicas, as in Kafka, so a single replica always satisfies it.
+// - In a cluster, acks=1 waits for the leader's log only, and so does acks=all with replication.mode=async. Otherwise
+//   acks=all waits for the high watermark, also for a duplicate, and fails for each partition on its own:
+//   NOT_ENOUGH_REPLICAS before the append; NOT_ENOUGH_REPLICAS_AFTER_APPEND or REQUEST_TIMED_OUT after it.
+// - A broker that is not, or stops being, the writable leader: NOT_LEADER_OR_FOLLOWER, from 10 on with the leader.
 // - When the log has no room for now the request waits in the order of arrival, and its connection is not read on.
 // - A compressed batch above 64 KiB is checked by a worker; what comes behind it on its connection waits until it is
 //   appended, not until it is durable.

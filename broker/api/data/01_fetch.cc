@@ -10,6 +10,9 @@
 // - "Nothing" is an empty field, never null. Beside an error high watermark and log start are -1.
 // - A client whose last record is not of our history is told where that parts from its own, and no error (KIP-595).
 // - One that knows an older leader epoch: FENCED_LEADER_EPOCH, from 16 on with the leader and its address (KIP-951).
+// - From 11 on an in-sync follower serves consumers, and the leader names one in the consumer's rack (KIP-392).
+// Whatever
+//   a follower cannot serve gets NOT_LEADER_OR_FOLLOWER, so only a leader makes a consumer reset its offset.
 // - Sessions (KIP-227): (0, 0) asks for one and gets one if there is a place; (id, n) goes on with the n-th request and
 //   names only what changes, and the answer holds only partitions with records, an error, or other offsets than told
 //   before; (id, 0) begins anew; (id, -1) ends it. What was answered comes last next time, so that nobody starves.
@@ -113,6 +116,7 @@ FetchLimits limits_of(const FetchRequest& request, const Config& config) {
 /// On the lane; keeps nothing of the request.
 void fetch(Node& node, FetchClient client, const FetchRequest& request) {
   const protocol::Instant now = node.clock.now();
+  client.rack = request.rack_id;
   client.is_replica = request.replica_id.value >= 0 || request.replica_state.replica_id.value >= 0;
   ChosenSession chosen = choose_session(request, client, node.fetch_sessions, now);
   if (chosen.error != ErrorCode::kNone) {

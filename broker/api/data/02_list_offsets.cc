@@ -8,6 +8,8 @@
 // - Any of these in too low a version: UNSUPPORTED_VERSION, whether the partition is there or not.
 // - The same partition twice: one answer, INVALID_REQUEST.
 // - From 4 on the client's leader epoch is checked, and the answer has the partition's.
+// - Only the leader answers. While its high watermark may be below its predecessor's, everything but the log start gets
+//   OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below 5 (KIP-207).
 #include "broker/api/handlers.h"
 
 #include <boost/asio/as_tuple.hpp>
@@ -19,8 +21,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/partition/epoch_end.h"
 #include "broker/partition/partition_reads.h"
 #include "broker/partition/time_lookup.h"
 #include "protocol/messages/02_list_offsets.h"
@@ -40,6 +44,7 @@ using Asked = ListOffsetsRequest::ListOffsetsPartition;
 using Told = ListOffsetsResponse::ListOffsetsPartitionResponse;
 
 constexpr std::int16_t kLeaderEpochsFrom = 4;
+constexpr std::int16_t kOffsetNotAvailableFrom = 5;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
 constexpr std::int64_t kMaxTimestamp = -3;
@@ -92,13 +97,16 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
     told.error_code = ErrorCode::kUnsupportedVersion;
     co_return told;
   }
-  Partition* const partition = topic == nullptr ? nullptr : node.shard.find(topic->id, asked.partition_index);
-  if (partition == nullptr) {
-    told.error_code = ErrorCode::kUnknownTopicOrPartition;
+  const auto led = find_led_replica(node.shard, topic, asked.partition_index, asked.current_leader_epoch);
+  if (led.has_error()) {
+    told.error_code = to_kafka(led.error());
     co_return told;
   }
-  if (const auto checked = partition->check_leader_epoch(asked.current_leader_epoch); checked.has_error()) {
-    told.error_code = to_kafka(checked.error());
+  const Partition* const partition = *led;
+  const bool needs_end = asked.timestamp >= kLatest || asked.timestamp == kMaxTimestamp;
+  if (needs_end && !partition->status().high_watermark_is_known) {
+    told.error_code =
+        version >= kOffsetNotAvailableFrom ? ErrorCode::kOffsetNotAvailable : ErrorCode::kLeaderNotAvailable;
     co_return told;
   }
   if (version >= kLeaderEpochsFrom) told.leader_epoch = partition->leader_epoch().value;
@@ -117,6 +125,10 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
       co_await look_up_time(node, topic->id, asked.timestamp, told);
   }
   if (told.offset < 0) told.leader_epoch = -1;
+  // A client validates its position with this epoch, which must therefore be the record's.
+  const Partition* const current = node.shard.find(topic->id, asked.partition_index);
+  if (told.leader_epoch > 0 && asked.timestamp != kLatest && current != nullptr && current->topic().replicated)
+    told.leader_epoch = epoch_at(node.shard.view(*current), Offset{told.offset}).value;
   co_return told;
 }
 

@@ -2,15 +2,19 @@
 //
 // - -1 means the high watermark; above it, or below -1: OFFSET_OUT_OF_RANGE. At or below the log start nothing changes.
 // - The answer carries the log start, once that is on the disk; -1 beside an error.
+// - In a cluster it also waits until the in-sync replicas have that log start, or fails with REQUEST_TIMED_OUT.
 // - A topic that is compacted and nothing else: POLICY_VIOLATION. An internal one: INVALID_TOPIC_EXCEPTION.
 #include "broker/api/handlers.h"
 
+#include <chrono>
 #include <memory>
 #include <utility>
 #include <vector>
 
+#include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/partition/hosted_replica.h"
 #include "protocol/messages/21_delete_records.h"
 #include "storage/errors.h"
 
@@ -53,11 +57,12 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
   Offset start{asked.offset};
   bool decided = false;
   while (true) {
-    Partition* const partition = topic == nullptr ? nullptr : node.shard.find(topic->id, asked.partition_index);
-    if (partition == nullptr) {
-      refuse(cut.told, ErrorCode::kUnknownTopicOrPartition);
+    const auto found = find_replica(node.shard, topic, asked.partition_index);
+    if (found.has_error() || !(*found)->is_writable()) {
+      refuse(cut.told, found.has_error() ? to_kafka(found.error()) : ErrorCode::kNotLeaderOrFollower);
       co_return cut;
     }
+    Partition* const partition = *found;
     if (is_internal_topic(topic->name)) {
       refuse(cut.told, ErrorCode::kInvalidTopicException);
       co_return cut;
@@ -93,11 +98,25 @@ void finish(Node& node, const TopicImage* topic, Told& told, bool synced) {
   told.low_watermark = node.shard.view(*partition).start.value;
 }
 
+boost::asio::awaitable<void> await_followers(Shard& shard, const TopicImage* topic, Told& told,
+                                             protocol::Instant deadline) {
+  constexpr std::chrono::milliseconds kPollInterval{5};
+  while (told.error_code == ErrorCode::kNone) {
+    const auto led = find_led_replica(shard, topic, told.partition_index, -1);
+    if (led.has_error()) co_return refuse(told, to_kafka(led.error()));
+    const HostedReplica* const replica = (*led)->replica();
+    if (replica == nullptr || replica->watermarks().low_watermark.value >= told.low_watermark) co_return;
+    if (shard.clock().now() >= deadline) co_return refuse(told, ErrorCode::kRequestTimedOut);
+    co_await shard.moved_by(shard.clock().now() + kPollInterval);
+  }
+}
+
 boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequest<DeleteRecordsRequest>> request) {
   const auto image = node.metadata.image();
   const auto& topics = request->message.topics;
   std::vector<std::vector<Told>> told(topics.size());
   LogPosition last{0};
+  const protocol::Instant deadline = node.clock.now() + std::chrono::milliseconds(request->message.timeout_ms);
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);
     const bool authorized =
@@ -117,6 +136,7 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);
     for (Told& each : told[i]) finish(node, topic, each, synced);
+    for (Told& each : told[i]) co_await await_followers(node.shard, topic, each, deadline);
     answers.push_back({topics[i].name, told[i]});
   }
   DeleteRecordsResponse response;

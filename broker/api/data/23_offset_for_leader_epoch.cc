@@ -5,6 +5,7 @@
 //   the asked one that has records. One before all known ones is told with the start of the first. Above the current,
 //   or -1: -1 and -1, no error.
 // - The client's own idea of the current epoch is checked: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
+// - Only the leader answers: NOT_LEADER_OR_FOLLOWER.
 // - 3 the id of a replica, which is served like a consumer.
 #include "broker/api/handlers.h"
 
@@ -12,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
 #include "broker/partition/epoch_end.h"
@@ -32,15 +34,12 @@ using Told = OffsetForLeaderEpochResponse::EpochEndOffset;
 Told look_up(Shard& shard, const TopicImage* topic, const Asked& asked) {
   Told told;
   told.partition = asked.partition;
-  const Partition* const partition = topic == nullptr ? nullptr : shard.find(topic->id, asked.partition);
-  if (partition == nullptr) {
-    told.error_code = ErrorCode::kUnknownTopicOrPartition;
+  const auto led = find_led_replica(shard, topic, asked.partition, asked.current_leader_epoch);
+  if (led.has_error()) {
+    told.error_code = to_kafka(led.error());
     return told;
   }
-  if (const auto checked = partition->check_leader_epoch(asked.current_leader_epoch); checked.has_error()) {
-    told.error_code = to_kafka(checked.error());
-    return told;
-  }
+  const Partition* const partition = *led;
   const EpochEnd end = find_epoch_end(shard.view(*partition), partition->leader_epoch().value, asked.leader_epoch);
   told.leader_epoch = end.epoch;
   told.end_offset = end.end_offset;

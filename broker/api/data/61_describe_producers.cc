@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/data/routing.h"
 #include "broker/api/denials.h"
+#include "broker/api/error_map.h"
 #include "broker/api/later.h"
 #include "protocol/messages/61_describe_producers.h"
 
@@ -26,12 +28,13 @@ using State = DescribeProducersResponse::ProducerState;
 Told describe(Node& node, const TopicImage* topic, std::int32_t index, protocol::Arena& arena) {
   Told told;
   told.partition_index = index;
-  Partition* const partition = topic == nullptr ? nullptr : node.shard.find(topic->id, index);
-  if (partition == nullptr) {
-    told.error_code = protocol::ErrorCode::kUnknownTopicOrPartition;
+  const auto found = find_replica(node.shard, topic, index);  // as in Kafka, a follower answers too
+  if (found.has_error()) {
+    told.error_code = to_kafka(found.error());
     told.error_message = "This server does not host this topic-partition.";
     return told;
   }
+  Partition* const partition = *found;
   if (arena.exhausted()) return told;  // the request will be refused
   const auto listed = node.shard.producers(*partition).list();
   const auto states = arena.array<State>(listed.size());

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
 #include "broker/limits.h"
@@ -16,12 +17,12 @@ namespace braid::broker {
 namespace {
 
 namespace asio = boost::asio;
-using protocol::BrokerId;
 using protocol::ErrorCode;
 using protocol::FetchResponse;
 using protocol::RecycledVector;
 
 constexpr std::int16_t kStorageErrorFrom = 6;
+constexpr std::int16_t kFollowerReadsFrom = 11;
 constexpr std::int16_t kLeaderHintsFrom = 16;
 
 }  // namespace
@@ -34,6 +35,7 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       address_(client.address),
       permissions_(client.facts.permissions),
       is_replica_(client.is_replica),
+      rack_(client.rack),
       session_(std::move(session)),
       complete_(complete),
       limits_(limits),
@@ -95,8 +97,7 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   resolve(of);
   Partition* const partition = of.partition();
   if (partition == nullptr) {
-    const bool id_is_unknown = session_->by_id() && node_.metadata.image()->find(of.key().topic) == nullptr;
-    found.error = id_is_unknown ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    found.error = why_missing(of.key());
     return found;
   }
   const storage::PartitionView view = node_.shard.view(*partition);
@@ -104,7 +105,7 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
   found.start = view.start.value;
-  if (found.diverging.epoch < 0 && of.position.from < partition->high_watermark())
+  if (!found.ends_waiting() && of.position.from < partition->high_watermark())
     found.read =
         reader_.add(*partition, of.position.from, static_cast<std::size_t>(std::max(0, of.position.bytes_max)));
   if (found.read && of.view_settings)
@@ -112,15 +113,34 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   return found;
 }
 
+ErrorCode FetchRun::why_missing(const FetchKey& key) const {
+  const auto image = node_.metadata.image();
+  const TopicImage* const topic = session_->by_id() ? image->find(key.topic) : image->find(key.name);
+  if (topic == nullptr) return session_->by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+  return to_kafka(find_replica(node_.shard, &image->stored_topic(*topic), key.partition).error());
+}
+
 ErrorCode FetchRun::check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const {
-  const std::int32_t epoch = of.partition()->leader_epoch().value;
-  const FetchPosition& asked = of.position;
-  const std::int32_t known = std::max(asked.leader_epoch, -1);  // any negative one is none, here alone
-  if (const auto checked = of.partition()->check_leader_epoch(known); checked.has_error()) {
-    const ErrorCode error = to_kafka(checked.error());
-    if (error == ErrorCode::kFencedLeaderEpoch) found.leader = {BrokerId{node_.facts.node_id}, epoch};
+  const Partition& partition = *of.partition();
+  const std::int32_t known = std::max(of.position.leader_epoch, -1);  // any negative one is none, here alone
+  if (const auto checked = partition.check_leader_epoch(known); checked.has_error()) return to_kafka(checked.error());
+  const ErrorCode error = check_position(of, view, found);
+  const bool is_readable = error == ErrorCode::kNone && found.diverging.epoch < 0;
+  if (partition.is_leader()) {
+    if (is_readable && !is_replica_ && !rack_.empty())
+      found.preferred_replica =
+          preferred_read_replica(*node_.metadata.image(), partition, of.position.from, rack_, address_.listener);
     return error;
   }
+  found.diverging = {};
+  const bool serves = is_readable && !is_replica_ && head_.version >= kFollowerReadsFrom &&
+                      is_in_sync(*node_.metadata.image(), partition);
+  return serves ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
+}
+
+ErrorCode FetchRun::check_position(const FetchedPartition& of, const storage::PartitionView& view, Found& found) {
+  const std::int32_t epoch = of.partition()->leader_epoch().value;
+  const FetchPosition& asked = of.position;
   if (asked.last_fetched_epoch >= 0) {
     const EpochEnd end = find_epoch_end(view, epoch, asked.last_fetched_epoch);
     if (end.end_offset < 0 || asked.from < view.start) return ErrorCode::kOffsetOutOfRange;
@@ -267,24 +287,18 @@ protocol::FetchResponsePartitionData FetchRun::told(const Found& found) const {
   data.last_stable_offset = data.high_watermark;  // no transaction is ever open
   data.log_start_offset = good ? found.start : -1;
   data.diverging_epoch = found.diverging;
-  if (head_.version >= kLeaderHintsFrom) data.current_leader = found.leader;
+  data.preferred_read_replica.value = found.preferred_replica;
   const bool is_there = found.of->partition() != nullptr;  // of what is not, Kafka tells an empty list
   if (is_there && !(good && limits_.committed_only)) data.aborted_transactions = std::nullopt;
   data.records = protocol::ByteView(found.memory);
   return data;
 }
 
-FetchResponse::NodeEndpoint FetchRun::own_endpoint() const {
-  FetchResponse::NodeEndpoint self{BrokerId{node_.facts.node_id}, address_.host, address_.port, std::nullopt};
-  if (!node_.facts.rack.empty()) self.rack = node_.facts.rack;
-  return self;
-}
-
 /// Whether the partition changed while a worker was reading.
 bool FetchRun::is_outdated(const Found& found) const {
   if (!changed_during_read_) return false;
   const Partition* const partition = found.of->partition();
-  return partition == nullptr || partition->high_watermark().value != found.high_watermark ||
+  return partition == nullptr || !partition->is_leader() || partition->high_watermark().value != found.high_watermark ||
          node_.shard.view(*partition).start.value != found.start;
 }
 
@@ -317,6 +331,7 @@ void FetchRun::answer() {
   RecycledVector<FetchResponse::FetchableTopicResponse> topics;
   RecycledVector<std::size_t> firsts;
   partitions.reserve(found_.size());
+  LeaderHints<FetchResponse> hints(node_, address_.listener);
   for (const Found& found : found_) {
     if (!to_be_told(found)) continue;
     const FetchKey& key = found.of->key();
@@ -325,17 +340,17 @@ void FetchRun::answer() {
       firsts.push_back(partitions.size());
     }
     partitions.push_back(told(found));
+    const bool has_moved =
+        found.error == ErrorCode::kFencedLeaderEpoch || found.error == ErrorCode::kNotLeaderOrFollower;
+    if (has_moved && head_.version >= kLeaderHintsFrom)
+      partitions.back().current_leader = hints.add(key.topic, key.name, key.partition);
   }
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const std::size_t end = i + 1 < topics.size() ? firsts[i + 1] : partitions.size();
     topics[i].partitions = std::span(partitions).subspan(firsts[i], end - firsts[i]);
   }
   response.responses = topics;
-  FetchResponse::NodeEndpoint self;
-  if (std::ranges::any_of(partitions, [](const auto& each) { return each.current_leader.leader_id.value >= 0; })) {
-    self = own_endpoint();
-    response.node_endpoints = {&self, 1};
-  }
+  response.node_endpoints = hints.endpoints();
   Reply reply = make_reply(head_, response);
   for (Found& found : found_) {
     count(found);

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/api/node.h"
@@ -32,6 +34,7 @@ struct FetchClient {
   const ClientFacts& facts;          // borrowed until the FetchRun is constructed
   std::string_view client_id;        // likewise
   bool is_replica = false;
+  std::string_view rack = {};
 };
 
 /// One Fetch on its way: looks at its session's news, reads, and answers; or waits for more, and looks again. On the
@@ -55,13 +58,15 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     std::int64_t high_watermark = -1;
     std::int64_t start = -1;
     protocol::FetchResponseEpochEndOffset diverging;
-    protocol::FetchResponseLeaderIdAndEpoch leader;  // as the client should know it; unset: it does
-    std::optional<std::size_t> read;                 // its index in the FetchReader
-    protocol::RecycledBytes memory;                  // whole batches, one behind the other
-    bool held_back = false;                          // there is more, but no room for it in this answer
-    bool stale = false;                              // the partition changed under the read
+    std::int32_t preferred_replica = -1;
+    std::optional<std::size_t> read;  // its index in the FetchReader
+    protocol::RecycledBytes memory;   // whole batches, one behind the other
+    bool held_back = false;           // there is more, but no room for it in this answer
+    bool stale = false;               // the partition changed under the read
 
-    bool ends_waiting() const { return error != protocol::ErrorCode::kNone || diverging.epoch >= 0; }
+    bool ends_waiting() const {
+      return error != protocol::ErrorCode::kNone || diverging.epoch >= 0 || preferred_replica >= 0;
+    }
   };
 
   void look();
@@ -69,6 +74,9 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   bool authorize(FetchedPartition& fetched) const;
   Found look_at(FetchedPartition& partition);
   protocol::ErrorCode check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const;
+  static protocol::ErrorCode check_position(const FetchedPartition& of, const storage::PartitionView& view,
+                                            Found& found);
+  protocol::ErrorCode why_missing(const FetchKey& key) const;
   /// Takes what there is of the memory for fetches; false: nothing.
   bool take_share();
   void wait_for_memory();
@@ -83,7 +91,6 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void answer();
   bool to_be_told(const Found& found) const;
   protocol::FetchResponsePartitionData told(const Found& found) const;
-  protocol::FetchResponseNodeEndpoint own_endpoint() const;
   bool is_outdated(const Found& found) const;
   void settle(const Found& found);
   void count(const Found& found) const;
@@ -94,6 +101,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   const AdvertisedAddress& address_;
   const Permissions permissions_;
   const bool is_replica_;
+  const std::string rack_;
   const std::shared_ptr<FetchSession> session_;
   const bool complete_;
   const FetchLimits limits_;

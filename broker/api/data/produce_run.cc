@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/api/data/replicated_produce.h"
+#include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "protocol/records/recompression.h"
 #include "protocol/records/record_batch.h"
@@ -100,6 +102,7 @@ const HeldReply::Instead kProduceInstead{when_lost, when_late};
 
 ProduceRun::ProduceRun(const RequestContext& context, const ProduceRequest& request)
     : node_(&context.node),
+      listener_(context.node.facts.address_for(context.client.listener).listener),
       head_(context.head),
       promise_(context.promise()),
       from_admin_(context.client_id == "__admin_client"),
@@ -112,6 +115,7 @@ ProduceRun::ProduceRun(const RequestContext& context, const ProduceRequest& requ
 
 ProduceRun::ProduceRun(Node& node, std::unique_ptr<KeptRequest<ProduceRequest>> kept)
     : node_(&node),
+      listener_(node.facts.address_for(kept->client.listener).listener),
       head_(kept->head),
       promise_(std::move(kept->promise)),
       kept_(std::move(kept)),
@@ -256,7 +260,7 @@ void ProduceRun::refuse_all(ErrorCode why) {
 
 bool ProduceRun::append() {
   Shard& shard = node_->shard;
-  ProduceAppender appender(shard, now_);
+  ProduceAppender appender(shard, now_, request_->acks == kAcksAll ? Acks::kAll : Acks::kLeader);
   for (const ProducePart& part : parts_)
     if (part.good()) appender.expect(part.batch);
   if (const auto reserved = appender.reserve(); reserved.has_error()) {
@@ -288,10 +292,13 @@ void ProduceRun::count() const {
 }
 
 void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
-  Partition* const partition = part.partition = find_partition(part);
-  if (partition == nullptr) return part.refuse(ErrorCode::kUnknownTopicOrPartition);  // deleted, or being created
+  const auto found =
+      find_replica(node_->shard, part.image, request_->topic_data[part.topic].partition_data[part.place].index);
+  if (found.has_error()) return part.refuse(to_kafka(found.error()));
+  Partition* const partition = part.partition = *found;
   const auto stored = appender.append(*partition, part.batch, part.tag_hashes);
   if (stored.has_error()) return part.refuse(to_kafka(stored.error()));
+  part.commit_end = stored->commit_end;
   part.base_offset = stored->base.value;
   part.log_append_time_ms = stored->original_timestamp.value_or(part.log_append_time_ms);
   part.log_start_offset = node_->shard.view(*partition).start.value;
@@ -304,6 +311,9 @@ void ProduceRun::answer(const ProduceAppender& appender) {
     return promise_.complete(Refusal{"a Produce with acks=0 failed: " + std::string(protocol::name(bad->error))});
   }
   Shard& shard = node_->shard;
+  if (std::ranges::any_of(parts_, [](const ProducePart& part) { return part.commit_end.has_value(); }))
+    return ReplicatedProduce::hold(*node_, {std::move(promise_), head_, make_reply(), listener_}, parts_, appender,
+                                   shard.clock().now() + std::chrono::milliseconds(request_->timeout_ms));
   HeldReply& held =
       HeldReply::hold(std::move(promise_), head_, make_reply(), kProduceInstead, ProduceAppender::kAcknowledgements);
   if (request_->acks == kAcksAll && request_->timeout_ms >= 0)
@@ -317,6 +327,7 @@ Reply ProduceRun::make_reply() const {
   const auto partitions = arena_->array<ProduceResponse::PartitionProduceResponse>(parts_.size());
   std::size_t at = 0;
   std::size_t topic_count = 0;
+  LeaderHints<ProduceResponse> hints(*node_, listener_);
   for (const auto& asked : request_->topic_data) {
     if (asked.partition_data.empty()) continue;
     const std::size_t first = at;
@@ -329,12 +340,15 @@ Reply ProduceRun::make_reply() const {
       told.log_append_time_ms = part.good() ? part.log_append_time_ms : -1;
       told.log_start_offset = part.log_start_offset;
       told.record_errors = part.record_errors;
+      if (part.error == ErrorCode::kNotLeaderOrFollower && head_.version >= kProduceHintsFrom)
+        told.current_leader = hints.add(asked.topic_id, asked.name, told.index);
       if (!part.error_message.empty()) told.error_message = part.error_message;
     }
     if (topic_count < topics.size())
       topics[topic_count++] = {asked.name, asked.topic_id, partitions.subspan(first, at - first)};
   }
   response.responses = topics.first(topic_count);
+  response.node_endpoints = hints.endpoints();
   return broker::make_reply(head_, response);
 }
 

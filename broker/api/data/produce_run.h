@@ -22,6 +22,8 @@ namespace braid::broker {
 /// stand, for every partition that had no error.
 extern const HeldReply::Instead kProduceInstead;
 
+inline constexpr std::int16_t kProduceHintsFrom = 10;
+
 /// One partition's part of a Produce: what came, and what becomes of it.
 struct ProducePart {
   std::uint32_t topic = 0;  // its place in the request, and the partition's in the topic
@@ -37,6 +39,7 @@ struct ProducePart {
   std::int64_t base_offset = -1;
   std::int64_t log_append_time_ms = -1;
   std::int64_t log_start_offset = -1;
+  std::optional<storage::Offset> commit_end;  // set if the response waits for other replicas
 
   bool good() const { return error == protocol::ErrorCode::kNone; }
   void refuse(protocol::ErrorCode why) { error = why; }
@@ -74,6 +77,7 @@ class ProduceRun {
   Reply make_reply() const;
 
   Node* node_;
+  std::string_view listener_;
   ReplyHead head_;
   ReplyPromise promise_;
   std::unique_ptr<KeptRequest<protocol::ProduceRequest>> kept_;
