@@ -1,0 +1,65 @@
+// Coordinators write the same keys again and again, so the oldest records are mostly obsolete and the log start moves
+// over them. Live records that hold it back are rewritten at the end first. A crash in between leaves duplicates.
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <utility>
+
+#include "broker/coordinator/runtime/coordinator_log.h"
+#include "broker/coordinator/runtime/limits.h"
+
+namespace braid::broker {
+
+/// Keeps the partition within twice its live size, rewriting at most one batch per decision.
+void CoordinatorLog::keep_small() {
+  const std::int64_t allowed_bytes = 2 * live_records().bytes() + kCoordinatorSlackBytes;
+  if (written_bytes_ - trimmed_bytes_ <= allowed_bytes) return;
+  // Without the margin, the start would have to move again with the next record.
+  if (written_bytes_ - first_needed().bytes_before > allowed_bytes - kCoordinatorSlackBytes / 2) {
+    const std::vector<CoordinatorRecord> copies = oldest(kCoordinatorRewriteBytes);
+    if (!copies.empty()) static_cast<void>(append_some(copies, storage::Purpose::kProduce));  // the next call retries
+  }
+  trim();
+}
+
+boost::asio::awaitable<void> CoordinatorLog::renew() {
+  const std::int64_t end_bytes = written_bytes_;
+  while (loaded_ && !has_resigned() && !shard().failed()) {
+    const std::vector<CoordinatorRecord> copies = oldest(kCoordinatorRewriteBytes);
+    if (copies.empty() || first_needed().bytes_before >= end_bytes || !has_enough_replicas()) co_return trim();
+    if (decision_waits() || append_some(copies, storage::Purpose::kEssential).has_error()) {
+      co_await shard().moved();
+    } else {
+      static_cast<void>(co_await committed());  // only to pace the loop, whose condition sees a failure
+    }
+  }
+}
+
+RecordPlace CoordinatorLog::first_needed() const {
+  return live_records().first().value_or(RecordPlace{end_offset().value, written_bytes_});
+}
+
+/// A record is obsolete only once the one that replaces it is committed. With one replica the store ensures that, as a
+/// trim becomes durable after all earlier appends, and both can share an fsync.
+void CoordinatorLog::trim() {
+  if (!partition_->has_other_replicas()) return trim_to(first_needed());
+  trim_wanted_ = true;
+  if (!std::exchange(trimming_, true))
+    boost::asio::co_spawn(shard().lane().loop(), trim_when_committed(shared_from_this()), boost::asio::detached);
+}
+
+boost::asio::awaitable<void> CoordinatorLog::trim_when_committed(std::shared_ptr<CoordinatorLog> self) {
+  while (std::exchange(self->trim_wanted_, false) && !self->has_resigned()) {
+    const RecordPlace start = self->first_needed();
+    const bool is_committed = co_await self->committed();
+    if (is_committed) self->trim_to(start);
+  }
+  self->trimming_ = false;
+}
+
+void CoordinatorLog::trim_to(RecordPlace start) {
+  const storage::Offset offset{start.offset};
+  if (partition_->producers().first_unstable_offset().value_or(offset) < offset) return;
+  if (shard().trim(*partition_, offset).has_value()) trimmed_bytes_ = start.bytes_before;  // else the next call retries
+}
+
+}  // namespace braid::broker
