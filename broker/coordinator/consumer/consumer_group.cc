@@ -1,0 +1,234 @@
+// The members of a consumer group. Epochs and assignments are in consumer_group_assignment.cc.
+#include "broker/coordinator/consumer/consumer_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/base/check.h"
+
+namespace braid::broker {
+
+using protocol::ErrorCode;
+
+ConsumerGroup::ConsumerGroup(StoredConsumerGroup stored, const ConsumerGroupSettings& settings,
+                             const GroupEnvironment& environment, protocol::Instant now)
+    : settings_(settings),
+      environment_(environment),
+      stored_(std::move(stored)),
+      timing_(environment.timing(stored_.id)) {
+  for (auto& [id, member] : stored_.members) {
+    index_profile(member, 1);
+    index_partitions(member, 1);
+    restart_session(member, now);
+    if (!member.current.revoking.empty()) start_rebalance_timeout(member, now);
+  }
+}
+
+ConsumerMember* ConsumerGroup::find(std::string_view member_id) {
+  const auto found = stored_.members.find(member_id);
+  return found == stored_.members.end() ? nullptr : &found->second;
+}
+
+ConsumerMember* ConsumerGroup::find_instance(std::string_view instance_id) {
+  const auto found = instances_.find(instance_id);
+  return found == instances_.end() ? nullptr : find(found->second);
+}
+
+bool ConsumerGroup::has_room_for(std::string_view member_id, std::optional<std::string_view> instance_id) const {
+  return size() < settings_.size_max || stored_.members.contains(member_id) ||
+         (instance_id && instances_.contains(*instance_id));
+}
+
+ErrorCode ConsumerGroup::check_member(std::string_view member_id, std::optional<std::string_view> instance_id) {
+  const ConsumerMember* const member = instance_id ? find_instance(*instance_id) : find(member_id);
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  return member->id == member_id ? ErrorCode::kNone : ErrorCode::kFencedInstanceId;
+}
+
+ConsumerMember& ConsumerGroup::admit(std::string_view member_id, std::optional<std::string_view> instance_id,
+                                     const ConsumerStep& step) {
+  ConsumerMember* const predecessor = instance_id ? find_instance(*instance_id) : nullptr;
+  const auto [entry, is_new] = stored_.members.try_emplace(std::string(member_id));
+  ConsumerMember& member = entry->second;
+  member.id = member_id;
+  if (predecessor == nullptr) return member;
+
+  if (predecessor != &member) {
+    protocol::check(is_new, "a static member returns under an unused id");
+    write_member_tombstones(predecessor->id, step.records);
+    member = std::move(stored_.members.extract(predecessor->id).mapped());
+    member.id = member_id;
+    instances_[std::string(*instance_id)] = member.id;
+  }
+  member.current.epoch = kJoinEpoch;
+  member.current.previous_epoch = kJoinEpoch;
+  member.rebalance_due.reset();
+  write_member(member, step.records);
+  return member;
+}
+
+bool ConsumerGroup::update(ConsumerMember& member, ConsumerProfile profile, const ResolvedPattern* resolved,
+                           const OwnedPartitions& owned, const ConsumerStep& step) {
+  const std::string_view assignor_before = assignor().name;
+  bool resubscribed = profile.topics != member.profile.topics || profile.pattern != member.profile.pattern;
+  set_profile(member, std::move(profile), step);
+  if (resolved != nullptr && set_pattern(*resolved, step)) resubscribed = true;
+  const bool topics_changed = follow_environment();
+  if (resubscribed || topics_changed || assignor().name != assignor_before) raise_epoch(step);
+  if (target_is_due(step.wall)) compute_target(step);
+  restart_session(member, step.now);
+  return (resubscribed || !is_reconciled(member)) && reconcile(member, owned, step);
+}
+
+void ConsumerGroup::suspend(ConsumerMember& member, const ConsumerStep& step) {
+  CurrentAssignment current = member.current;
+  current.epoch = kStaticLeaveEpoch;
+  current.revoking.clear();
+  for (auto& [partition, epoch] : current.assigned) epoch = kJoinEpoch;
+  set_current(member, std::move(current), step);
+  member.rebalance_due.reset();
+}
+
+void ConsumerGroup::remove(const std::set<std::string>& member_ids, const ConsumerStep& step) {
+  for (const std::string& id : member_ids) {
+    const auto member = stored_.members.find(id);
+    protocol::check(member != stored_.members.end(), "a member that is removed is in the group");
+    index_profile(member->second, -1);
+    index_partitions(member->second, -1);
+    stored_.members.erase(member);
+    write_member_tombstones(id, step.records);
+  }
+  drop_unused_patterns(step);
+  raise_epoch(step);
+  if (size() > 0) return;
+  // An empty group needs no assignor, and its next member should not wait for the assignment interval.
+  stored_.target_epoch = stored_.epoch;
+  stored_.target_timestamp = 0;
+  step.records.push_back(target_epoch_record(stored_));
+}
+
+// -- records
+
+void ConsumerGroup::write_all(const ConsumerStep& step) {
+  stored_.metadata_hash = metadata_hash();
+  step.records.push_back(group_epoch_record(stored_));
+  for (const auto& [id, member] : stored_.members) write_member(member, step.records);
+  step.records.push_back(target_epoch_record(stored_));
+}
+
+void ConsumerGroup::write_tombstones(std::vector<CoordinatorRecord>& records) const {
+  for (const auto& [id, member] : stored_.members) write_member_tombstones(id, records);
+  for (const auto& [pattern, resolved] : stored_.patterns)
+    records.push_back(consumer_tombstone({ConsumerRecordType::kPattern, stored_.id, pattern}));
+  records.push_back(consumer_tombstone({ConsumerRecordType::kTargetEpoch, stored_.id}));
+  records.push_back(consumer_tombstone({ConsumerRecordType::kGroupEpoch, stored_.id}));
+}
+
+void ConsumerGroup::write_member(const ConsumerMember& member, std::vector<CoordinatorRecord>& records) const {
+  records.push_back(profile_record(stored_.id, member));
+  records.push_back(target_record(stored_.id, member));
+  records.push_back(current_record(stored_.id, member));
+}
+
+void ConsumerGroup::write_member_tombstones(std::string_view member_id, std::vector<CoordinatorRecord>& records) const {
+  for (const auto type : {ConsumerRecordType::kCurrent, ConsumerRecordType::kTarget, ConsumerRecordType::kProfile})
+    records.push_back(consumer_tombstone({type, stored_.id, member_id}));
+}
+
+void ConsumerGroup::set_profile(ConsumerMember& member, ConsumerProfile profile, const ConsumerStep& step) {
+  if (profile == member.profile) return;
+  if (member.profile.classic) member.rebalance_due.reset();  // it has come back, whichever protocol it uses now
+  index_profile(member, -1);
+  member.profile = std::move(profile);
+  index_profile(member, 1);
+  step.records.push_back(profile_record(stored_.id, member));
+  drop_unused_patterns(step);
+}
+
+void ConsumerGroup::set_current(ConsumerMember& member, CurrentAssignment current, const ConsumerStep& step) {
+  index_partitions(member, -1);
+  member.current = std::move(current);
+  index_partitions(member, 1);
+  step.records.push_back(current_record(stored_.id, member));
+}
+
+/// Returns true if the pattern selects other topics than before.
+bool ConsumerGroup::set_pattern(const ResolvedPattern& resolved, const ConsumerStep& step) {
+  if (!pattern_subscribers_.contains(resolved.pattern)) return false;
+  const auto [entry, is_new] = stored_.patterns.try_emplace(resolved.pattern);
+  StoredConsumerGroup::Pattern& known = entry->second;
+  if (resolved.version <= known.version) return false;  // another member's resolution overtook this one
+  known.version = resolved.version;
+  if (!is_new && known.topics == resolved.topics) return false;
+  known.topics = resolved.topics;
+  step.records.push_back(pattern_record(stored_.id, resolved.pattern, known, step.wall));
+  return true;
+}
+
+void ConsumerGroup::drop_unused_patterns(const ConsumerStep& step) {
+  std::erase_if(stored_.patterns, [&](const auto& entry) {
+    if (pattern_subscribers_.contains(entry.first)) return false;
+    step.records.push_back(consumer_tombstone({ConsumerRecordType::kPattern, stored_.id, entry.first}));
+    return true;
+  });
+}
+
+// -- derived state; `change` is 1 to add a member and -1 to remove it
+
+void ConsumerGroup::index_profile(const ConsumerMember& member, int change) {
+  const auto count = [change](Counts& counts, const std::string& name) {
+    const auto entry = counts.try_emplace(name).first;
+    entry->second += static_cast<std::size_t>(change);
+    if (entry->second == 0) counts.erase(entry);
+  };
+  const ConsumerProfile& profile = member.profile;
+  for (const std::string& topic : profile.topics) count(topic_subscribers_, topic);
+  if (!profile.pattern.empty()) count(pattern_subscribers_, profile.pattern);
+  if (profile.assignor) count(assignor_votes_, *profile.assignor);
+  if (profile.classic) classic_member_count_ += static_cast<std::size_t>(change);
+  if (profile.instance_id && change > 0) instances_[*profile.instance_id] = member.id;
+  if (profile.instance_id && change < 0) instances_.erase(*profile.instance_id);
+}
+
+void ConsumerGroup::index_partitions(const ConsumerMember& member, int change) {
+  for (const AssignmentEpochs* const partitions : {&member.current.assigned, &member.current.revoking}) {
+    for (const auto& [partition, epoch] : *partitions) {
+      if (change > 0) {
+        held_.insert(partition);
+      } else {
+        held_.erase(held_.find(partition));
+      }
+    }
+  }
+}
+
+// -- timeouts
+
+void ConsumerGroup::restart_session(ConsumerMember& member, protocol::Instant now) {
+  const auto& classic = member.profile.classic;
+  member.session_due = now + (classic ? classic->session_timeout : timing_.session_timeout);
+  expect_by(member.session_due);
+}
+
+void ConsumerGroup::start_rebalance_timeout(ConsumerMember& member, protocol::Instant now) {
+  member.rebalance_due = now + member.profile.rebalance_timeout;
+  expect_by(*member.rebalance_due);
+}
+
+void ConsumerGroup::expect_by(protocol::Instant due) { next_due_ = std::min(due, next_due_.value_or(due)); }
+
+std::set<std::string> ConsumerGroup::take_expired(protocol::Instant now) {
+  std::set<std::string> expired;
+  next_due_.reset();
+  for (const auto& [id, member] : stored_.members) {
+    const protocol::Instant due = std::min(member.session_due, member.rebalance_due.value_or(member.session_due));
+    if (due <= now) {
+      expired.insert(id);
+    } else {
+      expect_by(due);
+    }
+  }
+  return expired;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,139 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/coordinator/consumer/assignor.h"
+#include "broker/coordinator/consumer/consumer_records.h"
+#include "broker/coordinator/consumer/group_environment.h"
+#include "broker/coordinator/consumer/reconciliation.h"
+#include "broker/coordinator/consumer/topic_pattern.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::broker {
+
+/// The broker's static configuration of consumer groups.
+struct ConsumerGroupSettings {
+  bool enabled = true;
+  bool allows_upgrade = true;
+  bool allows_downgrade = true;
+  std::size_t size_max = std::numeric_limits<std::int32_t>::max();
+  std::vector<Assignor> assignors = {kUniformAssignor, kRangeAssignor};  // the first is the default
+};
+
+/// The time of one decision, and the place for its records.
+struct ConsumerStep {
+  protocol::Instant now;
+  protocol::WallTime wall;
+  std::vector<CoordinatorRecord>& records;
+};
+
+/// A group whose assignment the broker computes (KIP-848). A change of members, subscriptions or topics raises the
+/// group epoch, the assignor computes a target for that epoch, and each member is reconciled toward its target when it
+/// next calls. No partition is ever held by two members.
+///
+/// Every operation adds the records that describe its changes, and cannot fail: the caller validates the request. There
+/// is no clock, disk or socket. One thread.
+class ConsumerGroup {
+ public:
+  /// The settings and the environment must outlive this object. Every member gets a full session from `now`.
+  ConsumerGroup(StoredConsumerGroup stored, const ConsumerGroupSettings& settings, const GroupEnvironment& environment,
+                protocol::Instant now);
+  ConsumerGroup(const ConsumerGroup&) = delete;
+  ConsumerGroup& operator=(const ConsumerGroup&) = delete;
+
+  const StoredConsumerGroup& stored() const { return stored_; }
+  const ConsumerTiming& timing() const { return timing_; }
+  std::size_t size() const { return stored_.members.size(); }
+  std::size_t classic_member_count() const { return classic_member_count_; }
+  /// The one that most members ask for, or the default.
+  const Assignor& assignor() const;
+  /// By name or by regular expression, whether or not they exist.
+  SubscribedTopics subscribed_topics() const;
+  /// The target is out of date, and the assignment interval has passed.
+  bool target_is_due(protocol::WallTime now) const;
+  bool is_reconciled(const ConsumerMember& member) const;
+  /// The member has something to revoke or to receive.
+  bool can_progress(const ConsumerMember& member) const;
+
+  // -- members
+
+  ConsumerMember* find(std::string_view member_id);
+  ConsumerMember* find_instance(std::string_view instance_id);
+  bool has_room_for(std::string_view member_id, std::optional<std::string_view> instance_id) const;
+  /// Checks that the ids belong to one member. Fails with UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
+  protocol::ErrorCode check_member(std::string_view member_id, std::optional<std::string_view> instance_id);
+
+  /// Finds or adds a joining member. A known instance keeps its partitions under `member_id`, which must not belong to
+  /// another member. update() must follow.
+  ConsumerMember& admit(std::string_view member_id, std::optional<std::string_view> instance_id,
+                        const ConsumerStep& step);
+  /// Stores the member's profile, brings the group epoch and the target up to date, reconciles the member and restarts
+  /// its session. `resolved` may be null. Returns true if the member's assigned partitions changed.
+  bool update(ConsumerMember& member, ConsumerProfile profile, const ResolvedPattern* resolved,
+              const OwnedPartitions& owned, const ConsumerStep& step);
+  /// A static member leaves for a while. It keeps its partitions until its session ends.
+  void suspend(ConsumerMember& member, const ConsumerStep& step);
+  void remove(const std::set<std::string>& member_ids, const ConsumerStep& step);
+
+  // -- the group as a whole
+
+  /// Adds all records, for a group that is new to the log.
+  void write_all(const ConsumerStep& step);
+  void write_tombstones(std::vector<CoordinatorRecord>& records) const;
+
+  // -- timeouts
+
+  void restart_session(ConsumerMember& member, protocol::Instant now);
+  void start_rebalance_timeout(ConsumerMember& member, protocol::Instant now);
+  /// No member expires before this time.
+  std::optional<protocol::Instant> next_due() const { return next_due_; }
+  /// The members that have timed out. The caller must remove them.
+  std::set<std::string> take_expired(protocol::Instant now);
+
+ private:
+  using Counts = std::map<std::string, std::size_t, std::less<>>;
+
+  void index_profile(const ConsumerMember& member, int change);
+  void index_partitions(const ConsumerMember& member, int change);
+  void expect_by(protocol::Instant due);
+  void write_member(const ConsumerMember& member, std::vector<CoordinatorRecord>& records) const;
+  void write_member_tombstones(std::string_view member_id, std::vector<CoordinatorRecord>& records) const;
+  void set_profile(ConsumerMember& member, ConsumerProfile profile, const ConsumerStep& step);
+  void set_current(ConsumerMember& member, CurrentAssignment current, const ConsumerStep& step);
+  bool set_pattern(const ResolvedPattern& resolved, const ConsumerStep& step);
+  void drop_unused_patterns(const ConsumerStep& step);
+
+  // consumer_group_assignment.cc
+  std::int64_t metadata_hash() const;
+  std::set<protocol::Uuid> topic_ids_of(const ConsumerMember& member) const;
+  bool follow_environment();
+  void raise_epoch(const ConsumerStep& step);
+  void compute_target(const ConsumerStep& step);
+  bool reconcile(ConsumerMember& member, const OwnedPartitions& owned, const ConsumerStep& step);
+
+  const ConsumerGroupSettings& settings_;
+  const GroupEnvironment& environment_;
+  StoredConsumerGroup stored_;
+  ConsumerTiming timing_;
+  std::int64_t environment_version_ = -1;
+  std::optional<protocol::Instant> next_due_;
+
+  // Derived from the members.
+  std::map<std::string, std::string, std::less<>> instances_;  // to member ids
+  Counts topic_subscribers_;
+  Counts pattern_subscribers_;
+  Counts assignor_votes_;
+  std::size_t classic_member_count_ = 0;
+  std::multiset<ConsumedPartition> held_;  // a converted classic group may have assigned a partition twice
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,99 @@
+#include "broker/coordinator/consumer/consumer_heartbeat.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+using Rejection = std::optional<ConsumerHeartbeatResult>;
+
+Rejection reject(ErrorCode error, std::string_view member_id, std::string_view reason) {
+  return ConsumerHeartbeatResult{error, std::string("Member ").append(excerpt(member_id)).append(reason)};
+}
+
+Rejection check_instance_is_free(ConsumerGroup& group, const ConsumerHeartbeat& heartbeat) {
+  const ConsumerMember* const holder = heartbeat.instance_id ? group.find_instance(*heartbeat.instance_id) : nullptr;
+  // The holder itself joins again after it was fenced, or after the response to its join was lost.
+  if (holder == nullptr || holder->id == heartbeat.member_id) return std::nullopt;
+  if (holder->current.epoch != kStaticLeaveEpoch && !holder->profile.classic)
+    return reject(ErrorCode::kUnreleasedInstanceId, holder->id, " still uses this instance id.");
+  if (group.find(heartbeat.member_id) != nullptr)
+    return reject(ErrorCode::kInvalidRequest, heartbeat.member_id, " cannot take the instance id of another member.");
+  return std::nullopt;
+}
+
+/// The previous epoch is valid too if the member only missed the response that raised it.
+bool has_valid_epoch(const CurrentAssignment& current, const ConsumerHeartbeat& heartbeat) {
+  if (heartbeat.epoch >= current.epoch) return heartbeat.epoch == current.epoch;
+  return heartbeat.epoch == current.previous_epoch && heartbeat.owned &&
+         std::ranges::all_of(*heartbeat.owned, [&](const auto& each) { return current.assigned.contains(each); });
+}
+
+Rejection check_sender(ConsumerGroup& group, const ConsumerHeartbeat& heartbeat) {
+  const std::string_view id = heartbeat.member_id;
+  const bool leaves = heartbeat.epoch < kJoinEpoch;
+  if (!leaves && !group.has_room_for(id, heartbeat.instance_id))
+    return reject(ErrorCode::kGroupMaxSizeReached, id, " cannot join: the group has reached group.consumer.max.size.");
+  if (heartbeat.epoch == kJoinEpoch) return check_instance_is_free(group, heartbeat);
+
+  const ErrorCode error = group.check_member(id, heartbeat.instance_id);
+  if (error == ErrorCode::kUnknownMemberId) return reject(error, id, " is not a member of the group.");
+  if (error != ErrorCode::kNone) return reject(error, id, " was replaced by a member with the same instance id.");
+  if (leaves || has_valid_epoch(group.find(id)->current, heartbeat)) return std::nullopt;
+  return reject(ErrorCode::kFencedMemberEpoch, id, " has the wrong epoch. It must give up its partitions and rejoin.");
+}
+
+ConsumerProfile updated_profile(ConsumerProfile profile, const ConsumerHeartbeat& heartbeat) {
+  if (heartbeat.instance_id) profile.instance_id = *heartbeat.instance_id;
+  if (heartbeat.rack_id) profile.rack_id = *heartbeat.rack_id;
+  if (heartbeat.rebalance_timeout) profile.rebalance_timeout = *heartbeat.rebalance_timeout;
+  if (heartbeat.topics) profile.topics = SubscribedTopics(heartbeat.topics->begin(), heartbeat.topics->end());
+  if (heartbeat.pattern) profile.pattern = *heartbeat.pattern;
+  if (heartbeat.assignor) profile.assignor = *heartbeat.assignor;
+  profile.client_id = heartbeat.client_id;
+  profile.client_host = heartbeat.client_host;
+  profile.classic.reset();
+  return profile;
+}
+
+}  // namespace
+
+std::string stale_pattern(const ConsumerGroup* group, const ConsumerHeartbeat& heartbeat, std::int64_t version) {
+  if (heartbeat.epoch < kJoinEpoch) return {};
+  std::string_view pattern = heartbeat.pattern.value_or("");
+  if (group == nullptr) return std::string(pattern);
+  const StoredConsumerGroup& stored = group->stored();
+  const auto member = stored.members.find(heartbeat.member_id);
+  if (!heartbeat.pattern && member != stored.members.end()) pattern = member->second.profile.pattern;
+  const auto known = stored.patterns.find(pattern);
+  return std::string(known != stored.patterns.end() && known->second.version == version ? "" : pattern);
+}
+
+ConsumerHeartbeatResult apply_heartbeat(ConsumerGroup& group, const ConsumerHeartbeat& heartbeat,
+                                        const ConsumerStep& step) {
+  if (Rejection rejection = check_sender(group, heartbeat)) return *std::move(rejection);
+  if (heartbeat.resolved != nullptr && !heartbeat.resolved->problem.empty())
+    return {ErrorCode::kInvalidRegularExpression,
+            std::string("The subscription is not a valid regular expression: ") + excerpt(heartbeat.resolved->problem)};
+
+  if (heartbeat.epoch == kStaticLeaveEpoch) group.suspend(*group.find(heartbeat.member_id), step);
+  if (heartbeat.epoch == kLeaveEpoch) group.remove({std::string(heartbeat.member_id)}, step);
+  if (heartbeat.epoch < kJoinEpoch) return {.epoch = heartbeat.epoch};
+
+  const bool joins = heartbeat.epoch == kJoinEpoch;
+  ConsumerMember& member =
+      joins ? group.admit(heartbeat.member_id, heartbeat.instance_id, step) : *group.find(heartbeat.member_id);
+  const bool changed =
+      group.update(member, updated_profile(member.profile, heartbeat), heartbeat.resolved, heartbeat.owned, step);
+  ConsumerHeartbeatResult result{.epoch = member.current.epoch, .interval = group.timing().heartbeat_interval};
+  // A client sends all fields after an error or a timeout.
+  const bool is_full = heartbeat.rebalance_timeout && (heartbeat.topics || heartbeat.pattern) && heartbeat.owned;
+  if (joins || is_full || changed) result.assignment = group_by_topic(member.current.assigned);
+  return result;
+}
+
+}  // namespace braid::broker

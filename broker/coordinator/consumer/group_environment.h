@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "protocol/base/uuid.h"
+
+namespace braid::broker {
+
+/// A topic as a group sees it. The name is valid until the metadata changes.
+struct SubscribableTopic {
+  protocol::Uuid id;
+  std::string_view name;
+  std::int32_t partition_count = 0;
+};
+
+/// A group's configuration, with the broker's values as defaults.
+struct ConsumerTiming {
+  std::chrono::milliseconds session_timeout{45'000};
+  std::chrono::milliseconds heartbeat_interval{5'000};
+  std::chrono::milliseconds assignment_interval{1'000};
+};
+
+/// The cluster metadata that consumer groups depend on.
+class GroupEnvironment {
+ public:
+  virtual ~GroupEnvironment() = default;
+
+  virtual std::optional<SubscribableTopic> find_topic(std::string_view name) const = 0;
+  virtual std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const = 0;
+  virtual ConsumerTiming timing(std::string_view group_id) const = 0;
+  /// Not negative. It rises whenever topics, configurations or ACLs may have changed, and restarts with the process.
+  virtual std::int64_t version() const = 0;
+};
+
+}  // namespace braid::broker
