@@ -88,6 +88,8 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kDescribeCluster, kAnyPrincipal, answer_describe_cluster),
       whole(ApiKey::kDescribeProducers, needs(kRead, kTopic), answer_describe_producers),
       whole(ApiKey::kUnregisterBroker, needs(kAlter, kCluster), answer_unregister_broker),
+      whole(ApiKey::kConsumerGroupHeartbeat, needs(kRead, kGroup), answer_consumer_group_heartbeat),
+      whole(ApiKey::kConsumerGroupDescribe, needs(kDescribe, kGroup), answer_consumer_group_describe),
       whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
       whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
   };

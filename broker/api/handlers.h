@@ -27,6 +27,7 @@ protocol::Result<Answer> answer_delete_topics(RequestContext& context);
 protocol::Result<Answer> answer_delete_records(RequestContext& context);
 protocol::Result<Answer> answer_init_producer_id(RequestContext& context);
 protocol::Result<Answer> answer_offset_for_leader_epoch(RequestContext& context);
+protocol::Result<Answer> answer_txn_offset_commit(RequestContext& context);
 protocol::Result<Answer> answer_describe_configs(RequestContext& context);
 protocol::Result<Answer> answer_alter_configs(RequestContext& context);
 protocol::Result<Answer> answer_alter_replica_log_dirs(RequestContext& context);
@@ -44,6 +45,8 @@ protocol::Result<Answer> answer_update_features(RequestContext& context);
 protocol::Result<Answer> answer_describe_cluster(RequestContext& context);
 protocol::Result<Answer> answer_describe_producers(RequestContext& context);
 protocol::Result<Answer> answer_unregister_broker(RequestContext& context);
+protocol::Result<Answer> answer_consumer_group_heartbeat(RequestContext& context);
+protocol::Result<Answer> answer_consumer_group_describe(RequestContext& context);
 protocol::Result<Answer> answer_list_config_resources(RequestContext& context);
 protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& context);
 

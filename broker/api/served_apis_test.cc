@@ -43,6 +43,8 @@
 #include "protocol/messages/60_describe_cluster.h"
 #include "protocol/messages/61_describe_producers.h"
 #include "protocol/messages/64_unregister_broker.h"
+#include "protocol/messages/68_consumer_group_heartbeat.h"
+#include "protocol/messages/69_consumer_group_describe.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 #include "protocol/wire/writer.h"
@@ -103,6 +105,8 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<DescribeClusterRequest, DescribeClusterResponse>(node, asked);
   ask_each_version<DescribeProducersRequest, DescribeProducersResponse>(node, asked);
   ask_each_version<UnregisterBrokerRequest, UnregisterBrokerResponse>(node, asked);
+  ask_each_version<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(node, asked);
+  ask_each_version<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);
   ask_each_version<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>(node, asked);
   for (const ServedApi& served : served_apis())

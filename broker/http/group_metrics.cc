@@ -3,8 +3,33 @@
 #include "broker/http/metrics_parts.h"
 
 namespace braid::broker {
+namespace {
+
+void add_group_counts(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  page.gauge("kafka_server_group_coordinator_metrics_num_partitions",
+             "partitions of __consumer_offsets that this broker leads");
+  page.add(snapshot.loading_group_partitions, {{"state", "loading"}});
+  page.add(snapshot.active_group_partitions, {{"state", "active"}});
+
+  page.gauge("kafka_server_group_coordinator_metrics_group_count", "groups by rebalance protocol");
+  for (const GroupType type : {GroupType::kClassic, GroupType::kConsumer}) {
+    std::size_t total = 0;
+    for (const auto& [kind, count] : snapshot.groups_by_state) total += kind.first == type ? count : 0;
+    page.add(total, {{"protocol", std::string(name_of(type))}});
+  }
+
+  using enum GroupState;
+  page.gauge("kafka_server_group_coordinator_metrics_consumer_group_count", "groups of the consumer protocol by state");
+  for (const GroupState state : {kEmpty, kAssigning, kReconciling, kStable}) {
+    const auto found = snapshot.groups_by_state.find({GroupType::kConsumer, state});
+    page.add(found == snapshot.groups_by_state.end() ? 0 : found->second, {{"state", std::string(name_of(state))}});
+  }
+}
+
+}  // namespace
 
 void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  add_group_counts(snapshot, page);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numgroups", "consumer groups").add(snapshot.group_count);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numoffsets", "committed offsets of all groups")
       .add(snapshot.committed_offsets);

@@ -6,8 +6,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "broker/coordinator/groups/group_state.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
@@ -88,6 +90,9 @@ struct MetricsSnapshot {
   std::size_t at_min_isr = 0;
   std::vector<TopicFigures> topics;          // from kTopics on
   std::vector<PartitionFigures> partitions;  // kPartitions
+  std::size_t active_group_partitions = 0;
+  std::size_t loading_group_partitions = 0;
+  std::map<std::pair<GroupType, GroupState>, std::size_t> groups_by_state;
   std::size_t group_count = 0;
   std::size_t committed_offsets = 0;
   std::vector<GroupFigures> groups;               // from kTopics on

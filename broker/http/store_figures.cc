@@ -6,7 +6,6 @@
 #include <string>
 
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/groups/group_value.h"
 #include "broker/http/limits.h"
 #include "broker/partition/fetch_session.h"
 
@@ -72,14 +71,6 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
   }
 }
 
-/// Of its last generation.
-std::size_t member_count(const DurableGroups::DurableGroup& group) {
-  protocol::Arena arena;
-  protocol::GroupMetadataValue last;
-  if (!group.metadata || parse_group(*group.metadata, arena, last).has_error()) return 0;
-  return last.members.size();
-}
-
 /// What the snapshot's last group has left of a topic.
 void add_group_topic(const Node& node, const std::string& name, const DurableGroups::Partitions& offsets,
                      MetricsSnapshot& snapshot) {
@@ -98,12 +89,13 @@ void add_group_topic(const Node& node, const std::string& name, const DurableGro
 }
 
 /// Groups and their topics are found again by name after each turn: any of them may be gone.
-asio::awaitable<void> add_groups(const Node& node, const DurableGroups& groups,
+asio::awaitable<void> add_groups(const Node& node, const GroupMachine& machine,
                                  std::shared_ptr<MetricsSnapshot> snapshot) {
+  const DurableGroups& groups = machine.durable();
   Turn turn;
   for (auto group = groups.groups().begin(); group != groups.groups().end();) {
     const std::string name = group->first;
-    snapshot->groups.push_back({name, member_count(group->second)});
+    snapshot->groups.push_back({name, machine.summarize(name).member_count});
     std::string last_topic;
     for (const DurableGroups::DurableGroup* of = &group->second; of != nullptr; of = groups.find(name)) {
       const auto topic = of->offsets.upper_bound(last_topic);
@@ -118,13 +110,17 @@ asio::awaitable<void> add_groups(const Node& node, const DurableGroups& groups,
 }
 
 asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
-  for (std::size_t i = 0; i < node.groups.logs().size(); ++i) {
-    GroupLog& log = *node.groups.logs()[i];
-    if (!log.is_loaded()) continue;  // offsets of long ago would look like a lag
-    const DurableGroups& groups = log.machine().durable();
+  const auto logs = node.groups.logs();
+  Turn turn;
+  for (const auto& log : logs) {
+    ++(log->is_loaded() ? snapshot->active_group_partitions : snapshot->loading_group_partitions);
+    if (!log->is_loaded()) continue;  // offsets of long ago would look like a lag
+    const DurableGroups& groups = log->machine().durable();
+    for (const ListedGroup& group : log->machine().list()) ++snapshot->groups_by_state[{group.type, group.state}];
+    if (turn.is_over(groups.groups().size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
     snapshot->group_count += groups.groups().size();
     snapshot->committed_offsets += groups.offset_count();
-    if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, groups, snapshot);
+    if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, log->machine(), snapshot);
   }
 }
 

@@ -4,9 +4,9 @@
 //   topics are all that the group has committed for; from 8 on there are several groups.
 // - A group whose coordinator can't answer yet has an error, never a missing offset: at each partition in version 1, at
 //   the top from 2 on, at the group from 8 on.
-// - 5 leader epoch; 9 a member's id and epoch, which say nothing in groups of the classic protocol; 10 topics are named
-//   by id: UNKNOWN_TOPIC_ID.
-// - 7 require_stable changes nothing: there are no transactions yet that could have pending offsets.
+// - 5 leader epoch; 9 a member's id and epoch, which a consumer group checks: UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; 10
+//   topics are named by id: UNKNOWN_TOPIC_ID.
+// - 7 require_stable: UNSTABLE_OFFSET_COMMIT for a partition with an offset in an open transaction (KIP-447).
 #include "broker/api/handlers.h"
 
 #include <memory>
@@ -46,6 +46,8 @@ struct AskedTopic {
 struct AskedGroup {
   std::string_view id;
   std::optional<std::vector<AskedTopic>> topics;  // none: all
+  std::optional<std::string_view> member_id;
+  std::int32_t member_epoch = -1;
 };
 
 std::vector<AskedGroup> groups_of(const OffsetFetchRequest& request, std::int16_t version) {
@@ -65,7 +67,11 @@ std::vector<AskedGroup> groups_of(const OffsetFetchRequest& request, std::int16_
   if (version < kGroupsFrom) {
     add(request.group_id, request.topics);
   } else {
-    for (const auto& group : request.groups) add(group.group_id, group.topics);
+    for (const auto& group : request.groups) {
+      add(group.group_id, group.topics);
+      groups.back().member_id = group.member_id;
+      groups.back().member_epoch = group.member_epoch;
+    }
   }
   return groups;
 }
@@ -73,8 +79,12 @@ std::vector<AskedGroup> groups_of(const OffsetFetchRequest& request, std::int16_
 /// Builds what is told of one group; its memory is the arena's.
 class GroupOffsets {
  public:
-  GroupOffsets(const MetadataImage& image, const Permissions& permissions, std::int16_t version, protocol::Arena& arena)
-      : image_(image), permissions_(permissions), by_id_(version >= kTopicIdsFrom), arena_(arena) {}
+  GroupOffsets(const MetadataImage& image, KeptRequest<OffsetFetchRequest>& request)
+      : image_(image),
+        permissions_(request.client.permissions),
+        by_id_(request.head.version >= kTopicIdsFrom),
+        require_stable_(request.message.require_stable),
+        arena_(request.arena) {}
 
   /// Every partition that was asked, with the same error.
   std::span<const ToldTopic> failed(const std::vector<AskedTopic>& asked, ErrorCode error) {
@@ -102,7 +112,8 @@ class GroupOffsets {
       const auto partitions = arena_.array<ToldPartition>(asked[i].partitions.size());
       for (std::size_t place = 0; place < partitions.size(); ++place) {
         const std::int32_t index = asked[i].partitions[place];
-        partitions[place] = told_of(index, durable.find_offset(group, name, index));
+        partitions[place] =
+            told_of(index, durable.find_offset(group, name, index), durable.has_pending(group, name, index));
       }
       told[i].partitions = partitions;
     }
@@ -125,15 +136,19 @@ class GroupOffsets {
       const auto partitions = arena_.array<ToldPartition>(committed.size());
       std::size_t place = 0;
       for (const auto& [index, offset] : committed)
-        if (place < partitions.size()) partitions[place++] = told_of(index, &offset);
+        if (place < partitions.size()) partitions[place++] = told_of(index, &offset, known->has_pending(name, index));
       each.partitions = partitions;
     }
     return told.first(count);
   }
 
  private:
-  ToldPartition told_of(std::int32_t index, const CommittedOffset* committed) {
+  ToldPartition told_of(std::int32_t index, const CommittedOffset* committed, bool is_pending = false) {
     ToldPartition told;
+    if (require_stable_ && is_pending) {
+      told.error_code = ErrorCode::kUnstableOffsetCommit;
+      committed = nullptr;
+    }
     told.partition_index = index;
     told.committed_offset = committed == nullptr ? -1 : committed->offset;
     told.committed_leader_epoch = committed == nullptr ? -1 : committed->leader_epoch;
@@ -157,6 +172,7 @@ class GroupOffsets {
   const MetadataImage& image_;
   const Permissions& permissions_;
   const bool by_id_;
+  const bool require_stable_;
   protocol::Arena& arena_;
 };
 
@@ -189,13 +205,16 @@ boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<Offse
     if (request->client.permissions.authorize(AclOperation::kDescribe, group_resource(asked[i].id)))
       access = co_await node.groups.access(asked[i].id, deadline);
     const auto image = node.metadata.image();
-    GroupOffsets offsets(*image, request->client.permissions, version, request->arena);
+    GroupOffsets offsets(*image, *request);
     ErrorCode error = access.error;
     if (access.log != nullptr) {
       const DurableGroups& known = access.log->machine().durable();
       told[i].topics =
           asked[i].topics ? offsets.asked(*asked[i].topics, asked[i].id, known) : offsets.all(asked[i].id, known);
-      error = co_await access.log->durable_by(deadline);
+      const ErrorCode fenced =
+          access.log->machine().check_fetch(asked[i].id, asked[i].member_id, asked[i].member_epoch);
+      error = co_await access.log->committed_by(deadline);
+      if (error == ErrorCode::kNone) error = fenced;
     }
     if (error == ErrorCode::kNone) continue;
     told[i].error_code = error;

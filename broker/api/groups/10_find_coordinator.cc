@@ -1,21 +1,22 @@
-// FindCoordinator, key 10, versions 0-5: who coordinates a group. There is one broker, so that it is this one.
+// FindCoordinator, key 10, versions 0-5: the broker that leads the key's partition of an internal topic.
 //
-// - The first question makes __consumer_offsets and is answered when it is there: COORDINATOR_NOT_AVAILABLE if it can't
-//   be made. The address is that of the listener that the client came by.
-// - 1 the kind of key: 0 groups; 1 transactions, which are TRANSACTIONAL_ID_AUTHORIZATION_FAILED until there are any,
-//   so that clients stop instead of trying for ever; others INVALID_REQUEST. 4 several keys, each with its own result.
-//   6, which adds share groups, is not served.
+// - The first authorized request creates that topic. COORDINATOR_NOT_AVAILABLE if it cannot be created, or while the
+//   partition has no leader. The address is that of the listener that the client used.
+// - 1 adds the key type: 0 for groups, 1 for transactional ids, otherwise INVALID_REQUEST. 4 takes several keys, each
+//   with its own result. 6, which adds share groups, is not served.
 #include "broker/api/handlers.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/api/broker_address.h"
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
-#include "broker/api/unsupported.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "protocol/messages/10_find_coordinator.h"
 
@@ -43,46 +44,55 @@ Told refused(ErrorCode error, std::string_view message) {
   return told;
 }
 
-Told here(const Node& node, const ClientFacts& client) {
-  const AdvertisedAddress& address = node.facts.address_for(client.listener);
-  Told told;
-  told.node_id = protocol::BrokerId{node.facts.node_id};
-  told.host = address.host;
-  told.port = address.port;
-  return told;
+/// The result borrows from the image.
+Told leader_of(std::string_view key, const TopicImage* topic, const MetadataImage& image, const BrokerFacts& facts,
+               std::string_view listener) {
+  std::optional<BrokerAddress> address;
+  if (topic != nullptr) {
+    const std::int32_t leader = image.leader(*topic, coordinator_partition(key, topic->partition_count));
+    address = live_broker_address(facts, image, leader, listener);
+  }
+  if (!address) return refused(ErrorCode::kCoordinatorNotAvailable, "The coordinator is not available.");
+  return {.node_id = address->id, .host = address->host, .port = address->port};
 }
 
-std::optional<Told> denial(const Permissions& permissions, std::int8_t key_type, std::string_view key) {
+std::optional<Told> rejection(const Permissions& permissions, std::int8_t key_type, std::string_view key) {
   if (key_type == kGroupKey && !permissions.authorize(AclOperation::kDescribe, group_resource(key)))
     return refused(ErrorCode::kGroupAuthorizationFailed, kGroupDenied);
   if (key_type == kTransactionKey && !permissions.authorize(AclOperation::kDescribe, transactional_id_resource(key)))
     return refused(ErrorCode::kTransactionalIdAuthorizationFailed, kTransactionalIdDenied);
+  if (key_type == kTransactionKey)
+    return refused(ErrorCode::kTransactionalIdAuthorizationFailed, "This broker does not support transactions.");
+  if (key_type != kGroupKey && key_type != kTransactionKey)
+    return refused(ErrorCode::kInvalidRequest, "Unknown coordinator type.");
   return std::nullopt;
 }
 
 boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCoordinatorRequest>> request) {
   const FindCoordinatorRequest& asked = request->message;
-  Told told;
-  if (asked.key_type == kGroupKey) {
-    const ErrorCode error = co_await node.groups.prepare();
-    told =
-        error == ErrorCode::kNone ? here(node, request->client) : refused(error, "The coordinator is not available.");
-  } else if (asked.key_type == kTransactionKey) {
-    warn_unsupported("transactions", *request);
-    told = refused(ErrorCode::kTransactionalIdAuthorizationFailed, "This broker does not support transactions.");
-  } else {
-    told = refused(ErrorCode::kInvalidRequest, "Unknown coordinator type.");
-  }
-  FindCoordinatorResponse response;
+  const bool has_several = request->head.version >= kSeveralKeysFrom;
+  const std::span<const std::string_view> keys = has_several ? asked.coordinator_keys : std::span(&asked.key, 1);
   std::vector<Told> all;
-  if (request->head.version >= kSeveralKeysFrom) {
-    for (const std::string_view key : asked.coordinator_keys) {
-      all.push_back(denial(request->client.permissions, asked.key_type, key).value_or(told));
-      all.back().key = key;
-    }
+  all.reserve(keys.size());
+  for (const std::string_view key : keys)
+    all.push_back(rejection(request->client.permissions, asked.key_type, key).value_or(Told{}));
+
+  CoordinatorPartitions* runtime = &node.groups.runtime();
+  ErrorCode error = ErrorCode::kNone;
+  if (std::ranges::count(all, ErrorCode::kNone, &Told::error_code) > 0) error = co_await runtime->prepare();
+  const auto image = node.metadata.image();
+  const TopicImage* const topic = error == ErrorCode::kNone ? image->find(runtime->topic_name()) : nullptr;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (all[i].error_code == ErrorCode::kNone)
+      all[i] = leader_of(keys[i], topic, *image, node.facts, request->client.listener);
+    all[i].key = keys[i];
+  }
+
+  FindCoordinatorResponse response;
+  if (has_several) {
     response.coordinators = all;
   } else {
-    told = denial(request->client.permissions, asked.key_type, asked.key).value_or(told);
+    const Told& told = all.front();
     response.error_code = told.error_code;
     response.error_message = told.error_code == ErrorCode::kNone ? "NONE" : told.error_message;  // as Kafka has it
     response.node_id = told.node_id;

@@ -35,7 +35,9 @@ constexpr std::int16_t kSkipAssignmentFrom = 9;
 /// As Kafka makes them: what the client calls itself, and a random id as Java writes it.
 std::string fresh_member_id(const JoinGroupRequest& asked, std::string_view client_id) {
   const protocol::Uuid uuid = random_uuid();
+  constexpr std::size_t kSuffixBytes = 37;
   std::string id(asked.group_instance_id.value_or(client_id));
+  if (id.size() + kSuffixBytes > kMemberIdBytesMax) id.clear();
   for (std::size_t i = 0; i < uuid.bytes.size(); ++i) {
     constexpr std::string_view kDigits = "0123456789abcdef";
     if (i == 0 || i == 4 || i == 6 || i == 8 || i == 10) id += '-';
@@ -99,7 +101,7 @@ void ask(Node& node, GroupLog& log, const KeptRequest<JoinGroupRequest>& request
   question.can_skip_assignment = request.head.version >= kSkipAssignmentFrom;
   GroupOutcome outcome;
   log.machine().join(question, ticket, node.groups.time(), outcome);
-  node.groups.write(log, std::move(outcome));
+  log.write(std::move(outcome));
 }
 
 boost::asio::awaitable<void> join(Node& node, std::unique_ptr<KeptRequest<JoinGroupRequest>> request) {
@@ -117,7 +119,7 @@ boost::asio::awaitable<void> join(Node& node, std::unique_ptr<KeptRequest<JoinGr
   ReplyPromise promise = std::move(request->promise);
   request.reset();  // a member may wait for long
   JoinAnswer answer = co_await access.log->join_answer(ticket);
-  const ErrorCode error = co_await access.log->durable_by(node.groups.deadline());
+  const ErrorCode error = co_await access.log->committed_by(node.groups.deadline());
   if (error != ErrorCode::kNone) answer = refused(answer.member_id, error);
   promise.complete(reply_of(head, answer));
 }

@@ -35,6 +35,7 @@ boost::asio::awaitable<void> beat(Node& node, std::unique_ptr<KeptRequest<Heartb
   if (access.log == nullptr) co_return request->reply(response);
   const MemberClaim claim{asked.member_id, asked.group_instance_id, asked.generation_id};
   response.error_code = access.log->machine().heartbeat(asked.group_id, claim, node.groups.time());
+  if (response.error_code == ErrorCode::kRebalanceInProgress) access.log->write({});  // a timeout may have started
   request->reply(response);
 }
 

@@ -45,8 +45,8 @@ boost::asio::awaitable<void> leave(Node& node, std::unique_ptr<KeptRequest<Leave
   GroupOutcome outcome;
   const std::vector<ErrorCode> errors =
       access.log->machine().leave(asked.group_id, leavers, node.groups.time(), outcome);
-  node.groups.write(*access.log, std::move(outcome));
-  response.error_code = co_await access.log->durable_by(deadline);
+  access.log->write(std::move(outcome));
+  response.error_code = co_await access.log->committed_by(deadline);
   if (response.error_code != ErrorCode::kNone) co_return request->reply(response);
   std::vector<LeaveGroupResponse::MemberResponse> members;
   if (request->head.version < kSeveralFrom) {

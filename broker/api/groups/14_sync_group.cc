@@ -42,7 +42,7 @@ void ask(Node& node, GroupLog& log, const SyncGroupRequest& asked, Ticket ticket
   for (const auto& each : asked.assignments) question.assignments.emplace_back(each.member_id, each.assignment);
   GroupOutcome outcome;
   log.machine().sync(question, ticket, node.groups.time(), outcome);
-  node.groups.write(log, std::move(outcome));
+  log.write(std::move(outcome));
 }
 
 boost::asio::awaitable<void> sync(Node& node, std::unique_ptr<KeptRequest<SyncGroupRequest>> request) {
@@ -56,7 +56,7 @@ boost::asio::awaitable<void> sync(Node& node, std::unique_ptr<KeptRequest<SyncGr
   const Ticket ticket = access.log->next_ticket();
   ask(node, *access.log, asked, ticket);
   const SyncAnswer answer = co_await access.log->sync_answer(ticket);
-  response.error_code = co_await access.log->durable_by(node.groups.deadline());
+  response.error_code = co_await access.log->committed_by(node.groups.deadline());
   if (response.error_code != ErrorCode::kNone) co_return request->reply(response);
   response.error_code = answer.error;
   if (answer.protocol_type) response.protocol_type = *answer.protocol_type;

@@ -1,7 +1,7 @@
-// ListGroups, key 16, versions 0-5: every group, also those that have only offsets.
+// ListGroups, key 16, versions 0-5: the groups that this broker coordinates, also those that have only offsets.
 //
 // - COORDINATOR_LOAD_IN_PROGRESS while some are still being read at a start.
-// - 4 the state, and a filter by states; 5 the type, which is classic, and a filter by types. Case does not
+// - 4 the state, and a filter by states; 5 the type, classic or consumer, and a filter by types. Case does not
 //   matter, nor do blanks around a state; an empty filter takes all, and a word that is none takes nothing.
 #include "broker/api/handlers.h"
 
@@ -26,8 +26,6 @@ using protocol::ErrorCode;
 using protocol::ListGroupsRequest;
 using protocol::ListGroupsResponse;
 
-constexpr std::string_view kType = "classic";
-
 bool same_word(std::string_view left, std::string_view right) {
   return std::ranges::equal(left, right,
                             [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); });
@@ -45,31 +43,33 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGr
   ListGroupsResponse response;
   std::vector<ListedGroup> listed;
   const protocol::Instant deadline = node.groups.deadline();
-  for (std::size_t i = 0; i < node.groups.logs().size(); ++i) {
-    GroupLog& log = *node.groups.logs()[i];
+  const auto logs = node.groups.logs();
+  for (const auto& each : logs) {
+    GroupLog& log = *each;
     if (!log.is_loaded()) {
       response.error_code = ErrorCode::kCoordinatorLoadInProgress;
       continue;
     }
     std::vector<ListedGroup> some = log.machine().list();
-    const ErrorCode error = co_await log.durable_by(deadline);
+    const ErrorCode error = co_await log.committed_by(deadline);
     if (error != ErrorCode::kNone) {
-      response.error_code = error;
+      // Clients do not retry this request after NOT_COORDINATOR.
+      response.error_code = error == ErrorCode::kNotCoordinator ? ErrorCode::kCoordinatorNotAvailable : error;
       continue;
     }
     listed.insert(listed.end(), std::make_move_iterator(some.begin()), std::make_move_iterator(some.end()));
   }
   std::vector<ListGroupsResponse::ListedGroup> told;
-  std::map<GroupState, bool> wanted;  // the filters may be long, so they are read once per state
+  std::map<std::pair<GroupState, GroupType>, bool> wanted;  // the filters may be long, so they are read once
   const bool sees_all = request->client.permissions.allows(AclOperation::kDescribe, kClusterResource);
   for (const ListedGroup& group : listed) {
     if (!sees_all && !request->client.permissions.allows(AclOperation::kDescribe, group_resource(group.group_id)))
       continue;
-    if (!wanted.contains(group.state))
-      wanted[group.state] =
-          takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, kType);
-    if (!wanted[group.state]) continue;
-    told.push_back({group.group_id, group.protocol_type, name_of(group.state), kType});
+    const auto [match, is_new] = wanted.try_emplace({group.state, group.type});
+    if (is_new)
+      match->second =
+          takes(asked.states_filter, name_of(group.state), trimmed) && takes(asked.types_filter, name_of(group.type));
+    if (match->second) told.push_back({group.group_id, group.protocol_type, name_of(group.state), name_of(group.type)});
   }
   response.groups = told;
   request->reply(response);

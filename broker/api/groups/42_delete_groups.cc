@@ -38,8 +38,8 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Dele
     if (access.log == nullptr) continue;
     GroupOutcome outcome;
     result.error_code = access.log->machine().remove_group(id, outcome);
-    node.groups.write(*access.log, std::move(outcome));
-    const ErrorCode error = co_await access.log->durable_by(deadline);
+    access.log->write(std::move(outcome));
+    const ErrorCode error = co_await access.log->committed_by(deadline);
     if (error != ErrorCode::kNone) result.error_code = error;
   }
   DeleteGroupsResponse response;

@@ -75,8 +75,8 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Offs
   GroupOutcome outcome;
   const GroupMachine::DeletedOffsets deleted =
       access.log->machine().delete_offsets(asked.group_id, sorted.partitions, outcome);
-  node.groups.write(*access.log, std::move(outcome));
-  response.error_code = co_await access.log->durable_by(deadline);
+  access.log->write(std::move(outcome));
+  response.error_code = co_await access.log->committed_by(deadline);
   if (response.error_code != ErrorCode::kNone) co_return request->reply(response);
   response.error_code = deleted.error;
   for (std::size_t i = 0; i < deleted.errors.size(); ++i) sorted.places[i]->error_code = deleted.errors[i];

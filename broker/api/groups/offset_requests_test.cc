@@ -242,7 +242,7 @@ TEST(OffsetRequests, TheInternalPartitionStaysWithinTwiceWhatIsAlive) {
       ASSERT_EQ(commit(node, i, {.partition = i % 10, .metadata = metadata}), ErrorCode::kNone);
     const auto view = node.node().shard.view(node.log_of_g().partition());
     EXPECT_GT(view.start.value, 0);
-    EXPECT_LE((view.end.value - view.start.value) * 1'100, kGroupLogSlackBytes + 2 * 10 * 1'100);
+    EXPECT_LE((view.end.value - view.start.value) * 1'100, kCoordinatorSlackBytes + 2 * 10 * 1'100);
   }
   GroupNode node(kQuick, &store);
   node.wait_until_loaded();

@@ -1,5 +1,6 @@
 #include "broker/coordinator/groups/durable_groups.h"
 
+#include <limits>
 #include <utility>
 #include <variant>
 
@@ -12,8 +13,6 @@ namespace {
 using protocol::ByteView;
 using protocol::Result;
 
-constexpr std::int64_t kRecordHeadBytes = 8;  // what a batch adds to a small record
-
 /// The place of a name, made if need be.
 template <class Map>
 typename Map::iterator place_of(Map& map, std::string_view name) {
@@ -21,85 +20,146 @@ typename Map::iterator place_of(Map& map, std::string_view name) {
   return at != map.end() && at->first == name ? at : map.try_emplace(at, std::string(name));
 }
 
+/// The pending offsets of all producers for one partition.
+template <class Map>
+auto pending_range(Map& pending, std::string_view topic, std::int32_t partition) {
+  using Limits = std::numeric_limits<std::int64_t>;
+  return std::pair(pending.lower_bound({std::string(topic), partition, Limits::min()}),
+                   pending.upper_bound({std::string(topic), partition, Limits::max()}));
+}
+
+std::string_view key_text(ByteView key) { return {reinterpret_cast<const char*>(key.data()), key.size()}; }
+
+DurableGroups::Entry& labelled(DurableGroups::Entry& entry, DurableGroups::Kind kind, const std::string& group,
+                               const std::string* name = nullptr) {
+  entry.kind = kind;
+  entry.group = &group;
+  entry.name = name;
+  return entry;
+}
+
 }  // namespace
 
-Result<void> DurableGroups::replay(ByteView key, const std::optional<ByteView>& value, RecordPlace place) {
+bool DurableGroups::DurableGroup::has_pending(std::string_view topic, std::int32_t partition) const {
+  if (pending.empty()) return false;
+  const auto [begin, end] = pending_range(pending, topic, partition);
+  return begin != end;
+}
+
+Result<void> DurableGroups::replay(ByteView key, const std::optional<ByteView>& value, RecordPlace place,
+                                   std::int64_t producer_id) {
   protocol::Arena arena;
   TRY(const GroupRecordKey parsed, parse_key(key, arena));
-  LiveRecord record;
-  record.place = place;
-  record.bytes = kRecordHeadBytes + static_cast<std::int64_t>(key.size() + value.value_or(ByteView{}).size());
-  if (const auto* offset = std::get_if<OffsetKey>(&parsed)) {
-    if (value) return replay_offset(*offset, *value, record);
-    forget_offset(*offset);
-  } else if (const auto* group = std::get_if<GroupKey>(&parsed)) {
-    if (value) return replay_group(*group, *value, record);
-    forget_metadata(*group);
+  if (std::holds_alternative<UnknownKey>(parsed)) return protocol::ok();
+  if (value) {
+    TRY(Entry* const entry, store(parsed, key, *value, producer_id));
+    live_.put_last(*entry, place, key.size() + value->size());
+  } else {
+    forget(parsed, key);
   }
   return protocol::ok();
 }
 
-Result<void> DurableGroups::replay_offset(const OffsetKey& key, ByteView value, LiveRecord record) {
-  TRY(CommittedOffset committed, parse_offset(value));
+Result<DurableGroups::Entry*> DurableGroups::store(const GroupRecordKey& key, ByteView encoded_key, ByteView value,
+                                                   std::int64_t producer_id) {
+  if (const auto* const offset = std::get_if<OffsetKey>(&key)) {
+    TRY(CommittedOffset committed, parse_offset(value));
+    if (producer_id == protocol::kNoProducerId) return &store_offset(*offset, std::move(committed));
+    return &store_pending(*offset, std::move(committed), producer_id);
+  }
+  if (const auto* const consumer = std::get_if<ConsumerRecordKey>(&key)) {
+    StoredConsumerGroup validated;
+    TRY_DO(load_consumer_record(*consumer, value, validated));
+    const auto group = place_of(groups_, consumer->group);
+    const auto stored = place_of(group->second.consumer_records, key_text(encoded_key));
+    stored->second.value.assign(value.begin(), value.end());
+    return &labelled(stored->second.record, Kind::kConsumerGroup, group->first, &stored->first);
+  }
+  protocol::Arena arena;
+  protocol::GroupMetadataValue validated;
+  TRY_DO(parse_group(value, arena, validated));
+  const auto group = place_of(groups_, group_of(key));
+  group->second.metadata = protocol::Bytes(value.begin(), value.end());
+  return &labelled(group->second.metadata_record, Kind::kClassicGroup, group->first);
+}
+
+DurableGroups::Entry& DurableGroups::store_offset(const OffsetKey& key, CommittedOffset committed) {
   const auto group = place_of(groups_, key.group);
   const auto topic = place_of(group->second.offsets, key.topic);
   const auto [offset, is_new] = topic->second.try_emplace(key.partition);
   if (is_new) ++offset_count_;
   static_cast<CommittedOffset&>(offset->second) = std::move(committed);
-  record.group = &group->first;
-  record.topic = &topic->first;
-  record.partition = key.partition;
-  put_last(offset->second.record, record);
-  return protocol::ok();
+  offset->second.record.partition = key.partition;
+  return labelled(offset->second.record, Kind::kOffset, group->first, &topic->first);
 }
 
-Result<void> DurableGroups::replay_group(const GroupKey& key, ByteView value, LiveRecord record) {
-  protocol::Arena arena;
-  protocol::GroupMetadataValue parsed;
-  TRY_DO(parse_group(value, arena, parsed));
+DurableGroups::Entry& DurableGroups::store_pending(const OffsetKey& key, CommittedOffset committed,
+                                                   std::int64_t producer_id) {
   const auto group = place_of(groups_, key.group);
-  group->second.metadata = protocol::Bytes(value.begin(), value.end());
-  record.group = &group->first;
-  put_last(group->second.metadata_record, record);
-  return protocol::ok();
+  groups_by_producer_[producer_id].insert(group->first);
+  LiveOffset& offset = group->second.pending[{std::string(key.topic), key.partition, producer_id}];
+  static_cast<CommittedOffset&>(offset) = std::move(committed);
+  return labelled(offset.record, Kind::kPendingOffset, group->first);
 }
 
-void DurableGroups::forget_offset(const OffsetKey& key) {
-  const auto group = groups_.find(key.group);
+void DurableGroups::end_transaction(std::int64_t producer_id, bool commits) {
+  const auto transaction = groups_by_producer_.extract(producer_id);
+  if (!transaction) return;
+  for (const std::string& group_id : transaction.mapped()) {
+    const auto group = groups_.find(group_id);
+    if (group == groups_.end()) continue;
+    auto& pending = group->second.pending;
+    for (auto next = pending.begin(); next != pending.end();) {
+      const auto each = next++;
+      const auto& [topic, partition, producer] = each->first;
+      if (producer != producer_id) continue;
+      const CommittedOffset& offset = each->second;
+      Entry& record = each->second.record;
+      const auto* const known = static_cast<const LiveOffset*>(find_offset(group_id, topic, partition));
+      if (commits && (known == nullptr || known->record.place.offset < record.place.offset))
+        live_.transfer(record, store_offset({group_id, topic, partition}, offset));
+      live_.remove(record);
+      pending.erase(each);
+    }
+    drop_if_empty(group);
+  }
+}
+
+void DurableGroups::forget(const GroupRecordKey& key, ByteView encoded_key) {
+  const auto group = groups_.find(group_of(key));
   if (group == groups_.end()) return;
-  const auto topic = group->second.offsets.find(key.topic);
-  if (topic == group->second.offsets.end()) return;
+  auto& consumer_records = group->second.consumer_records;
+  if (const auto* const offset = std::get_if<OffsetKey>(&key)) {
+    forget_offset(group->second, *offset);
+  } else if (std::holds_alternative<GroupKey>(key)) {
+    live_.remove(group->second.metadata_record);
+    group->second.metadata.reset();
+  } else if (const auto stored = consumer_records.find(key_text(encoded_key)); stored != consumer_records.end()) {
+    live_.remove(stored->second.record);
+    consumer_records.erase(stored);
+  }
+  drop_if_empty(group);
+}
+
+void DurableGroups::forget_offset(DurableGroup& group, const OffsetKey& key) {
+  for (auto [next, end] = pending_range(group.pending, key.topic, key.partition); next != end;) {
+    live_.remove(next->second.record);
+    next = group.pending.erase(next);
+  }
+  const auto topic = group.offsets.find(key.topic);
+  if (topic == group.offsets.end()) return;
   const auto offset = topic->second.find(key.partition);
   if (offset == topic->second.end()) return;
-  forget(offset->second.record);
+  live_.remove(offset->second.record);
   --offset_count_;
   topic->second.erase(offset);
-  if (topic->second.empty()) group->second.offsets.erase(topic);
-  drop_if_empty(group);
-}
-
-void DurableGroups::forget_metadata(const GroupKey& key) {
-  const auto group = groups_.find(key.group);
-  if (group == groups_.end()) return;
-  forget(group->second.metadata_record);
-  group->second.metadata.reset();
-  drop_if_empty(group);
-}
-
-void DurableGroups::put_last(LiveRecord& before, const LiveRecord& record) {
-  forget(before);
-  before = record;
-  live_bytes_ += record.bytes;
-  by_place_.push_back(before);
-}
-
-void DurableGroups::forget(LiveRecord& record) {
-  live_bytes_ -= std::exchange(record.bytes, 0);
-  record.unlink();
+  if (topic->second.empty()) group.offsets.erase(topic);
 }
 
 void DurableGroups::drop_if_empty(Groups::iterator group) {
-  if (!group->second.metadata && group->second.offsets.empty()) groups_.erase(group);
+  const DurableGroup& state = group->second;
+  if (!state.metadata && state.consumer_records.empty() && state.offsets.empty() && state.pending.empty())
+    groups_.erase(group);
 }
 
 const DurableGroups::DurableGroup* DurableGroups::find(std::string_view group) const {
@@ -117,27 +177,41 @@ const CommittedOffset* DurableGroups::find_offset(std::string_view group, std::s
   return committed == partitions->second.end() ? nullptr : &committed->second;
 }
 
-std::optional<RecordPlace> DurableGroups::first_live() const {
-  return by_place_.empty() ? std::nullopt : std::optional(by_place_.front().place);
+bool DurableGroups::has_pending(std::string_view group, std::string_view topic, std::int32_t partition) const {
+  const DurableGroup* const found = find(group);
+  return found != nullptr && found->has_pending(topic, partition);
 }
 
 std::vector<GroupRecord> DurableGroups::oldest(std::int64_t bytes_max) const {
   std::vector<GroupRecord> records;
   std::int64_t bytes = 0;
-  for (const LiveRecord& each : by_place_) {
+  for (const LiveRecord& each : live_) {
     bytes += each.bytes;
     if (bytes > bytes_max && !records.empty()) break;
-    const DurableGroup& group = groups_.find(*each.group)->second;
-    if (each.topic == nullptr) {
-      records.push_back(record_of_no_group(*each.group));
-      records.back().value = group.metadata;
-    } else {
-      const Partitions& partitions = group.offsets.find(*each.topic)->second;
-      records.push_back(
-          record_of_offset({*each.group, *each.topic, each.partition}, partitions.find(each.partition)->second));
-    }
+    std::optional<GroupRecord> copy = copy_of(static_cast<const Entry&>(each));
+    if (!copy) break;
+    records.push_back(*std::move(copy));
   }
   return records;
+}
+
+std::optional<GroupRecord> DurableGroups::copy_of(const Entry& entry) const {
+  const DurableGroup& group = groups_.at(*entry.group);
+  switch (entry.kind) {
+    case Kind::kClassicGroup:
+      return GroupRecord{record_of_no_group(*entry.group).key, group.metadata};
+    case Kind::kConsumerGroup: {
+      const ByteView key = std::as_bytes(std::span(*entry.name));
+      return GroupRecord{{key.begin(), key.end()}, group.consumer_records.at(*entry.name).value};
+    }
+    case Kind::kOffset:
+      if (group.has_pending(*entry.name, entry.partition)) break;
+      return record_of_offset({*entry.group, *entry.name, entry.partition},
+                              group.offsets.at(*entry.name).at(entry.partition));
+    case Kind::kPendingOffset:
+      break;
+  }
+  return std::nullopt;
 }
 
 }  // namespace braid::broker

@@ -1,85 +1,94 @@
 #pragma once
 
-#include <boost/intrusive/list.hpp>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/coordinator/groups/group_record.h"
+#include "broker/coordinator/runtime/live_records.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
+#include "protocol/records/record_batch.h"
 
 namespace braid::broker {
 
-/// Where a record stands in the log that it is replayed from.
-struct RecordPlace {
-  std::int64_t offset = 0;
-  std::int64_t bytes_before = 0;  // of the log, counted from wherever its owner began
-};
-
-/// What the records of one internal partition say: each group's last description and its committed offsets. Only
-/// replay() changes it, so that a start reaches the same state. One thread.
+/// The live records of one partition of __consumer_offsets: each group's membership, its committed offsets and those
+/// of open transactions. Only records and markers change it, so a load reaches the same state. One thread.
 class DurableGroups {
  public:
-  /// The last record about its key, in the order of the log. It leaves that with what it is a part of.
-  struct LiveRecord
-      : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
-    RecordPlace place;
-    std::int64_t bytes = 0;
-    const std::string* group = nullptr;  // names are those of the maps that it is in
-    const std::string* topic = nullptr;  // null: it is about the group
+  enum class Kind : std::uint8_t { kClassicGroup, kConsumerGroup, kOffset, kPendingOffset };
+  /// The names point at the keys of the maps that hold the entry.
+  struct Entry : LiveRecord {
+    const std::string* group = nullptr;
+    const std::string* name = nullptr;  // an offset's topic, or the encoded key of a consumer group's record
     std::int32_t partition = 0;
+    Kind kind = Kind::kOffset;
   };
   struct LiveOffset : CommittedOffset {
-    LiveRecord record;
+    Entry record;
+  };
+  struct LiveValue {
+    protocol::Bytes value;
+    Entry record;
   };
   using Partitions = std::map<std::int32_t, LiveOffset>;
   using Topics = std::map<std::string, Partitions, std::less<>>;
+  struct PendingKey {
+    std::string topic;
+    std::int32_t partition = 0;
+    std::int64_t producer_id = 0;
+    auto operator<=>(const PendingKey&) const = default;
+  };
   struct DurableGroup {
-    std::optional<protocol::Bytes> metadata;  // the value as it was written; none: no member has ever joined
-    LiveRecord metadata_record;
+    std::optional<protocol::Bytes> metadata;  // a classic group's value, as written
+    Entry metadata_record;
+    std::map<std::string, LiveValue, std::less<>> consumer_records;  // by encoded key
     Topics offsets;
+    std::map<PendingKey, LiveOffset> pending;
+
+    bool has_pending(std::string_view topic, std::int32_t partition) const;
   };
   using Groups = std::map<std::string, DurableGroup, std::less<>>;
 
-  /// Records are replayed in the order of their log. Keys of other kinds change nothing. Errc::malformed,
-  /// Errc::unsupported_version: nothing changed either.
+  /// Records come in log order, and unknown types are ignored. An offset with a producer id is pending until its
+  /// transaction ends. Fails with malformed or unsupported_version, without a change.
   protocol::Result<void> replay(protocol::ByteView key, const std::optional<protocol::ByteView>& value,
-                                RecordPlace place);
+                                RecordPlace place, std::int64_t producer_id = protocol::kNoProducerId);
+  /// As in Kafka, the later record wins: a commit does not overwrite an offset written after the transaction's own.
+  void end_transaction(std::int64_t producer_id, bool commits);
 
   const Groups& groups() const { return groups_; }
-  /// Null when no record names it any more.
+  /// Null if the group has no live record.
   const DurableGroup* find(std::string_view group) const;
-  /// Null when there is none.
   const CommittedOffset* find_offset(std::string_view group, std::string_view topic, std::int32_t partition) const;
+  bool has_pending(std::string_view group, std::string_view topic, std::int32_t partition) const;
   std::size_t offset_count() const { return offset_count_; }
 
-  /// What the records that are alive take in a large batch.
-  std::int64_t live_bytes() const { return live_bytes_; }
-  /// The first of them in the log: what is before it says nothing any more. None: nothing is alive.
-  std::optional<RecordPlace> first_live() const;
-  /// The first of them again, some `bytes_max` together but one at least.
+  const LiveRecords& live_records() const { return live_; }
+  /// Copies of the first live records, about `bytes_max`. They end before a partition with a pending offset, which the
+  /// copy would override.
   std::vector<GroupRecord> oldest(std::int64_t bytes_max) const;
 
  private:
-  protocol::Result<void> replay_offset(const OffsetKey& key, protocol::ByteView value, LiveRecord record);
-  protocol::Result<void> replay_group(const GroupKey& key, protocol::ByteView value, LiveRecord record);
-  void forget_offset(const OffsetKey& key);
-  void forget_metadata(const GroupKey& key);
-  /// `record` takes the place of `before`, last in the log.
-  void put_last(LiveRecord& before, const LiveRecord& record);
-  void forget(LiveRecord& record);
+  protocol::Result<Entry*> store(const GroupRecordKey& key, protocol::ByteView encoded_key, protocol::ByteView value,
+                                 std::int64_t producer_id);
+  Entry& store_offset(const OffsetKey& key, CommittedOffset committed);
+  Entry& store_pending(const OffsetKey& key, CommittedOffset committed, std::int64_t producer_id);
+  void forget(const GroupRecordKey& key, protocol::ByteView encoded_key);
+  void forget_offset(DurableGroup& group, const OffsetKey& key);
   void drop_if_empty(Groups::iterator group);
+  std::optional<GroupRecord> copy_of(const Entry& entry) const;
 
   Groups groups_;
-  // Ends before what it links.
-  boost::intrusive::list<LiveRecord, boost::intrusive::constant_time_size<false>> by_place_;
+  std::map<std::int64_t, std::set<std::string>> groups_by_producer_;  // of open transactions
+  LiveRecords live_;
   std::size_t offset_count_ = 0;
-  std::int64_t live_bytes_ = 0;
 };
 
 }  // namespace braid::broker

@@ -239,6 +239,12 @@ void Group::start_generation(protocol::WallTime now) {
   subscribed_topics_ = topics_of_members();
 }
 
+void Group::resume_generation(std::int32_t number, protocol::WallTime now) {
+  start_generation(now);
+  generation_ = number;
+  enter(GroupState::kStable, now);
+}
+
 bool Group::is_subscribed(std::string_view topic) const {
   return subscribed_topics_ ? subscribed_topics_->contains(topic) : uses_consumer_protocol();
 }

@@ -92,6 +92,8 @@ class Group {
   /// The first that has joined, unless the leader did. False: nobody has. Looks at all members at worst.
   bool elect_joined_leader();
   void start_generation(protocol::WallTime now);
+  /// Makes a converted consumer group stable in this generation.
+  void resume_generation(std::int32_t number, protocol::WallTime now);
   /// What its consumers subscribed to when this generation began, also while they join again; none: one of them did not
   /// say so in a way that is known, there was no generation yet, or it is no group of consumers.
   const std::optional<Topics>& subscribed_topics() const { return subscribed_topics_; }

@@ -10,7 +10,8 @@ using protocol::ErrorCode;
 
 void GroupMachine::finish_loading(GroupTime time) {
   for (const auto& [id, durable] : durable_.groups()) {
-    if (!durable.metadata) continue;
+    if (!durable.consumer_records.empty()) load_consumer_group(id, durable, time);
+    if (!durable.metadata || !durable.consumer_records.empty()) continue;
     auto group = Group::from_record(id, *durable.metadata);
     protocol::check(group.has_value(), "a record that was replayed can be read");
     for (GroupMember& member : (*group)->members()) restart_session(member, time);
@@ -33,6 +34,7 @@ void GroupMachine::drop_if_unused(Group& group) {
 std::size_t GroupMachine::group_count() const { return list().size(); }
 
 ErrorCode GroupMachine::heartbeat(std::string_view group_id, const MemberClaim& claim, GroupTime time) {
+  if (ConsumerGroup* const mixed = find_consumer_group(group_id)) return heartbeat_mixed(*mixed, claim, time);
   Group* const group = find(group_id);
   if (group == nullptr) return ErrorCode::kUnknownMemberId;
   if (const ErrorCode error = group->check_member(claim); error != ErrorCode::kNone) return error;
@@ -55,6 +57,8 @@ void GroupMachine::tick(GroupTime time, GroupOutcome& out) {
 }
 
 void GroupMachine::timer_passed(const GroupTimer& timer, GroupTime time, GroupOutcome& out) {
+  if (timer.kind() == GroupTimerKind::kConsumerGroup)
+    return expire_consumers(*find_consumer_group(timer.group_id()), time, out);
   Group& group = *live_.find(timer.group_id())->second;
   switch (timer.kind()) {
     case GroupTimerKind::kMember: {
@@ -74,6 +78,8 @@ void GroupMachine::timer_passed(const GroupTimer& timer, GroupTime time, GroupOu
                                                           : complete_join(group, time, out);
     case GroupTimerKind::kSync:
       return remove_unsynced(group, time, out);
+    case GroupTimerKind::kConsumerGroup:
+      break;
   }
 }
 

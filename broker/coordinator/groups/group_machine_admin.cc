@@ -1,4 +1,5 @@
 // What tools see of groups, and how they end one.
+#include "broker/coordinator/groups/embedded_protocol.h"
 #include "broker/coordinator/groups/group_machine.h"
 
 namespace braid::broker {
@@ -9,7 +10,8 @@ DescribedGroup GroupMachine::describe(std::string_view group_id) {
   DescribedGroup described;
   const Group* const group = find(group_id);
   if (group == nullptr) {
-    if (durable_.find(group_id) != nullptr) described.state = GroupState::kEmpty;
+    if (durable_.find(group_id) != nullptr && !consumer_groups_.contains(group_id))
+      described.state = GroupState::kEmpty;
     return described;
   }
   described.state = group->state();
@@ -30,28 +32,48 @@ DescribedGroup GroupMachine::describe(std::string_view group_id) {
   return described;
 }
 
+ListedGroup GroupMachine::summarize(std::string_view group_id) const {
+  if (const auto found = consumer_groups_.find(group_id); found != consumer_groups_.end()) {
+    const ConsumerGroup& group = *found->second.group;
+    return {found->first, std::string(kConsumerProtocolType), state_of(group), GroupType::kConsumer, group.size()};
+  }
+  if (const auto found = live_.find(group_id); found != live_.end()) {
+    const Group& group = *found->second;
+    return {found->first, group.protocol_type().value_or(""), group.state(), GroupType::kClassic, group.size()};
+  }
+  return {std::string(group_id), "", durable_.find(group_id) != nullptr ? GroupState::kEmpty : GroupState::kDead};
+}
+
 std::vector<ListedGroup> GroupMachine::list() const {
   std::vector<ListedGroup> listed;
   listed.reserve(live_.size());
-  for (const auto& [id, group] : live_) listed.push_back({id, group->protocol_type().value_or(""), group->state()});
+  for (const auto& [id, group] : live_) listed.push_back(summarize(id));
   for (const auto& [id, durable] : durable_.groups())
-    if (!live_.contains(id)) listed.push_back({id, "", GroupState::kEmpty});
+    if (!live_.contains(id)) listed.push_back(summarize(id));
   return listed;
 }
 
 ErrorCode GroupMachine::remove_group(std::string_view group_id, GroupOutcome& out) {
-  Group* const group = find(group_id);
-  const DurableGroups::DurableGroup* const durable = durable_.find(group_id);
-  if (group == nullptr && durable == nullptr) return ErrorCode::kGroupIdNotFound;
-  if (group != nullptr && group->state() != GroupState::kEmpty) return ErrorCode::kNonEmptyGroup;
-  if (durable != nullptr) {
+  const GroupState state = summarize(group_id).state;
+  if (state == GroupState::kDead) return ErrorCode::kGroupIdNotFound;
+  if (state != GroupState::kEmpty) return ErrorCode::kNonEmptyGroup;
+  if (const DurableGroups::DurableGroup* const durable = durable_.find(group_id)) {
     for (const auto& [topic, partitions] : durable->offsets)
       for (const auto& [partition, committed] : partitions)
         out.records.push_back(record_of_no_offset({group_id, topic, partition}));
-    if (durable->metadata) out.records.push_back(record_of_no_group(group_id));
+    for (const auto& [key, pending] : durable->pending)
+      out.records.push_back(record_of_no_offset({group_id, key.topic, key.partition}));
   }
-  if (group != nullptr) live_.erase(live_.find(group_id));
+  delete_membership(group_id, out);
   return ErrorCode::kNone;
+}
+
+/// Deletes an empty group of either type, but not its offsets.
+void GroupMachine::delete_membership(std::string_view group_id, GroupOutcome& out) {
+  const DurableGroups::DurableGroup* const durable = durable_.find(group_id);
+  if (durable != nullptr && durable->metadata) out.records.push_back(record_of_no_group(group_id));
+  if (const auto classic = live_.find(group_id); classic != live_.end()) live_.erase(classic);
+  if (const ConsumerGroup* const group = find_consumer_group(group_id)) delete_consumer_group(*group, out);
 }
 
 }  // namespace braid::broker

@@ -20,6 +20,11 @@ void write_new_id(const DurableGroups& durable, const Group& group, const GroupM
 using protocol::ErrorCode;
 
 void GroupMachine::join(const JoinQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
+  ConsumerGroup* const mixed = find_consumer_group(question.group_id);
+  if (mixed != nullptr && mixed->size() > 0) {
+    out.joins.emplace_back(ticket, join_mixed(*mixed, question, time, out));
+    return;
+  }
   Group* group = find(question.group_id);
   if (const ErrorCode error = check_room(group, question); error != ErrorCode::kNone) {
     const bool full = error == ErrorCode::kGroupMaxSizeReached;
@@ -29,6 +34,7 @@ void GroupMachine::join(const JoinQuestion& question, Ticket ticket, GroupTime t
     remove_member(*group, *left_over, ErrorCode::kUnknownMemberId, out);  // others came first; they don't wait for it
     return after_removal(*group, time, out);
   }
+  if (mixed != nullptr) delete_consumer_group(*mixed, out);
   if (group == nullptr) {
     const std::string id(question.group_id);
     group = live_.emplace(id, std::make_unique<Group>(id)).first->second.get();
@@ -44,9 +50,7 @@ void GroupMachine::join(const JoinQuestion& question, Ticket ticket, GroupTime t
 }
 
 ErrorCode GroupMachine::check_room(Group* group, const JoinQuestion& question) {
-  if (question.session_timeout < settings_.session_timeout_min ||
-      question.session_timeout > settings_.session_timeout_max)
-    return ErrorCode::kInvalidSessionTimeout;
+  if (!settings_.allows_session(question.session_timeout)) return ErrorCode::kInvalidSessionTimeout;
   if (group == nullptr) {
     if (!question.member_id.empty()) return ErrorCode::kUnknownMemberId;
     const bool room = live_.size() < durable_.groups().size() + kUnwrittenGroupsMax;
@@ -58,6 +62,8 @@ ErrorCode GroupMachine::check_room(Group* group, const JoinQuestion& question) {
   bool room = true;
   switch (group->state()) {
     case GroupState::kEmpty:
+    case GroupState::kAssigning:
+    case GroupState::kReconciling:
     case GroupState::kDead:
       break;
     case GroupState::kPreparingRebalance:  // those who come first are in the next generation (KIP-389)

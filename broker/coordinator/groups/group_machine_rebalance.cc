@@ -86,6 +86,8 @@ void GroupMachine::remove_member(Group& group, GroupMember& member, ErrorCode er
 void GroupMachine::after_removal(Group& group, GroupTime time, GroupOutcome& out) {
   switch (group.state()) {
     case GroupState::kEmpty:
+    case GroupState::kAssigning:
+    case GroupState::kReconciling:
     case GroupState::kDead:
       return drop_if_unused(group);
     case GroupState::kPreparingRebalance:

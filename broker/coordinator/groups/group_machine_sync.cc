@@ -16,6 +16,10 @@ bool contradicts(const std::optional<std::string_view>& said, const std::optiona
 }  // namespace
 
 void GroupMachine::sync(const SyncQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
+  if (ConsumerGroup* const mixed = find_consumer_group(question.group_id)) {
+    out.syncs.emplace_back(ticket, sync_mixed(*mixed, question, time));
+    return;
+  }
   Group* const group = find(question.group_id);
   const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : check_sync(*group, question);
   if (error != ErrorCode::kNone) return static_cast<void>(out.syncs.emplace_back(ticket, SyncAnswer{error}));
@@ -84,6 +88,7 @@ void GroupMachine::answer_sync(const Group& group, GroupMember& member, ErrorCod
 
 std::vector<ErrorCode> GroupMachine::leave(std::string_view group_id, const std::vector<Leaver>& leavers,
                                            GroupTime time, GroupOutcome& out) {
+  if (ConsumerGroup* const mixed = find_consumer_group(group_id)) return leave_mixed(*mixed, leavers, time, out);
   std::vector<ErrorCode> errors(leavers.size(), ErrorCode::kUnknownMemberId);
   Group* const group = find(group_id);
   if (group == nullptr) return errors;

@@ -50,7 +50,7 @@ TEST(GroupOffsets, AGenerationOfAnUnknownGroupHasItsErrorByVersion) {
   World world;
   const CommitQuestion older{"g", {"m", std::nullopt, 3}, std::nullopt, false, {{"t", 0, 1, -1, ""}}};
   CommitQuestion newer = older;
-  newer.unknown_group_has_own_error = true;
+  newer.knows_member_epochs = true;
   EXPECT_EQ(world.commit(older), ErrorCode::kIllegalGeneration);
   EXPECT_EQ(world.commit(newer), ErrorCode::kGroupIdNotFound);
   EXPECT_FALSE(world.committed());
@@ -125,7 +125,7 @@ TEST(GroupOffsets, ACommitThatFitsNoBatchIsRefusedAsAWhole) {
   World world;
   const std::string metadata(4000, 'x');
   CommitQuestion question{"g", {}, std::nullopt, false, {}};
-  for (std::size_t i = 0; i <= kGroupDecisionBytesMax / metadata.size(); ++i)
+  for (std::size_t i = 0; i <= kCoordinatorBatchBytesMax / metadata.size(); ++i)
     question.offsets.push_back({"t", static_cast<std::int32_t>(i), 1, -1, metadata});
   EXPECT_EQ(world.commit(question), ErrorCode::kInvalidCommitOffsetSize);
   EXPECT_TRUE(world.log().empty());
@@ -209,7 +209,7 @@ TEST(GroupOffsets, ExpiryGoesThroughAllGroupsInSteps) {
   EXPECT_LE(out.records.size(), kOffsetsExpiredAtOnceMax);
   world.expire();
   EXPECT_EQ(world.machine().group_count(), 0U);
-  EXPECT_EQ(world.machine().durable().live_bytes(), 0);
+  EXPECT_EQ(world.machine().durable().live_records().bytes(), 0);
 }
 
 TEST(GroupOffsets, OffsetsOfASubscribedTopicAreNotDeleted) {
@@ -299,7 +299,7 @@ TEST(GroupOffsets, OnlyAnEmptyGroupIsDeletedAndWithAllItHas) {
   EXPECT_FALSE(world.committed());
   world.settle(remove_it);
   EXPECT_EQ(error, ErrorCode::kGroupIdNotFound);
-  EXPECT_EQ(world.machine().durable().live_bytes(), 0);
+  EXPECT_EQ(world.machine().durable().live_records().bytes(), 0);
   world.restart();
   EXPECT_EQ(world.machine().group_count(), 0U);
 }
@@ -331,14 +331,14 @@ TEST(GroupOffsets, WhatIsAliveSaidAgainMakesTheSameState) {
   for (int i = 0; i < 50; ++i) world.commit(i, {}, "t-" + std::to_string(i % 7), "group-" + std::to_string(i % 9));
   world.settled_members({{}, {.instance = "i"}});
   const DurableGroups& groups = world.machine().durable();
-  const std::vector<GroupRecord> all = groups.oldest(groups.live_bytes());
+  const std::vector<GroupRecord> all = groups.oldest(groups.live_records().bytes());
   EXPECT_EQ(all.size(), groups.offset_count() + 1);
   EXPECT_LT(groups.oldest(500).size(), 12U) << "a piece";
   EXPECT_EQ(groups.oldest(0).size(), 1U) << "a step is never nothing";
   DurableGroups again;
   for (const GroupRecord& record : all)
     ASSERT_TRUE(again.replay(record.key, protocol::ByteView(*record.value), {}).has_value());
-  EXPECT_EQ(again.live_bytes(), world.machine().durable().live_bytes());
+  EXPECT_EQ(again.live_records().bytes(), world.machine().durable().live_records().bytes());
   EXPECT_EQ(again.offset_count(), world.machine().durable().offset_count());
   EXPECT_EQ(again.find("g")->metadata, world.machine().durable().find("g")->metadata);
 }
@@ -350,16 +350,16 @@ TEST(GroupOffsets, WhatIsBeforeTheFirstRecordThatIsAliveSaysNothing) {
     const auto value = record.value ? std::optional<protocol::ByteView>(*record.value) : std::nullopt;
     ASSERT_TRUE(groups.replay(record.key, value, {offset++, 0}).has_value());
   };
-  EXPECT_FALSE(groups.first_live());
+  EXPECT_FALSE(groups.live_records().first());
   for (const char* const group : {"a", "b", "c"}) replay(record_of_offset({group, "t", 0}, {}));
-  EXPECT_EQ(groups.first_live()->offset, 0);
+  EXPECT_EQ(groups.live_records().first()->offset, 0);
   replay(record_of_offset({"a", "t", 0}, {}));
-  EXPECT_EQ(groups.first_live()->offset, 1) << "it was said again";
+  EXPECT_EQ(groups.live_records().first()->offset, 1) << "it was said again";
   replay(record_of_no_offset({"b", "t", 0}));
-  EXPECT_EQ(groups.first_live()->offset, 2) << "it is gone";
+  EXPECT_EQ(groups.live_records().first()->offset, 2) << "it is gone";
   for (const char* const group : {"a", "c"}) replay(record_of_no_offset({group, "t", 0}));
-  EXPECT_FALSE(groups.first_live());
-  EXPECT_EQ(groups.live_bytes(), 0);
+  EXPECT_FALSE(groups.live_records().first());
+  EXPECT_EQ(groups.live_records().bytes(), 0);
 }
 
 }  // namespace

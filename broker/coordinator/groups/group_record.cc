@@ -27,22 +27,16 @@ constexpr std::int16_t kBodyVersion = 0;  // of the keys' bodies
 // What tools read that know Kafka before 4: values without tags. An expiry of its own is in version 1 only.
 constexpr std::int16_t kOffsetValueVersion = 3;
 constexpr std::int16_t kExpiringOffsetValueVersion = 1;
+constexpr std::int16_t kOffsetWithTopicIdValueVersion = 4;
 constexpr std::int16_t kGroupValueVersion = 3;
 
-template <class Message>
-Bytes numbered(std::int16_t number, const Message& message, std::int16_t version) {
-  Bytes bytes(sizeof number + encoded_size(message, version));
-  protocol::Writer out(bytes);
-  out.i16(number);
-  encode(message, version, out);
-  return bytes;
-}
-
 Bytes key_bytes(const OffsetKey& key) {
-  return numbered(kOffsetKey, protocol::OffsetCommitKey{key.group, key.topic, key.partition}, kBodyVersion);
+  return encode_prefixed(kOffsetKey, protocol::OffsetCommitKey{key.group, key.topic, key.partition}, kBodyVersion);
 }
 
-Bytes key_bytes(std::string_view group) { return numbered(kGroupKey, protocol::GroupMetadataKey{group}, kBodyVersion); }
+Bytes key_bytes(std::string_view group) {
+  return encode_prefixed(kGroupKey, protocol::GroupMetadataKey{group}, kBodyVersion);
+}
 
 }  // namespace
 
@@ -51,20 +45,21 @@ GroupRecord record_of_offset(const OffsetKey& key, const CommittedOffset& commit
   value.offset = committed.offset;
   value.metadata = committed.metadata;
   value.commit_timestamp = committed.commit_timestamp;
-  const bool expires = committed.expire_timestamp >= 0;
-  const std::int16_t version = expires ? kExpiringOffsetValueVersion : kOffsetValueVersion;
-  if (expires) {
+  std::int16_t version = kExpiringOffsetValueVersion;
+  if (committed.expire_timestamp >= 0) {
     value.expire_timestamp = committed.expire_timestamp;
   } else {
+    version = committed.topic_id.unset() ? kOffsetValueVersion : kOffsetWithTopicIdValueVersion;
     value.leader_epoch = committed.leader_epoch;
+    value.topic_id = committed.topic_id;
   }
-  return {key_bytes(key), numbered(version, value, version)};
+  return {key_bytes(key), encode_prefixed(version, value, version)};
 }
 
 GroupRecord record_of_no_offset(const OffsetKey& key) { return {key_bytes(key), std::nullopt}; }
 
 GroupRecord record_of_group(std::string_view group, const protocol::GroupMetadataValue& value) {
-  return {key_bytes(group), numbered(kGroupValueVersion, value, kGroupValueVersion)};
+  return {key_bytes(group), encode_prefixed(kGroupValueVersion, value, kGroupValueVersion)};
 }
 
 std::optional<GroupRecord> record_with_new_id(std::string_view group, ByteView value, std::string_view instance_id,
@@ -98,7 +93,15 @@ Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena) {
     TRY_DO(protocol::decode(in, kBodyVersion, arena, group));
     return GroupRecordKey(GroupKey{group.group});
   }
-  return GroupRecordKey(UnknownKey{});
+  TRY(const std::optional<ConsumerRecordKey> consumer, parse_consumer_key(key));
+  return consumer ? GroupRecordKey(*consumer) : GroupRecordKey(UnknownKey{});
+}
+
+std::string_view group_of(const GroupRecordKey& key) {
+  if (const auto* const offset = std::get_if<OffsetKey>(&key)) return offset->group;
+  if (const auto* const classic = std::get_if<GroupKey>(&key)) return classic->group;
+  if (const auto* const consumer = std::get_if<ConsumerRecordKey>(&key)) return consumer->group;
+  return {};
 }
 
 Result<CommittedOffset> parse_offset(ByteView value) {
@@ -107,8 +110,8 @@ Result<CommittedOffset> parse_offset(ByteView value) {
   protocol::OffsetCommitValue offset;
   const std::int16_t version = in.i16();
   TRY_DO(protocol::decode(in, version, arena, offset));
-  return CommittedOffset{offset.offset, offset.leader_epoch, std::string(offset.metadata), offset.commit_timestamp,
-                         offset.expire_timestamp};
+  return CommittedOffset{offset.offset,           offset.leader_epoch,     std::string(offset.metadata),
+                         offset.commit_timestamp, offset.expire_timestamp, offset.topic_id};
 }
 
 Result<void> parse_group(ByteView value, protocol::Arena& arena, protocol::GroupMetadataValue& out) {

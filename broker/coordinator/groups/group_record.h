@@ -6,20 +6,16 @@
 #include <string_view>
 #include <variant>
 
+#include "broker/coordinator/consumer/consumer_records.h"
+#include "broker/coordinator/runtime/coordinator_record.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
 
 namespace braid::broker {
 
-/// A record of __consumer_offsets as Kafka writes it. No value: what the key names is gone. What a group's says is in
-/// group_value.h.
-struct GroupRecord {
-  protocol::Bytes key;
-  std::optional<protocol::Bytes> value;
-
-  std::size_t size_bytes() const { return key.size() + (value ? value->size() : 0); }
-};
+/// A record of __consumer_offsets as Kafka writes it. The value of a classic group is in group_value.h.
+using GroupRecord = CoordinatorRecord;
 
 /// A group's committed place in one partition.
 struct CommittedOffset {
@@ -28,6 +24,7 @@ struct CommittedOffset {
   std::string metadata;
   std::int64_t commit_timestamp = 0;
   std::int64_t expire_timestamp = -1;  // -1: as the broker is configured
+  protocol::Uuid topic_id = {};        // unset if it was not stored
 };
 
 /// What a key names. Borrowed: of one that was parsed, from its bytes.
@@ -40,7 +37,10 @@ struct GroupKey {
   std::string_view group;
 };
 struct UnknownKey {};  // of another kind of group, or of a newer broker
-using GroupRecordKey = std::variant<OffsetKey, GroupKey, UnknownKey>;
+using GroupRecordKey = std::variant<OffsetKey, GroupKey, ConsumerRecordKey, UnknownKey>;
+
+/// Empty for an UnknownKey.
+std::string_view group_of(const GroupRecordKey& key);
 
 GroupRecord record_of_offset(const OffsetKey& key, const CommittedOffset& committed);
 GroupRecord record_of_no_offset(const OffsetKey& key);

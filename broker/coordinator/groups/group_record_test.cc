@@ -73,7 +73,7 @@ TEST(GroupRecords, OldAndNewerOffsetsAreReadToo) {
 
 TEST(GroupRecords, KeysOfOtherKindsAreKnownAsUnknownAndBrokenOnesRefused) {
   protocol::Bytes other = record_of_no_group("g").key;
-  other[1] = std::byte{3};
+  other[1] = std::byte{11};
   protocol::Arena arena;
   const auto unknown = parse_key(other, arena);
   ASSERT_TRUE(unknown.has_value());

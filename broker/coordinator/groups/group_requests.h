@@ -99,14 +99,16 @@ struct OffsetToCommit {
   std::int64_t offset = 0;
   std::int32_t leader_epoch = -1;
   std::string_view metadata;
+  protocol::Uuid topic_id = {};
 };
 
 struct CommitQuestion {
   std::string_view group_id;
   MemberClaim claim;
   std::optional<std::int64_t> retention_ms;  // of this commit only
-  bool unknown_group_has_own_error = false;  // GROUP_ID_NOT_FOUND, where older clients know ILLEGAL_GENERATION only
+  bool knows_member_epochs = false;  // and GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH; else they are ILLEGAL_GENERATION
   std::vector<OffsetToCommit> offsets;
+  bool transactional = false;
 };
 
 struct DescribedMember {
@@ -129,6 +131,8 @@ struct ListedGroup {
   std::string group_id;
   std::string protocol_type;
   GroupState state = GroupState::kEmpty;
+  GroupType type = GroupType::kClassic;
+  std::size_t member_count = 0;
 };
 
 /// A change of a group's membership that belongs in the broker's log.

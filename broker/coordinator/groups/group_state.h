@@ -5,11 +5,13 @@
 
 namespace braid::broker {
 
-/// Where a classic group stands, in Kafka's words.
+/// Where a group stands, in Kafka's words.
 enum class GroupState : std::uint8_t {
   kEmpty,                // no members; offsets may be there
   kPreparingRebalance,   // members are joining
   kCompletingRebalance,  // all have joined; the leader's assignment is awaited
+  kAssigning,            // a consumer group's target assignment is out of date
+  kReconciling,          // its members are moving toward the target
   kStable,
   kDead,  // only ever told: such a group is not there
 };
@@ -23,6 +25,10 @@ constexpr std::string_view name_of(GroupState state) {
       return "PreparingRebalance";
     case GroupState::kCompletingRebalance:
       return "CompletingRebalance";
+    case GroupState::kAssigning:
+      return "Assigning";
+    case GroupState::kReconciling:
+      return "Reconciling";
     case GroupState::kStable:
       return "Stable";
     case GroupState::kDead:
@@ -30,5 +36,10 @@ constexpr std::string_view name_of(GroupState state) {
   }
   return {};
 }
+
+/// A classic group's leader computes its assignment, a consumer group's coordinator does (KIP-848).
+enum class GroupType : std::uint8_t { kClassic, kConsumer };
+
+constexpr std::string_view name_of(GroupType type) { return type == GroupType::kClassic ? "classic" : "consumer"; }
 
 }  // namespace braid::broker

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstring>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,11 +27,47 @@ struct TestMember {
   bool can_skip = false;
 };
 
+/// Topics and group configuration that the test sets.
+class TestEnvironment final : public GroupEnvironment {
+ public:
+  /// Creates or enlarges a topic.
+  protocol::Uuid set_topic(const std::string& name, std::int32_t partition_count) {
+    const auto [entry, is_new] = topics_.try_emplace(name);
+    ++version_;
+    if (is_new) std::memcpy(entry->second.id.bytes.data(), &version_, sizeof version_);
+    entry->second.name = entry->first;
+    entry->second.partition_count = partition_count;
+    return entry->second.id;
+  }
+  void delete_topic(const std::string& name) {
+    topics_.erase(name);
+    ++version_;
+  }
+
+  std::optional<SubscribableTopic> find_topic(std::string_view name) const override {
+    const auto found = topics_.find(name);
+    return found == topics_.end() ? std::nullopt : std::optional(found->second);
+  }
+  std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const override {
+    for (const auto& [name, topic] : topics_)
+      if (topic.id == id) return topic;
+    return std::nullopt;
+  }
+  ConsumerTiming timing(std::string_view /*group_id*/) const override { return group_timing; }
+  std::int64_t version() const override { return version_; }
+
+  ConsumerTiming group_timing = {.assignment_interval = {}};
+
+ private:
+  std::map<std::string, SubscribableTopic, std::less<>> topics_;
+  std::int64_t version_ = 0;
+};
+
 /// A GroupMachine with a clock that the test moves and a log that it can be started from again. Records are replayed as
 /// soon as they are decided, as their owner does.
 class GroupWorld {
  public:
-  explicit GroupWorld(GroupSettings settings = quick()) : settings_(settings) { restart(); }
+  explicit GroupWorld(GroupSettings settings = quick()) : settings_(std::move(settings)) { restart(); }
 
   /// No delay before the first rebalance.
   static GroupSettings quick() {
@@ -40,10 +77,11 @@ class GroupWorld {
   }
 
   GroupMachine& machine() { return *machine_; }
+  TestEnvironment& environment() { return environment_; }
   GroupTime time() const { return time_; }
   const std::vector<GroupRecord>& log() const { return log_; }
   void restart() {
-    machine_ = std::make_unique<GroupMachine>(settings_);
+    machine_ = std::make_unique<GroupMachine>(settings_, environment_);
     for (const GroupRecord& record : log_) replay(record);
     machine_->finish_loading(time_);
   }
@@ -184,6 +222,7 @@ class GroupWorld {
   }
 
   GroupSettings settings_;
+  TestEnvironment environment_;
   GroupTime time_{protocol::Instant{} + std::chrono::hours(1), {1'700'000'000'000}};
   std::unique_ptr<GroupMachine> machine_;
   std::vector<GroupRecord> log_;

@@ -34,10 +34,11 @@ std::int64_t topic_lag(const ExplorerSources& sources, const std::string& name,
   return sum;
 }
 
-json::object group_json(const std::string& name, const DescribedGroup& group, std::size_t topics, std::int64_t lag) {
+json::object group_json(const std::string& name, const ListedGroup& group, std::size_t topics, std::int64_t lag) {
   return {{"name", name},
           {"state", name_of(group.state)},
-          {"members", group.members.size()},
+          {"type", name_of(group.type)},
+          {"members", group.member_count},
           {"topics", topics},
           {"lag", lag}};
 }
@@ -58,7 +59,28 @@ boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sour
     lag += topic_lag(sources, topic, next->second, offsets);
     if (pacer.due(next->second.size())) co_await pacer.yield();
   }
-  co_return group_json(name, machine.describe(name), topics, lag);
+  co_return group_json(name, machine.summarize(name), topics, lag);
+}
+
+/// The epochs of a consumer group, and how far its first members are from their targets.
+json::object reconciliation_json(const ConsumerGroup& group) {
+  constexpr std::size_t kMembersShownMax = 1'000;
+  json::array members;
+  for (const auto& [id, member] : group.stored().members) {
+    if (members.size() == kMembersShownMax) break;
+    members.push_back(
+        json::object{{"id", id},
+                     {"client_id", member.profile.client_id},
+                     {"type", name_of(member.profile.classic ? GroupType::kClassic : GroupType::kConsumer)},
+                     {"epoch", member.current.epoch},
+                     {"assigned", member.current.assigned.size()},
+                     {"revoking", member.current.revoking.size()},
+                     {"target", member.target.size()}});
+  }
+  return {{"group_epoch", group.stored().epoch},
+          {"assignment_epoch", group.stored().target_epoch},
+          {"assignor", group.assignor().name},
+          {"members", std::move(members)}};
 }
 
 bool groups_are_loading(const ExplorerSources& sources) {
@@ -76,7 +98,8 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   body["loading"] = groups_are_loading(sources);
   std::map<std::string, GroupMachine*> groups;
   Pacer pacer;
-  for (const auto& group_log : sources.node.groups.logs()) {
+  const auto logs = sources.node.groups.logs();
+  for (const auto& group_log : logs) {
     if (!group_log->is_loaded()) continue;
     auto listed = group_log->machine().list();
     for (ListedGroup& group : listed)
@@ -97,12 +120,15 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
   const std::string name = query.text("group").value_or("");  // the empty string is a valid group id
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
 
-  for (const auto& group_log : sources.node.groups.logs()) {
-    if (!group_log->is_loaded() || group_log->machine().describe(name).state == GroupState::kDead) continue;
+  const auto logs = sources.node.groups.logs();
+  for (const auto& group_log : logs) {
+    if (!group_log->is_loaded() || group_log->machine().summarize(name).state == GroupState::kDead) continue;
     Pacer pacer;
     json::object summary = co_await summarize_group(sources, group_log->machine(), name, pacer, &page);
     json::object body;
     body["group"] = std::move(summary);
+    if (const ConsumerGroup* const group = group_log->machine().find_consumer_group(name))
+      body["reconciliation"] = reconciliation_json(*group);
     co_return page.finish(std::move(body));
   }
   if (groups_are_loading(sources))

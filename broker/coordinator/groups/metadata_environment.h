@@ -1,0 +1,39 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "broker/coordinator/consumer/group_environment.h"
+#include "broker/metadata/image.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// The environment of groups in a running broker: its latest metadata image. Lane only.
+class MetadataEnvironment final : public GroupEnvironment {
+ public:
+  /// The clock must outlive this object. The version also rises once per `refresh_interval`.
+  MetadataEnvironment(const protocol::Clock& clock, std::chrono::milliseconds refresh_interval)
+      : clock_(clock), started_(clock.now()), refresh_interval_(refresh_interval) {}
+
+  /// Call it before any other function, and after each change.
+  void update(std::shared_ptr<const MetadataImage> latest);
+  std::shared_ptr<const MetadataImage> image() const { return image_; }
+
+  std::optional<SubscribableTopic> find_topic(std::string_view name) const override;
+  std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const override;
+  ConsumerTiming timing(std::string_view group_id) const override;
+  std::int64_t version() const override { return update_count_ + (clock_.now() - started_) / refresh_interval_; }
+
+ private:
+  const protocol::Clock& clock_;
+  const protocol::Instant started_;
+  const std::chrono::milliseconds refresh_interval_;
+  std::shared_ptr<const MetadataImage> image_;
+  std::int64_t update_count_ = 0;
+};
+
+}  // namespace braid::broker
