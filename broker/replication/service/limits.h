@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// Outgoing messages are gathered in buffers of this size, which are reused.
+inline constexpr std::size_t kStreamSendBufferBytes = std::size_t{64} << 10;
+/// A stream reads this much at once. The buffer grows for a larger frame, and shrinks again beyond the second size.
+inline constexpr std::size_t kStreamReceiveBytes = std::size_t{256} << 10;
+inline constexpr std::size_t kStreamReceiveKeptBytesMax = std::size_t{2} << 20;
+/// No store accepts a larger batch. Memory is allocated only as the bytes arrive.
+inline constexpr std::int32_t kStreamFrameBytesMax = (1 << 30) + 4096;
+inline constexpr std::int32_t kStreamHelloBytesMax = 4096;
+/// Accepted streams that have not identified themselves yet.
+inline constexpr std::size_t kUnidentifiedStreamsMax = 256;
+
+/// For connecting, and again for the peer's hello.
+inline constexpr std::chrono::milliseconds kStreamConnectTimeout{5000};
+/// The pause before an attempt to connect doubles between these. The first attempts also detect a killed peer.
+inline constexpr std::chrono::milliseconds kStreamRedialMin{5};
+inline constexpr std::chrono::milliseconds kStreamRedialMax{200};
+/// A message for which the log had no space is offered again at the latest after this.
+inline constexpr std::chrono::milliseconds kStreamStallRetry{100};
+
+/// After a metadata commit has failed.
+inline constexpr std::chrono::milliseconds kProposalRetryPause{100};
+
+/// Enough for two million partitions.
+inline constexpr std::uint64_t kHighWatermarkFileBytesMax = std::uint64_t{64} << 20;
+
+/// Configured intervals are kept within these, so that no timer spins or overflows.
+inline constexpr std::chrono::milliseconds kReplicaIntervalMin{10};
+inline constexpr std::chrono::milliseconds kReplicaIntervalMax{INT32_MAX};
+
+}  // namespace braid::broker

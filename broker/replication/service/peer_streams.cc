@@ -1,0 +1,210 @@
+#include "broker/replication/service/peer_streams.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/error.hpp>
+#include <chrono>
+#include <utility>
+#include <variant>
+
+#include "broker/config/endpoint.h"
+#include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
+#include "broker/replication/protocol/stream_codec.h"
+#include "broker/replication/service/limits.h"
+#include "broker/runtime/delay.h"
+#include "protocol/base/errc.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+
+asio::awaitable<Result<StreamHello>> read_hello(MessageStream& stream, const protocol::Clock& clock) {
+  const protocol::Instant deadline = clock.now() + kStreamConnectTimeout;
+  while (clock.now() < deadline) {
+    const Result<void> read = co_await stream.read(kStreamConnectTimeout);
+    if (read.has_error()) co_return read.error();
+    const auto message = stream.next(kStreamHelloBytesMax);
+    if (message.has_error()) co_return message.error();
+    if (!*message) continue;
+    if (const auto* const hello = std::get_if<StreamHello>(&**message)) co_return *hello;
+    co_return make_error_code(protocol::Errc::malformed);
+  }
+  co_return make_error_code(asio::error::timed_out);
+}
+
+}  // namespace
+
+PeerStreams::PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options)
+    : shard_(shard), peers_(peers), replicator_(replicator), options_(std::move(options)) {
+  peers_.accept_streams([this](Stream connection) {
+    asio::co_spawn(shard_.lane().loop(), accept(std::move(connection)), asio::detached);
+  });
+}
+
+void PeerStreams::set_live_brokers(std::map<BrokerId, LiveBroker> brokers) {
+  live_ = std::move(brokers);
+  for (const auto& [peer, live] : live_) {
+    if (Link& link = links_[peer]; link.epoch < live.epoch) {
+      if (link.stream != nullptr) disconnect(peer, "the broker has restarted");
+      link.broke = false;
+    }
+    dial_if_needed(peer);
+  }
+}
+
+MessageStream* PeerStreams::find(BrokerId peer) const {
+  const auto found = links_.find(peer);
+  return found == links_.end() ? nullptr : found->second.stream.get();
+}
+
+void PeerStreams::flush() {
+  for (const auto& [peer, link] : links_)
+    if (link.stream != nullptr) link.stream->flush();
+}
+
+void PeerStreams::close(BrokerId peer, std::string_view reason) {
+  Link& link = links_[peer];
+  if (link.stream == nullptr) return;
+  std::exchange(link.stream, nullptr)->close();
+  link.broke = true;
+  log(LogLevel::kInfo, "replication", "stream closed",
+      {{"broker", std::to_string(peer)}, {"cause", std::string(reason)}});
+  dial_if_needed(peer);
+}
+
+void PeerStreams::disconnect(BrokerId peer, std::string_view reason) {
+  close(peer, reason);
+  replicator_.disconnected(peer);
+  options_.on_events();
+}
+
+// The broker with the higher id dials only to find out whether its peer has died.
+bool PeerStreams::should_dial(BrokerId peer) {
+  const Link& link = links_[peer];
+  return link.stream == nullptr && live_.contains(peer) && (options_.self < peer || link.broke);
+}
+
+void PeerStreams::dial_if_needed(BrokerId peer) {
+  if (should_dial(peer) && !std::exchange(links_[peer].dialing, true))
+    asio::co_spawn(shard_.lane().loop(), keep_dialing(peer), asio::detached);
+}
+
+asio::awaitable<void> PeerStreams::keep_dialing(BrokerId peer) {
+  Link& link = links_[peer];
+  const protocol::Instant began = shard_.clock().now();
+  for (auto pause = kStreamRedialMin; should_dial(peer); pause = std::min(2 * pause, kStreamRedialMax)) {
+    co_await delay(pause);
+    if (!should_dial(peer)) break;
+    const HostPort address = live_.at(peer).address;
+    auto opening = peers_.open_stream(address, kStreamConnectTimeout);
+    Result<Stream> opened = co_await std::move(opening);
+    std::string problem;
+    const bool is_refused = opened.has_error() && opened.error() == asio::error::connection_refused;
+    if (opened.has_error()) {
+      if (is_refused && std::exchange(link.broke, false)) options_.on_peer_down(peer, link.epoch);
+      problem = opened.error().message();
+    } else if (options_.self < peer) {
+      auto establishing = establish(*std::move(opened), peer);
+      problem = co_await std::move(establishing);
+    } else {
+      link.broke = false;
+    }
+    // A broker registers shortly before it listens, and its lease ends shortly after it stops.
+    if (!problem.empty() && shard_.clock().now() - began >= kStreamConnectTimeout)
+      warn(peer, std::string("cannot open a stream to ").append(host_and_port(address.host, address.port)), problem);
+  }
+  link.dialing = false;
+}
+
+asio::awaitable<void> PeerStreams::accept(Stream connection) {
+  std::string problem = "too many streams have not sent a hello";
+  if (unidentified_ < kUnidentifiedStreamsMax) {
+    ++unidentified_;
+    auto establishing = establish(std::move(connection), kNoBroker);
+    problem = co_await std::move(establishing);
+    --unidentified_;
+  }
+  if (!problem.empty()) warn(kNoBroker, "refused a stream", problem);
+}
+
+asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId dialed) {
+  const auto stream = std::make_shared<MessageStream>(std::move(connection), options_.write_timeout);
+  if (dialed != kNoBroker) send_hello(*stream, dialed);
+  const Result<StreamHello> hello = co_await read_hello(*stream, shard_.clock());
+  if (hello.has_error() && hello.error() == asio::error::eof && dialed == kNoBroker)
+    co_return std::string();  // a probe
+  if (hello.has_error()) co_return std::string("no valid hello: ").append(hello.error().message());
+  if (std::string problem = check_hello(*hello, dialed); !problem.empty()) co_return problem;
+
+  const BrokerId peer = hello->sender;
+  if (dialed == kNoBroker) send_hello(*stream, peer);
+  Link& link = links_[peer];
+  if (link.stream != nullptr) link.stream->close();
+  link.stream = stream;
+  link.epoch = hello->sender_epoch;
+  link.broke = false;
+  log(LogLevel::kInfo, "replication", "stream established", {{"broker", std::to_string(peer)}});
+  replicator_.connected(peer, link.epoch);
+  asio::co_spawn(shard_.lane().loop(), receive(stream, peer), asio::detached);
+  co_return std::string();
+}
+
+std::string PeerStreams::check_hello(const StreamHello& hello, BrokerId dialed) const {
+  const std::string sender = std::string("broker ").append(std::to_string(hello.sender));
+  if (hello.version != kStreamVersion) return sender + " uses stream version " + std::to_string(hello.version);
+  if (protocol::as_text(hello.cluster_id) != options_.cluster_id)
+    return sender + " belongs to cluster " + excerpt(protocol::as_text(hello.cluster_id));
+  if (hello.receiver != options_.self)
+    return sender + " expected broker " + std::to_string(hello.receiver) + " here; check advertised.listeners";
+  if (dialed == kNoBroker ? hello.sender < 0 || hello.sender >= options_.self : hello.sender != dialed)
+    return sender + " is not expected on this stream";
+  const auto live = live_.find(hello.sender);
+  const auto link = links_.find(hello.sender);
+  if ((live != live_.end() && hello.sender_epoch < live->second.epoch) ||
+      (find(hello.sender) != nullptr && hello.sender_epoch < link->second.epoch))
+    return sender + " has been replaced by a newer process";
+  return {};
+}
+
+void PeerStreams::send_hello(MessageStream& stream, BrokerId receiver) const {
+  stream.send(
+      StreamHello{kStreamVersion, protocol::as_bytes(options_.cluster_id), options_.self, options_.epoch, receiver});
+  stream.flush();
+}
+
+asio::awaitable<void> PeerStreams::receive(std::shared_ptr<MessageStream> stream, BrokerId peer) {
+  const Result<void> outcome = co_await deliver_messages(*stream, peer);
+  if (find(peer) == stream.get()) disconnect(peer, outcome.error().message());
+}
+
+/// Ends without an error once the stream has been closed or replaced.
+asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& stream, BrokerId peer) {
+  const Link& link = links_[peer];
+  while (link.stream.get() == &stream) {
+    const auto message = stream.next(kStreamFrameBytesMax);
+    if (message.has_error()) co_return message.error();
+    if (!*message) {
+      options_.on_events();
+      const Result<void> read = co_await stream.read(Stream::kNoTimeout);  // the Replicator closes a silent stream
+      if (read.has_error()) co_return read;
+      continue;
+    }
+    while (link.stream.get() == &stream && !replicator_.receive(peer, **message)) {
+      options_.on_events();
+      co_await shard_.moved_by(shard_.clock().now() + kStreamStallRetry);
+    }
+  }
+  co_return protocol::ok();
+}
+
+void PeerStreams::warn(BrokerId peer, std::string_view message, std::string_view cause) {
+  if (const auto suppressed = links_[peer].warnings.admit(shard_.clock().now()))
+    log(LogLevel::kWarning, "replication", message,
+        {{"cause", std::string(cause)}, {"suppressed", std::to_string(*suppressed)}});
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,81 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/logging/log_rate.h"
+#include "broker/partition/shard.h"
+#include "broker/peer/peers.h"
+#include "broker/replication/machine/replicator.h"
+#include "broker/replication/service/message_stream.h"
+
+namespace braid::broker {
+
+/// Keeps one stream to each live broker, and delivers its messages to the Replicator. Of two brokers, the one with the
+/// lower id connects. Used on the lane.
+class PeerStreams {
+ public:
+  struct Options {
+    std::string cluster_id;
+    BrokerId self = kNoBroker;
+    BrokerEpoch epoch = 0;
+    Stream::Timeout write_timeout;
+    /// The Replicator has had events and should be flushed.
+    std::function<void()> on_events;
+    /// The stream to this process broke, and its port now refuses connections.
+    std::function<void(BrokerId, BrokerEpoch)> on_peer_down;
+  };
+  struct LiveBroker {
+    BrokerEpoch epoch = 0;
+    HostPort address;
+  };
+
+  /// The references must outlive this object, which must outlive the last job of the lane.
+  PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options);
+
+  /// The other brokers that hold a lease. An existing stream outlasts its peer's lease.
+  void set_live_brokers(std::map<BrokerId, LiveBroker> brokers);
+  /// Null if there is no stream.
+  MessageStream* find(BrokerId peer) const;
+  void flush();
+  /// Does not notify the Replicator.
+  void close(BrokerId peer, std::string_view reason);
+
+ private:
+  struct Link {
+    std::shared_ptr<MessageStream> stream;
+    BrokerEpoch epoch = 0;  // of the peer's last hello
+    bool dialing = false;
+    bool broke = false;  // and it is not known yet whether the peer still runs
+    LogRate warnings;
+  };
+
+  bool should_dial(BrokerId peer);
+  void dial_if_needed(BrokerId peer);
+  boost::asio::awaitable<void> keep_dialing(BrokerId peer);
+  boost::asio::awaitable<void> accept(Stream connection);
+  /// Exchanges hellos and starts to receive. `dialed` is kNoBroker for an accepted stream. Returns why it failed.
+  boost::asio::awaitable<std::string> establish(Stream connection, BrokerId dialed);
+  std::string check_hello(const StreamHello& hello, BrokerId dialed) const;
+  void send_hello(MessageStream& stream, BrokerId receiver) const;
+  boost::asio::awaitable<void> receive(std::shared_ptr<MessageStream> stream, BrokerId peer);
+  boost::asio::awaitable<protocol::Result<void>> deliver_messages(MessageStream& stream, BrokerId peer);
+  void disconnect(BrokerId peer, std::string_view reason);
+  void warn(BrokerId peer, std::string_view message, std::string_view cause);
+
+  Shard& shard_;
+  Peers& peers_;
+  Replicator& replicator_;
+  const Options options_;
+  std::map<BrokerId, LiveBroker> live_;
+  std::map<BrokerId, Link> links_;
+  std::size_t unidentified_ = 0;
+};
+
+}  // namespace braid::broker

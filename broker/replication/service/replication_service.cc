@@ -1,0 +1,283 @@
+#include "broker/replication/service/replication_service.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/post.hpp>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/logging/log.h"
+#include "broker/logging/warn_once.h"
+#include "broker/metadata/cluster_decisions.h"
+#include "broker/metadata/limits.h"
+#include "broker/partition/epoch_end.h"
+#include "broker/replication/service/limits.h"
+#include "broker/replication/service/replica_selector.h"
+#include "broker/runtime/delay.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+
+std::chrono::milliseconds configured_interval(const Config& config, std::string_view key) {
+  return std::clamp(std::chrono::milliseconds(config.integer(key)), kReplicaIntervalMin, kReplicaIntervalMax);
+}
+
+ReplicatorSettings replicator_settings(const Config& config) {
+  const auto rate = [&](std::string_view key) {
+    const std::int64_t bytes = config.integer(key);
+    return bytes == INT64_MAX ? 0 : std::max<std::int64_t>(bytes, 1);
+  };
+  return {.lag_time_max = configured_interval(config, "replica.lag.time.max.ms"),
+          .stream_timeout = configured_interval(config, "replica.socket.timeout.ms"),
+          .leader_bytes_per_second = rate("leader.replication.throttled.rate"),
+          .follower_bytes_per_second = rate("follower.replication.throttled.rate")};
+}
+
+}  // namespace
+
+ReplicationService::ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers,
+                                       BrokerId self, storage::FileSystem* files)
+    : shard_(shard),
+      metadata_(metadata),
+      workers_(workers),
+      peers_(peers),
+      self_(self),
+      files_(files),
+      logs_(shard, workers,
+            [this](std::uint64_t read_id, std::span<const CatchUpBatches> results) {
+              replicator_->read_finished(read_id, results);
+              flush_soon();
+            }),
+      timer_(shard.lane().loop()) {
+  const storage::TopicId metadata_topic = protocol::uuid_from_halves(0, 1);
+  shard_.replicate(*this, metadata_topic);
+}
+
+void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down) {
+  image_ = metadata_.image();
+  const Config& config = *image_->broker;
+  if (!selects_by_rack(config) && !config.text("replica.selector.class").empty())
+    log(LogLevel::kWarning, "replication", "unsupported replica.selector.class; consumers fetch from leaders",
+        {{"supported", std::string(kRackAwareSelector)}});
+  const ReplicatorSettings settings = replicator_settings(config);
+  replicator_.emplace(self_, epoch, logs_, static_cast<ReplicatorHost&>(*this), static_cast<BrokerStatuses&>(*this));
+  replicator_->configure(settings);
+  streams_.emplace(shard_, peers_, *replicator_,
+                   PeerStreams::Options{.cluster_id = std::string(metadata_.state().cluster_id()),
+                                        .self = self_,
+                                        .epoch = epoch,
+                                        .write_timeout = settings.stream_timeout,
+                                        .on_events = [this] { flush_soon(); },
+                                        .on_peer_down = std::move(on_peer_down)});
+  progressed(shard_.store().progress());
+  flush();  // gives the Replicator the time
+  follow_brokers();
+  load_watermarks();
+  for (const auto& topic : image_->by_id) follow_topic(nullptr, *topic);
+  remembered_.clear();
+  metadata_.listen([this](const MetadataChange& change) { follow(change); });
+  if (files_ != nullptr) asio::co_spawn(shard_.lane().loop(), keep_saving_watermarks(), asio::detached);
+  flush_soon();
+}
+
+// -- metadata
+
+void ReplicationService::follow(const MetadataChange& change) {
+  image_ = metadata_.image();
+  if (change.before.broker != change.after.broker) replicator_->configure(replicator_settings(*image_->broker));
+  if (change.before.cluster != change.after.cluster) follow_brokers();
+  for (const auto& [before, after] : change.topics)
+    if (after != nullptr) follow_topic(before == after ? nullptr : before.get(), *after);
+  flush_soon();
+}
+
+void ReplicationService::follow_brokers() {
+  std::map<BrokerId, PeerStreams::LiveBroker> live;
+  for (const auto& [id, broker] : image_->cluster->brokers) {
+    if (id == self_ || !broker.status.alive) continue;
+    if (const Endpoint* const endpoint = broker.endpoint(peers_.listener_name())) {
+      live[id] = {broker.status.epoch, {endpoint->host, endpoint->port}};
+    } else {
+      warn_once("replication", "cannot replicate with a broker that lacks the inter-broker listener",
+                {{"broker", std::to_string(id)}, {"listener", peers_.listener_name()}});
+    }
+  }
+  streams_->set_live_brokers(std::move(live));
+}
+
+void ReplicationService::follow_topic(const TopicImage* before, const TopicImage& topic) {
+  const PartitionTable none;
+  for (const std::int32_t index : topic.partitions.changed_since(before != nullptr ? before->partitions : none))
+    follow_partition(topic, index);
+}
+
+void ReplicationService::follow_partition(const TopicImage& topic, std::int32_t index) {
+  Partition* const partition = shard_.find(topic.id, index);
+  const PartitionState* const state = topic.partitions.find(index);
+  if (partition == nullptr || state == nullptr) return;
+  if (!has_broker(state->replicas, self_)) return removed(*partition);  // its removal waits for log space
+  const ReplicaKey key{topic.id, index};
+  replicas_.try_emplace(key, shard_, *partition, *replicator_).first->second.set_state(*state, self_);
+  const auto saved = remembered_.find(key);
+  replicator_->update(key, *state,
+                      saved == remembered_.end() ? storage::Offset{} : saved->second.within(shard_.view(*partition)));
+  partition->changed();  // the ISR decides which replica serves a waiting consumer
+}
+
+BrokerStatus ReplicationService::status(BrokerId broker) const { return image_->cluster->status(broker); }
+
+ThrottledSides ReplicationService::throttled(const ReplicaKey& key, BrokerId follower) const {
+  const TopicSettings& settings = logs_.replica(key).partition().settings();
+  return {settings.leader_throttled.contains(key.index, self_),
+          settings.follower_throttled.contains(key.index, follower)};
+}
+
+asio::awaitable<void> ReplicationService::commit_proposals() {
+  const std::vector<ReplicaProposal> proposals = replicator_->take_proposals(kPartitionChangesPerCommitMax);
+  if (!proposals.empty()) {
+    auto commit =
+        metadata_.commit([this, &proposals] { return apply_proposals(*metadata_.state().image(), proposals); });
+    const protocol::Result<void> outcome = co_await std::move(commit);
+    if (outcome.has_error()) {  // the metadata log reports the cause, and the Replicator proposes again
+      failed_proposals_ += proposals.size();
+      co_await delay(kProposalRetryPause);
+    }
+  }
+  committing_ = false;
+  flush_soon();
+}
+
+// -- the shard
+
+void ReplicationService::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) {
+  HostedReplica& replica = *partition.replica();
+  replica.add_uncommitted(batch.size());
+  logs_.appended(where.end_position);
+  replicator_->appended(replica.key(), {where.base, where.end, partition.leader_epoch(), batch}, where.end_position);
+  flush_soon();
+}
+
+void ReplicationService::progressed(const storage::Progress& progress) {
+  if (!replicator_ || (progress.written == reported_.written && progress.synced == reported_.synced)) return;
+  reported_ = progress;
+  replicator_->progressed(progress.written, progress.synced);
+  flush();
+}
+
+void ReplicationService::start_moved(Partition& partition) {
+  if (!partition.is_leader()) return;
+  replicator_->trimmed(partition.replica()->key());
+  flush_soon();
+}
+
+// Posted, because the read may have been made during a call from the Replicator.
+void ReplicationService::found_corrupt(const Partition& partition, storage::Offset offset) {
+  asio::post(shard_.lane().loop(), [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] {
+    if (!replicas_.contains(key)) return;
+    replicator_->damaged(key, offset);
+    flush_soon();
+  });
+}
+
+void ReplicationService::removed(Partition& partition) {
+  if (partition.replica() == nullptr) return;
+  const ReplicaKey key = partition.replica()->key();
+  partition.replica()->set_duty({});
+  replicator_->remove(key);
+  replicas_.erase(key);
+  watermarks_unsaved_ = true;
+}
+
+void ReplicationService::watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) {
+  watermarks_unsaved_ = true;
+  logs_.replica(key).set_watermarks(watermarks);
+}
+
+// -- streams
+
+void ReplicationService::send(BrokerId peer, const StreamMessage& message) {
+  MessageStream* const stream = streams_->find(peer);
+  if (stream == nullptr) return;
+  stream->send(message);
+  if (const auto* const append = std::get_if<StreamAppend>(&message)) sent_bytes_ += append->batch.bytes.size();
+}
+
+std::size_t ReplicationService::unsent_bytes(BrokerId peer) const {
+  const MessageStream* const stream = streams_->find(peer);
+  return stream == nullptr ? 0 : stream->unsent_bytes();
+}
+
+void ReplicationService::flush_soon() {
+  if (std::exchange(flush_posted_, true)) return;
+  asio::post(shard_.lane().loop(), [this] {
+    flush_posted_ = false;
+    flush();
+  });
+}
+
+void ReplicationService::flush() {
+  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant due = replicator_->flush(now);
+  streams_->flush();
+  if (replicator_->has_proposals() && !std::exchange(committing_, true))
+    asio::co_spawn(shard_.lane().loop(), commit_proposals(), asio::detached);
+  if (timer_due_ && *timer_due_ <= due) return;
+  timer_due_ = due;
+  timer_.expires_after(due - now);
+  timer_.async_wait([this](const boost::system::error_code& cancelled) {
+    if (cancelled) return;
+    timer_due_.reset();
+    flush();
+  });
+}
+
+// -- high watermarks across restarts
+
+void ReplicationService::load_watermarks() {
+  if (files_ == nullptr) return;
+  const auto loaded = load_high_watermarks(*files_);
+  if (loaded.has_error())
+    return log(LogLevel::kWarning, "replication",
+               "cannot read the saved high watermarks; the replicas will agree on them again",
+               {{"cause", loaded.error().message()}});
+  for (const SavedHighWatermark& each : *loaded) remembered_.emplace(each.key, each);
+}
+
+std::vector<SavedHighWatermark> ReplicationService::take_watermarks() {
+  watermarks_unsaved_ = false;
+  std::vector<SavedHighWatermark> all;
+  for (const auto& [key, replica] : replicas_) {
+    const storage::Offset offset = replica.partition().high_watermark();
+    if (offset.value > 0)
+      all.push_back({key, offset, epoch_at(shard_.view(replica.partition()), storage::Offset{offset.value - 1})});
+  }
+  return all;
+}
+
+/// Any thread.
+void ReplicationService::save_watermarks(const std::vector<SavedHighWatermark>& all) const {
+  if (const auto saved = save_high_watermarks(*files_, all); saved.has_error())
+    warn_once("replication", "cannot save the high watermarks", {{"cause", saved.error().message()}});
+}
+
+asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
+  const auto interval = configured_interval(*image_->broker, "replica.high.watermark.checkpoint.interval.ms");
+  while (!shard_.failed()) {
+    co_await delay(interval);
+    if (!watermarks_unsaved_) continue;
+    const auto save = [this, all = take_watermarks()] { save_watermarks(all); };
+    co_await workers_.finish(shard_.lane().loop(), save);
+  }
+}
+
+void ReplicationService::close() {
+  if (replicator_ && files_ != nullptr) save_watermarks(take_watermarks());
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,96 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/partition/replication_hooks.h"
+#include "broker/replication/machine/replicator.h"
+#include "broker/replication/service/high_watermark_file.h"
+#include "broker/replication/service/peer_streams.h"
+#include "broker/replication/service/shard_logs.h"
+
+namespace braid::broker {
+
+/// Runs the Replicator of a cluster member on its Shard, metadata and sockets. All events of one turn of the lane lead
+/// to one flush, and so to one write for each peer. Used on the lane.
+class ReplicationService final : private ReplicationHooks, private ReplicatorHost, private BrokerStatuses {
+ public:
+  /// Totals since startup.
+  struct Traffic {
+    std::uint64_t bytes_in = 0;
+    std::uint64_t bytes_out = 0;
+    std::uint64_t failed_proposals = 0;
+  };
+
+  /// Must precede MetadataLog::start(). The arguments must outlive this object, which must outlive the last job of the
+  /// lane. `files` is the shard's directory, or null for a store in memory.
+  ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
+                     storage::FileSystem* files);
+
+  /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callback.
+  void start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
+  /// Saves the high watermarks, once the lane and the workers have stopped.
+  void close();
+  Traffic traffic() const { return {logs_.received_bytes(), sent_bytes_, failed_proposals_}; }
+
+ private:
+  // ReplicationHooks
+  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) override;
+  void progressed(const storage::Progress& progress) override;
+  void start_moved(Partition& partition) override;
+  void found_corrupt(const Partition& partition, storage::Offset offset) override;
+  void removed(Partition& partition) override;
+
+  // ReplicatorHost and BrokerStatuses
+  void send(BrokerId peer, const StreamMessage& message) override;
+  std::size_t unsent_bytes(BrokerId peer) const override;
+  void close(BrokerId peer, std::string_view reason) override { streams_->close(peer, reason); }
+  ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
+  void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override { logs_.replica(key).set_duty(duty); }
+  void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
+  BrokerStatus status(BrokerId broker) const override;
+
+  void follow(const MetadataChange& change);
+  void follow_brokers();
+  void follow_topic(const TopicImage* before, const TopicImage& topic);
+  void follow_partition(const TopicImage& topic, std::int32_t index);
+  void flush_soon();
+  void flush();
+  boost::asio::awaitable<void> commit_proposals();
+
+  void load_watermarks();
+  std::vector<SavedHighWatermark> take_watermarks();
+  void save_watermarks(const std::vector<SavedHighWatermark>& all) const;
+  boost::asio::awaitable<void> keep_saving_watermarks();
+
+  Shard& shard_;
+  MetadataLog& metadata_;
+  Workers& workers_;
+  Peers& peers_;
+  const BrokerId self_;
+  storage::FileSystem* const files_;
+
+  std::shared_ptr<const MetadataImage> image_;
+  ShardLogs logs_;
+  std::optional<Replicator> replicator_;  // these two exist once started
+  std::optional<PeerStreams> streams_;
+  std::map<ReplicaKey, HostedReplica> replicas_;
+  std::map<ReplicaKey, SavedHighWatermark> remembered_;  // during start()
+  boost::asio::steady_timer timer_;
+  std::optional<protocol::Instant> timer_due_;
+  storage::Progress reported_;
+  std::uint64_t sent_bytes_ = 0;
+  std::uint64_t failed_proposals_ = 0;
+  bool flush_posted_ = false;
+  bool committing_ = false;
+  bool watermarks_unsaved_ = false;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,126 @@
+#include "broker/replication/service/shard_logs.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <deque>
+#include <string>
+
+#include "broker/logging/log.h"
+#include "protocol/base/check.h"
+#include "storage/errors.h"
+#include "storage/gap_batch.h"
+
+namespace braid::broker {
+namespace {
+
+using storage::Offset;
+using storage::StorageErrc;
+
+/// Replicas compact independently, so a follower's log may end inside a gap batch. Its rest is built in `clipped`.
+CatchUpBatches to_catch_up(const storage::ReadBatches& read, const CatchUpRange& range,
+                           std::deque<storage::GapBatch>& clipped) {
+  CatchUpBatches result;
+  result.batches.reserve(read.batches.size());
+  for (const protocol::ByteView bytes : read.batches) {
+    const protocol::RecordBatch header(bytes);
+    ReplicaBatch batch{Offset{header.base_offset()}, Offset{header.next_offset()},
+                       storage::LeaderEpoch{header.partition_leader_epoch()}, bytes};
+    if (batch.base < range.from && header.record_count() == 0 && !header.has_producer_id()) {
+      batch.base = range.from;
+      batch.bytes = clipped.emplace_back(storage::make_gap_batch(
+          static_cast<std::int32_t>(batch.end.value - batch.base.value), header.max_timestamp()));
+    }
+    result.batches.push_back(batch);
+  }
+  result.complete = result.batches.empty() ? !read.limited : result.batches.back().end >= range.end;
+  return result;
+}
+
+}  // namespace
+
+struct ShardLogs::Read {
+  std::uint64_t id = 0;
+  std::vector<CatchUpRange> ranges;
+  std::vector<std::size_t> planned;  // for each result, the index of its range
+  storage::ReadResults results;
+};
+
+HostedReplica& ShardLogs::replica(const ReplicaKey& key) const {
+  const Partition* const partition = shard_.find(key.topic, key.index);
+  protocol::check(partition != nullptr && partition->replica() != nullptr, "the replica is hosted here");
+  return *partition->replica();
+}
+
+ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
+  const storage::PartitionView stored = shard_.view(replica(key).partition());
+  return {stored.start, stored.end, stored.epochs};
+}
+
+ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {
+  const Change change = replica(key).append(batch, fsync);
+  if (change.has_value()) received_bytes_ += batch.bytes.size();
+  return noted(key, change);
+}
+
+// A change that had nothing to do may depend on an earlier one, so each waits for all before it.
+ShardLogs::Change ShardLogs::noted(const ReplicaKey& key, const Change& change) {
+  shard_.tell_writer_soon();
+  if (change.has_value()) {
+    changes_end_ = std::max(changes_end_, *change);
+    if (change->value == 0) return sync();
+    return changes_end_;
+  }
+  if (change.error() == make_error_code(StorageErrc::not_yet)) return change;
+  if (const auto suppressed = error_rate_.admit(shard_.clock().now()))
+    log(LogLevel::kError, "replication", "cannot update a replica; retrying",
+        {{"topic", replica(key).partition().topic().name},
+         {"partition", std::to_string(key.index)},
+         {"cause", change.error().message()},
+         {"suppressed", std::to_string(*suppressed)}});
+  return change;
+}
+
+storage::LogPosition ShardLogs::sync() {
+  if (shard_.store().progress().synced < changes_end_) {
+    shard_.store().request_sync();
+    shard_.tell_writer_soon();
+  }
+  return changes_end_;
+}
+
+void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) {
+  auto read = std::make_unique<Read>();
+  read->id = read_id;
+  read->ranges = std::move(ranges);
+  std::vector<storage::ReadPlan> plans;
+  for (std::size_t index = 0; index < read->ranges.size(); ++index) {
+    const CatchUpRange& range = read->ranges[index];
+    auto plan = shard_.plan_read(replica(range.key).partition(), {range.from, range.end, bytes_max});
+    if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
+    plans.push_back(*std::move(plan));
+    read->planned.push_back(index);
+  }
+  workers_.run([this, bytes_max, to_read = std::move(plans), running = std::move(read)]() mutable {
+    running->results = shard_.read_many(to_read, {.bytes_left = bytes_max});
+    boost::asio::post(shard_.lane().loop(), [this, done = std::move(running)] { finish(*done); });
+  });
+}
+
+void ShardLogs::finish(const Read& read) {
+  std::vector<CatchUpBatches> batches(read.ranges.size());
+  std::deque<storage::GapBatch> clipped;
+  for (std::size_t index = 0; index < read.results.size(); ++index) {
+    const CatchUpRange& range = read.ranges[read.planned[index]];
+    const protocol::Result<storage::ReadBatches>& result = read.results[index];
+    if (result.has_value()) {
+      batches[read.planned[index]] = to_catch_up(*result, range, clipped);
+    } else if (result.error() != make_error_code(StorageErrc::stale_read) &&
+               result.error() != make_error_code(StorageErrc::offset_out_of_range)) {
+      if (const Partition* const partition = shard_.find(range.key.topic, range.key.index))
+        shard_.report_read_error(*partition, range.from, result.error());
+    }
+  }
+  on_read_(read.id, batches);
+}
+
+}  // namespace braid::broker

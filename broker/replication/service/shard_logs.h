@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "broker/logging/log_rate.h"
+#include "broker/partition/hosted_replica.h"
+#include "broker/replication/machine/ports.h"
+#include "broker/runtime/workers.h"
+
+namespace braid::broker {
+
+/// The Replicator's logs, on a Shard. Each partition that it is asked about must have a HostedReplica.
+class ShardLogs final : public ReplicaLogs {
+ public:
+  using ReadHandler = std::function<void(std::uint64_t read_id, std::span<const CatchUpBatches>)>;
+
+  /// The shard and the workers must outlive this object.
+  ShardLogs(Shard& shard, Workers& workers, ReadHandler on_read)
+      : shard_(shard), workers_(workers), on_read_(std::move(on_read)) {}
+
+  HostedReplica& replica(const ReplicaKey& key) const;
+  /// The leader appended up to this position.
+  void appended(storage::LogPosition position) { changes_end_ = position; }
+  /// Of the batches that were appended as a follower.
+  std::uint64_t received_bytes() const { return received_bytes_; }
+
+  ReplicaLogView view(const ReplicaKey& key) const override;
+  Change append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) override;
+  Change advance(const ReplicaKey& key, storage::EpochStart next) override {
+    return noted(key, replica(key).advance(next));
+  }
+  Change truncate(const ReplicaKey& key, storage::EpochStart next) override {
+    return noted(key, replica(key).truncate(next));
+  }
+  Change reset(const ReplicaKey& key, storage::EpochStart next) override {
+    return noted(key, replica(key).reset(next));
+  }
+  Change trim(const ReplicaKey& key, storage::Offset start) override {
+    return noted(key, shard_.trim(replica(key).partition(), start));
+  }
+  protocol::Bytes producer_snapshot(const ReplicaKey& key) override { return replica(key).producer_snapshot(); }
+  Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) override {
+    return noted(key, replica(key).install_producers(snapshot));
+  }
+  storage::LogPosition sync() override;
+  void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) override;
+
+ private:
+  struct Read;
+
+  Change noted(const ReplicaKey& key, const Change& change);
+  void finish(const Read& read);
+
+  Shard& shard_;
+  Workers& workers_;
+  const ReadHandler on_read_;
+  storage::LogPosition changes_end_;
+  std::uint64_t received_bytes_ = 0;
+  LogRate error_rate_;
+};
+
+}  // namespace braid::broker
