@@ -30,15 +30,33 @@ struct Texts {
 const std::vector<std::string> kLogFormats = {"text", "logfmt", "json"};
 const std::vector<std::string> kLogLevels = {"debug", "info", "warning", "error"};
 
-void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
-  serve.set_version_flag("--version", version_text(), "print version and commit, and exit");
-  serve.add_option("CONFIG", texts.positional_config, "configuration file, such as Kafka's server.properties");
-  serve.add_option("-c,--config", texts.config, "configuration file (alternative to CONFIG)");
-  serve.add_option("--override", options.overrides, "set a configuration key; may be repeated")
+void add_config_options(CLI::App& command, ServeOptions& options, Texts& texts) {
+  command.add_option("CONFIG", texts.positional_config, "configuration file, such as Kafka's server.properties");
+  command.add_option("-c,--config", texts.config, "configuration file (alternative to CONFIG)");
+  command.add_option("--override", options.overrides, "set a configuration key; may be repeated")
       ->type_name("KEY=VALUE")
       ->take_all()
       ->expected(1)
       ->allow_extra_args(false);
+}
+
+const CLI::App* add_restore_command(CLI::App& app, ServeOptions& options, Texts& texts) {
+  CLI::App* const restore =
+      app.add_subcommand("restore-metadata", "refill a lost or outdated etcd from a stopped broker's directory");
+  add_config_options(*restore, options, texts);
+  restore->add_option("-o,--format", texts.format, "output format")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->capture_default_str();
+  restore->footer(
+      "Stop all brokers, run this once with the configuration of one of them, and start them again.\n"
+      "The data directory is not modified. See docs/cluster.md.\n\n"
+      "Exit codes: 0 restored, 1 refused or failed, 2 invalid usage or configuration.");
+  return restore;
+}
+
+void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
+  serve.set_version_flag("--version", version_text(), "print version and commit, and exit");
+  add_config_options(serve, options, texts);
   serve.add_flag("--dev", options.dev, "development mode: all data is deleted at shutdown");
   serve.add_flag("--check-config", options.check_config, "validate the configuration and exit (0 if valid, 2 if not)");
   serve.add_flag("--print-config", options.print_config, "print every key with its value and source, and exit");
@@ -81,12 +99,12 @@ bool take_variables(const CLI::App& serve, Texts& texts) {
 /// False when two files were named, or one by nothing.
 bool take_texts(const CLI::App& serve, const Texts& texts, ServeOptions& options) {
   if (!texts.positional_config.empty() && !texts.config.empty()) {
-    std::cerr << "braid serve: the configuration file is named twice: " << texts.positional_config << " and --config "
-              << texts.config << "\n";
+    std::cerr << "braid " << serve.get_name() << ": the configuration file is named twice: " << texts.positional_config
+              << " and --config " << texts.config << "\n";
     return false;
   }
   if (serve.count("--config") + serve.count("CONFIG") > 0 && texts.config.empty() && texts.positional_config.empty()) {
-    std::cerr << "braid serve: the configuration file name is empty; is a shell variable unset?\n";
+    std::cerr << "braid " << serve.get_name() << ": the configuration file name is empty; is a shell variable unset?\n";
     return false;
   }
   options.config_path = texts.config.empty() ? texts.positional_config : texts.config;
@@ -112,6 +130,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const inspect = add_inspect_command(app, inspect_options);
   ConvertOptions convert_options;
   const CLI::App* const convert_command = add_convert_command(app, convert_options);
+  const CLI::App* const restore = add_restore_command(app, options, texts);
   BenchCommand benchmark;
   const CLI::App* const bench_command = add_bench_command(app, benchmark);
   CompareCommand compare;
@@ -136,7 +155,9 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   if (inspect->parsed()) return {.inspect = inspect_options};
   if (bench_command->parsed()) return {.benchmark = benchmark};
   if (compare_command->parsed()) return {.compare = compare};
-  if (!take_variables(*serve, texts) || !take_texts(*serve, texts, options)) return {.exit_code = kExitUsage};
+  options.restore_metadata = restore->parsed();
+  if (!take_variables(*serve, texts) || !take_texts(restore->parsed() ? *restore : *serve, texts, options))
+    return {.exit_code = kExitUsage};
   return {.serve = options};
 }
 

@@ -17,6 +17,7 @@ struct ServeOptions {
   std::string config_path;             // empty: none
   std::vector<std::string> overrides;  // KEY=VALUE
   bool dev = false;                    // for development: forgets everything at its end
+  bool restore_metadata = false;       // `braid restore-metadata`, which takes the same configuration
   bool check_config = false;
   bool print_config = false;
   bool print_json = false;

@@ -19,6 +19,7 @@
 #include "broker/cli/ephemeral_directory.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/output.h"
+#include "broker/cli/restore_metadata.h"
 #include "broker/config/config.h"
 #include "broker/config/config_file.h"
 #include "broker/config/config_text.h"
@@ -169,6 +170,7 @@ int prepare_and_act(const ServeOptions& options) {
   Prepared prepared = prepare(options, dev_directory ? dev_directory->path() : std::string{});
   log_problems(prepared.problems);
   if (!prepared.problems.empty()) return kExitUsage;
+  if (options.restore_metadata) return restore_metadata(prepared.settings, prepared.config, options.print_json);
 
   log_notices(prepared.notices);
   log_notices(prepared.derived_notices);

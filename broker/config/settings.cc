@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/config/authorizer_settings.h"
+#include "broker/config/cluster_settings.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
@@ -117,8 +118,8 @@ void warn_of_cluster_configuration(const Config& config, ConfigNotices& notices)
     const auto voter_id = parse_integer(nodes.front().substr(0, nodes.front().find('@')));
     if (nodes.size() == 1 && is_controller && (!voter_id || *voter_id == config.integer("node.id"))) continue;
     notices.add({true, std::string(key),
-                 "names other nodes, but CLUSTERS ARE NOT SUPPORTED: this broker runs alone, shares no topics or "
-                 "groups with other brokers and replicates nothing"});
+                 "names other nodes, but Braid forms clusters through cluster.etcd.endpoints, which is not set: THIS "
+                 "BROKER RUNS ALONE, shares no topics or groups with other brokers and replicates nothing"});
   }
 }
 
@@ -161,7 +162,8 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   settings.listeners = std::move(plan.listeners);
   derived.problems.append(std::move(plan.problems));
   derived.notices = std::move(plan.notices);
-  warn_of_cluster_configuration(config, derived.notices);
+  if (cluster_settings(config, derived.problems).etcd_endpoints.empty())
+    warn_of_cluster_configuration(config, derived.notices);
   settings.http = http_settings(config, derived);
   const std::int64_t request_bytes = config.integer("queued.max.request.bytes");
   settings.request_bytes_max =

@@ -16,8 +16,8 @@ namespace asio = boost::asio;
 using protocol::Result;
 using storage::LogPosition;
 
-bool is_assigned_here(const TopicImage* topic, std::int32_t index) {
-  return topic != nullptr && !topic->settings->view && index < topic->partition_count;
+bool is_assigned_here(const MetadataImage& image, const TopicImage* topic, std::int32_t index) {
+  return topic != nullptr && image.hosts(*topic, index, image.node_id);
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ asio::awaitable<Result<void>> LocalReplicas::open() {
   const auto image = state_.image();
   for (const auto& topic : image->by_id) {
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (!is_assigned_here(topic.get(), index)) continue;
+      if (!is_assigned_here(*image, topic.get(), index)) continue;
       if (const auto stored = shard_.find_stored(topic->id, storage::QueueId{index})) {
         const std::int32_t epoch = shard_.open(*stored, topic->name, topic->settings).leader_epoch().value;
         if (epoch > 0) epochs_at_startup_.emplace(Key{topic->id, index}, epoch);
@@ -50,6 +50,9 @@ void LocalReplicas::update(const MetadataChange& change) {
     if (after != nullptr) shard_.set_settings(id, after->settings);
     for (auto index = std::min(count_before, count_after); index < std::max(count_before, count_after); ++index)
       enqueue(change.after, {id, index});
+    if (before == nullptr || after == nullptr) continue;
+    for (const std::int32_t index : after->partitions.changed_since(before->partitions))
+      enqueue(change.after, {id, index});
   }
   if (retrying_) return;
   std::set<protocol::Uuid> announced_by_caller;
@@ -59,7 +62,7 @@ void LocalReplicas::update(const MetadataChange& change) {
 }
 
 void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {
-  const bool assigned = is_assigned_here(image.find(key.first), key.second);
+  const bool assigned = is_assigned_here(image, image.find(key.first), key.second);
   const bool exists = shard_.find(key.first, key.second) != nullptr;
   if (assigned && !exists) pending_.push_back(key);
   if (!assigned && exists) pending_.push_front(key);
@@ -93,7 +96,7 @@ Result<LogPosition> LocalReplicas::reconcile(const MetadataImage& image, const K
   const auto& [id, index] = key;
   const TopicImage* const topic = image.find(id);
   Partition* const partition = shard_.find(id, index);
-  if (is_assigned_here(topic, index) == (partition != nullptr)) return end_position_;
+  if (is_assigned_here(image, topic, index) == (partition != nullptr)) return end_position_;
   if (partition != nullptr) return shard_.remove(*partition);
   return shard_.create({.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = {}},
                        topic->settings);

@@ -20,8 +20,6 @@ struct ClusterMembership {
   std::int32_t node_id = 0;
   protocol::Uuid store_id = {};  // chosen when the directory joins, so an emptied directory has a new one
   HistoryPosition position = {};
-  /// The broker epoch that ended in a clean shutdown, or -1.
-  std::int64_t clean_shutdown_epoch = -1;
 };
 
 }  // namespace braid::broker

@@ -46,6 +46,7 @@ class ShardDirectory final : public DataDirectory {
   storage::PartitionStore* partition_store() override { return opened_.partition.get(); }
   storage::LogFootprint footprint() const override { return opened_.footprint(); }
   std::vector<std::string> findings() const override { return report_.findings; }
+  bool lost_synced_data() const override { return report_.lost_synced_data; }
   std::string close() override {
     const auto closed = opened_.close();
     return closed.has_error() ? closed.error().message() : std::string{};

@@ -33,6 +33,8 @@ class DataDirectory {
   virtual storage::LogFootprint footprint() const = 0;
   /// What an operator should know of the opening, one line each.
   virtual std::vector<std::string> findings() const = 0;
+  /// Whether recovery found that fsynced records are gone.
+  virtual bool lost_synced_data() const { return false; }
   /// The clean stop. No other thread is in the store. The text says what went wrong; empty: nothing.
   virtual std::string close() = 0;
 };

@@ -74,7 +74,7 @@ class Addresses(unittest.TestCase):
 
 class Settings(unittest.TestCase):
     def test_a_cluster_configuration_causes_a_warning(self):
-        warning = r"warning .*CLUSTERS ARE NOT SUPPORTED"
+        warning = r"warning .*THIS BROKER RUNS ALONE"
         voters = "1@localhost:1,2@localhost:2,3@localhost:3"
         for setting in (f"voters={voters}", "voters=2@localhost:2", "bootstrap.servers=localhost:1,localhost:2"):
             done = check("controller.quorum." + setting)

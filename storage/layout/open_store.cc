@@ -12,6 +12,9 @@ Result<OpenedStore> open_commit_log(FileSystem& files, const StoreOptions& optio
   TRY(auto store, CommitLogStore::open(files, options.commit_log, options.now));
   const RecoveryReport& found = store->report();
   report.scanned_bytes = found.end.value - found.scanned_from.value;
+  report.lost_synced_data = found.has(RecoveryFinding::Kind::kBadEntry) ||
+                            found.has(RecoveryFinding::Kind::kMissingFile) ||
+                            found.has(RecoveryFinding::Kind::kLostEnd);
   for (const RecoveryFinding& finding : found.findings)
     report.findings.push_back(std::string(name_of(finding.kind)) + ": " + finding.path + " at " +
                               std::to_string(finding.position.value) + ", " + std::to_string(finding.bytes) + " bytes");

@@ -35,6 +35,7 @@ struct OpenReport {
   std::string error;                  // why the store could not be opened
   std::vector<std::string> findings;  // what recovery repaired or discarded
   std::int64_t scanned_bytes = 0;     // beyond the last checkpoint
+  bool lost_synced_data = false;      // a partition may end before what it once fsynced
 };
 
 /// Opens and recovers the store in the root of `files`, or creates it. A store of the other layout is left untouched

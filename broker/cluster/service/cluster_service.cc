@@ -1,0 +1,244 @@
+#include "broker/cluster/service/cluster_service.h"
+
+#include <fmt/format.h>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <utility>
+
+#include "broker/cluster/service/limits.h"
+#include "broker/cluster/service/own_status.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/cluster_records.h"
+#include "broker/runtime/delay.h"
+#include "broker/runtime/random_uuid.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+
+std::string duplicate_node_id(BrokerId id) {
+  return fmt::format(
+      "node.id={} is in use by a running broker with another data directory; give each broker its own node.id", id);
+}
+
+}  // namespace
+
+ClusterService::ClusterService(Shard& shard, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
+                               std::function<void()> superseded)
+    : shard_(shard),
+      metadata_(metadata),
+      settings_(cluster_settings(*metadata.image()->broker)),
+      superseded_(std::move(superseded)),
+      etcd_(std::move(etcd)),
+      history_(*etcd_, settings_),
+      backend_(shard, metadata.applied(), history_, settings_),
+      leases_(*etcd_, settings_),
+      controller_(metadata, backend_, leases_, shard.clock()),
+      work_(shard.lane().loop()),
+      first_registration_(shard.lane().loop()),
+      own_{.id = metadata.image()->node_id, .rack = std::string(metadata.image()->broker->text("broker.rack"))} {
+  metadata_.use_backend(backend_);
+  metadata_.listen([this](const MetadataChange& change) {
+    controller_.metadata_changed(change);
+    work_.fire();
+  });
+}
+
+asio::awaitable<std::string> ClusterService::start_metadata(std::string cluster_id_if_new, bool lost_synced_data) {
+  AppliedMetadata& applied = metadata_.applied();
+  Result<void> loaded = co_await applied.load();
+  if (loaded.has_value() && lost_synced_data && applied.membership()) {
+    log(LogLevel::kWarning, "cluster",
+        "recovery found that fsynced data is missing, so all replicas count as out of sync");
+    ClusterMembership member = *applied.membership();
+    member.store_id = random_uuid();
+    auto copying = applied.copy({}, MetadataExtent::kUpdate, member);
+    loaded = co_await std::move(copying);
+  }
+  if (loaded.has_error()) co_return fmt::format("cannot read or create the metadata log: {}", loaded.error().message());
+  std::string problem = co_await await_free_node_id();
+  if (problem.empty()) problem = co_await backend_.open(cluster_id_if_new);
+  if (problem.empty()) problem = co_await applied.open_replicas();
+  if (problem.empty()) backend_.start();
+  co_return problem;
+}
+
+/// Runs before a new directory records its node.id. The lease of a predecessor that lost its disk expires by itself.
+asio::awaitable<std::string> ClusterService::await_free_node_id() {
+  const protocol::Instant began = shard_.clock().now();
+  const auto& member = metadata_.applied().membership();
+  std::optional<protocol::Instant> expired_by;
+  for (bool first = true;; first = false) {
+    const auto holders = co_await leases_.load();
+    const protocol::Instant now = shard_.clock().now();
+    if (holders.has_error()) {
+      std::string cause = history_.explain(holders.error());
+      if (now - began >= settings_.startup_timeout) co_return cause;
+      if (first)
+        log(LogLevel::kWarning, "cluster", cause.append("; retrying until initial.broker.registration.timeout.ms"));
+    } else if (!holders->contains(own_.id) ||
+               (member && holders->at(own_.id).value == protocol::to_text(member->store_id))) {
+      co_return std::string{};
+    } else if (!expired_by) {
+      log(LogLevel::kInfo, "cluster", "another broker holds the lease for this node.id; waiting for it to expire");
+      expired_by = now + settings_.session_timeout + kLeaseExpirySlack;
+    } else if (now >= *expired_by) {
+      co_return duplicate_node_id(own_.id);
+    }
+    co_await delay(kEtcdRetryInterval);
+  }
+}
+
+asio::awaitable<std::string> ClusterService::register_broker(std::vector<Endpoint> endpoints,
+                                                             BrokerEpoch clean_shutdown_epoch) {
+  own_.store_id = metadata_.applied().membership()->store_id;
+  own_.endpoints = std::move(endpoints);
+  clean_shutdown_epoch_ = clean_shutdown_epoch;
+  leases_.watch([this](std::int64_t /*revision*/) { leases_changed(); });
+  asio::co_spawn(shard_.lane().loop(), run(), asio::detached);
+  asio::co_spawn(shard_.lane().loop(), send_heartbeats(), asio::detached);
+  static_cast<void>(co_await first_registration_.wait(settings_.startup_timeout));
+  if (registered_) co_return std::string{};
+  if (holders_.contains(own_.id) && !holds_lease()) co_return duplicate_node_id(own_.id);
+  if (backend_.error()) co_return history_.explain(backend_.error());
+  co_return fmt::format("not registered within initial.broker.registration.timeout.ms; last error from etcd: {}",
+                        etcd_->last_error());
+}
+
+asio::awaitable<void> ClusterService::run() {
+  while (!left_) {
+    const auto busy = co_await step();
+    if (busy.has_error()) {  // the back end logs an outage
+      holders_outdated_ = true;
+      if (busy.error() != make_error_code(MetadataErrc::lease_lost)) co_await delay(kEtcdRetryInterval);
+    } else if (!*busy) {
+      if (registered_) first_registration_.fire();
+      static_cast<void>(co_await work_.wait(settings_.heartbeat_interval));
+    }
+  }
+}
+
+/// Does the most urgent thing. Returns false if there was nothing to do.
+asio::awaitable<Result<bool>> ClusterService::step() {
+  const BrokerStatus recorded = metadata_.image()->cluster->status(own_.id);
+  Result<void> done = protocol::ok();
+  if (registered_ && recorded.epoch > own_.status.epoch) {
+    left_ = true;
+    superseded_();
+  } else if (std::exchange(holders_outdated_, false)) {
+    auto holders = co_await leases_.load();
+    if (holders.has_error()) co_return holders.error();
+    holders_ = std::move(*holders);
+  } else if (!holders_.contains(own_.id)) {
+    done = co_await claim_lease();
+  } else if (!holds_lease()) {
+    // Only a starting process replaces a key, and only that of its predecessor on the same store.
+    if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return false;
+    done = co_await leases_.remove(holders_.at(own_.id));
+    holders_outdated_ = true;
+  } else if (!registered_ || !recorded.alive || recorded.stopping != own_.status.stopping) {
+    done = co_await commit_registration();
+  } else if (oldest_lease_holder(holders_) == own_.id) {
+    const auto busy = co_await controller_.step(holders_);
+    co_return busy;
+  } else {
+    co_return false;
+  }
+  if (done.has_error()) co_return done.error();
+  co_return true;
+}
+
+asio::awaitable<Result<void>> ClusterService::claim_lease() {
+  Result<void> done = co_await metadata_.catch_up();  // never write to an etcd that has another history
+  if (done.has_error() || left_) co_return done;
+  done = co_await leases_.claim(own_.id, own_.store_id);
+  holders_outdated_ = true;
+  if (done.has_value() && registered_) {
+    log(LogLevel::kWarning, "cluster", "this broker lost its lease in etcd and registers again");
+    controller_.suspend_fencing(settings_.session_timeout);
+  }
+  co_return done;
+}
+
+asio::awaitable<Result<void>> ClusterService::commit_registration() {
+  std::vector<EtcdCondition> conditions;
+  conditions.push_back(leases_.unchanged(holders_, own_.id));
+  auto committing = backend_.commit_if(std::move(conditions), [this] {
+    const auto cluster = metadata_.state().image()->cluster;
+    if (!registered_) own_.status = status_of_new_process(*cluster, own_, clean_shutdown_epoch_);
+    MetadataDecision records;
+    if (cluster->status(own_.id).epoch <= own_.status.epoch) records.push_back(record_of_broker(own_));
+    return records;
+  });
+  const auto committed = co_await std::move(committing);
+  if (committed.has_value()) registered_ = true;
+  co_return committed;
+}
+
+asio::awaitable<void> ClusterService::send_heartbeats() {
+  while (!left_) {
+    co_await delay(settings_.heartbeat_interval);
+    // A broker that cannot apply metadata lets its lease expire, so that the others take over.
+    if (backend_.error() && backend_.error() != make_error_code(MetadataErrc::unavailable)) continue;
+    const auto renewed = co_await leases_.renew();
+    if (renewed.has_error() || !*renewed) leases_changed();
+  }
+}
+
+bool ClusterService::holds_lease() const { return holders_.contains(own_.id) && leases_.is_own(holders_.at(own_.id)); }
+
+void ClusterService::leases_changed() {
+  holders_outdated_ = true;
+  work_.fire();
+}
+
+void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
+  const BrokerStatus status = metadata_.image()->cluster->status(broker);
+  if (backend_.error() || status.epoch != peer_epoch || status.stopping || !holders_.contains(broker)) return;
+  log(LogLevel::kWarning, "cluster", "a broker refuses connections; ending its lease",
+      {{"broker", std::to_string(broker)}});
+  asio::co_spawn(shard_.lane().loop(), leases_.remove(holders_.at(broker)), asio::detached);  // or else it expires
+}
+
+std::vector<std::string_view> ClusterService::unready_reasons() {
+  std::vector<std::string_view> reasons;
+  const auto image = metadata_.image();
+  if (backend_.error() == make_error_code(MetadataErrc::unavailable)) {
+    reasons.emplace_back("etcd is unavailable");
+  } else if (backend_.error() == make_error_code(MetadataErrc::diverged)) {
+    reasons.emplace_back("etcd lacks metadata that this broker has applied");
+  } else if (backend_.error()) {
+    reasons.emplace_back("metadata cannot be applied");
+  }
+  if (!holds_lease() || !image->cluster->status(own_.id).alive) reasons.emplace_back("the broker is fenced");
+  caught_up_ = caught_up_ || !has_lagging_replica(*image);
+  if (!caught_up_) reasons.emplace_back("replicas are catching up");
+  return reasons;
+}
+
+asio::awaitable<void> ClusterService::hand_over(std::chrono::milliseconds timeout) {
+  const protocol::Instant deadline = shard_.clock().now() + timeout;
+  log(LogLevel::kInfo, "cluster", "handing over partitions");
+  own_.status.stopping = true;
+  work_.fire();
+  while (!has_handed_over(*metadata_.image())) {
+    if (backend_.error() || shard_.clock().now() >= deadline) {
+      const std::string cause = backend_.error() ? history_.explain(backend_.error()) : "stop.drain.max.ms has passed";
+      log(LogLevel::kWarning, "cluster", "stopping before all partitions were handed over", {{"cause", cause}});
+      co_return;
+    }
+    co_await delay(kHandOverCheckInterval);
+  }
+}
+
+asio::awaitable<void> ClusterService::leave() {
+  left_ = true;
+  if (backend_.error() || !holds_lease()) co_return;
+  const auto removed = co_await leases_.remove(holders_.at(own_.id));
+  if (removed.has_error())
+    log(LogLevel::kWarning, "cluster", "the lease is left to expire", {{"cause", history_.explain(removed.error())}});
+}
+
+}  // namespace braid::broker

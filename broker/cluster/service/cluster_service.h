@@ -1,0 +1,76 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/cluster/service/controller_role.h"
+
+namespace braid::broker {
+
+/// This broker's membership in a cluster. It keeps the broker registered, and acts as the controller when its turn
+/// comes. Leases only detect failures: safety rests on the epochs in the metadata. Runs on the lane, and must stay
+/// alive while the lane runs.
+class ClusterService {
+ public:
+  /// Becomes the back end of `metadata`. The references must outlive this object. `superseded` is called when another
+  /// process has registered with this node.id, and this one must exit.
+  ClusterService(Shard& shard, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
+                 std::function<void()> superseded);
+
+  // Startup, in this order. Each returns why the broker cannot start, or nothing.
+
+  /// Takes the place of MetadataLog::start(). A store that has lost fsynced data joins as a new one.
+  boost::asio::awaitable<std::string> start_metadata(std::string cluster_id_if_new, bool lost_synced_data);
+  boost::asio::awaitable<std::string> register_broker(std::vector<Endpoint> endpoints,
+                                                      BrokerEpoch clean_shutdown_epoch);
+
+  /// 0 until this process is registered.
+  BrokerEpoch epoch() const { return registered_ ? own_.status.epoch : 0; }
+  /// Ends the lease of a process that is known to be gone, so that failover need not wait for its expiry.
+  void peer_down(BrokerId broker, BrokerEpoch peer_epoch);
+  std::vector<std::string_view> unready_reasons();
+
+  // Shutdown, in this order.
+
+  /// Waits until other brokers lead what this one led, or until the timeout or an error from etcd.
+  boost::asio::awaitable<void> hand_over(std::chrono::milliseconds timeout);
+  /// Gives up the lease.
+  boost::asio::awaitable<void> leave();
+
+ private:
+  boost::asio::awaitable<std::string> await_free_node_id();
+  boost::asio::awaitable<void> run();
+  boost::asio::awaitable<protocol::Result<bool>> step();
+  boost::asio::awaitable<protocol::Result<void>> claim_lease();
+  boost::asio::awaitable<protocol::Result<void>> commit_registration();
+  boost::asio::awaitable<void> send_heartbeats();
+  bool holds_lease() const;
+  void leases_changed();
+
+  Shard& shard_;
+  MetadataLog& metadata_;
+  const ClusterSettings settings_;
+  const std::function<void()> superseded_;
+  const std::unique_ptr<EtcdClient> etcd_;
+  EtcdHistory history_;
+  EtcdBackend backend_;
+  BrokerLeases leases_;
+  ControllerRole controller_;
+  Trigger work_;
+  Trigger first_registration_;
+
+  BrokerRegistration own_;  // what the metadata should say
+  BrokerEpoch clean_shutdown_epoch_ = 0;
+  LeaseHolders holders_;  // only step() changes it
+  bool holders_outdated_ = true;
+  bool registered_ = false;
+  bool caught_up_ = false;  // all replicas have been in sync since startup
+  bool left_ = false;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,105 @@
+#include "broker/cluster/service/controller_role.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/cluster/service/limits.h"
+#include "broker/metadata/cluster_decisions.h"
+#include "broker/metadata/cluster_records.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using protocol::Result;
+
+MetadataDecision take_office_and_fence(const MetadataImage& image, const BrokerIds& absent) {
+  MetadataDecision records;
+  if (image.cluster->controller != image.node_id)
+    records.push_back(record_of_controller(*image.cluster, image.node_id));
+  for (const BrokerId id : absent) {
+    if (!image.cluster->status(id).alive) continue;
+    BrokerRegistration fenced = *image.cluster->find(id);
+    fenced.status.alive = false;
+    records.push_back(record_of_broker(fenced));
+  }
+  return records;
+}
+
+bool concerns_controller(const TopicChange& topic) {
+  if (topic.after == nullptr) return false;
+  return is_internal_topic(topic.after->name) ||
+         (topic.before != nullptr && topic.before->settings != topic.after->settings);
+}
+
+}  // namespace
+
+ControllerRole::ControllerRole(MetadataLog& metadata, EtcdBackend& backend, const BrokerLeases& leases,
+                               const protocol::Clock& clock)
+    : metadata_(metadata), backend_(backend), leases_(leases), clock_(clock), balance_at_(next_balance_time()) {}
+
+void ControllerRole::metadata_changed(const MetadataChange& change) {
+  if (change.before.cluster != change.after.cluster || change.before.broker != change.after.broker ||
+      std::ranges::any_of(change.topics, concerns_controller))
+    needs_reconciling_ = true;
+  if (change.before.cluster->controller != change.after.cluster->controller) balance_at_ = next_balance_time();
+}
+
+asio::awaitable<Result<bool>> ControllerRole::step(const LeaseHolders& holders) {
+  const BrokerIds absent = brokers_to_fence(holders);
+  const bool in_office = metadata_.image()->cluster->controller == metadata_.image()->node_id;
+  Result<bool> changed = false;
+  if (!absent.empty() || !in_office) {
+    const Decision fence = [&](const MetadataImage& image) { return take_office_and_fence(image, absent); };
+    changed = co_await commit(holders, absent, fence);
+  } else if (std::exchange(needs_reconciling_, false)) {
+    const Decision reconcile = reconcile_cluster;
+    changed = co_await commit(holders, absent, reconcile);
+    if (changed.has_error() || *changed) needs_reconciling_ = true;
+  } else if (clock_.now() >= balance_at_) {
+    const Decision balance = balance_leaders;
+    changed = co_await commit(holders, absent, balance);
+    if (changed.has_value() && !*changed) balance_at_ = next_balance_time();
+  } else {
+    co_return false;
+  }
+  if (changed.has_error()) co_return changed.error();
+  co_return true;
+}
+
+BrokerIds ControllerRole::brokers_to_fence(const LeaseHolders& holders) const {
+  BrokerIds absent;
+  if (clock_.now() < fence_from_) return absent;
+  const auto image = metadata_.image();
+  for (const auto& [id, broker] : image->cluster->brokers) {
+    if (broker.status.alive && !holders.contains(id) && absent.size() < kBrokersFencedAtOnceMax) absent.push_back(id);
+  }
+  return absent;
+}
+
+/// Commits only while this broker has its lease and the absent ones have none. Returns whether anything changed.
+asio::awaitable<Result<bool>> ControllerRole::commit(const LeaseHolders& holders, const BrokerIds& absent,
+                                                     const Decision& decision) {
+  std::vector<EtcdCondition> conditions;
+  conditions.push_back(leases_.unchanged(holders, metadata_.image()->node_id));
+  for (const BrokerId id : absent) conditions.push_back(leases_.unchanged(holders, id));
+  bool changed = false;
+  auto committing = backend_.commit_if(std::move(conditions), [&] {
+    MetadataDecision records = decision(*metadata_.state().image());
+    changed = !records.empty();
+    return records;
+  });
+  const auto committed = co_await std::move(committing);
+  if (committed.has_error()) co_return committed.error();
+  co_return changed;
+}
+
+protocol::Instant ControllerRole::next_balance_time() const {
+  const auto config = metadata_.image()->broker;
+  if (!config->boolean("auto.leader.rebalance.enable")) return protocol::Instant::max();
+  const std::chrono::seconds interval(config->integer("leader.imbalance.check.interval.seconds"));
+  return clock_.now() + std::min<std::chrono::seconds>(interval, std::chrono::years(100));
+}
+
+}  // namespace braid::broker

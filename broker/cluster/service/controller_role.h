@@ -1,0 +1,44 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "broker/cluster/service/broker_leases.h"
+#include "broker/metadata/metadata_log.h"
+#include "broker/metadata/shared/etcd_backend.h"
+
+namespace braid::broker {
+
+/// What a broker does while it is the controller: it fences brokers without a lease, moves leadership and balances it.
+/// All its commits are conditional on its own lease. Runs on the lane.
+class ControllerRole {
+ public:
+  /// The references must outlive this object.
+  ControllerRole(MetadataLog& metadata, EtcdBackend& backend, const BrokerLeases& leases, const protocol::Clock& clock);
+
+  /// Notes whether partitions need another look.
+  void metadata_changed(const MetadataChange& change);
+  /// Fences nobody for this long. When etcd expires all leases at once, the others need time to register again too.
+  void suspend_fencing(std::chrono::seconds duration) { fence_from_ = clock_.now() + duration; }
+
+  /// Commits the most urgent decision. Returns false if there was nothing to do. `holders` must outlive the call.
+  boost::asio::awaitable<protocol::Result<bool>> step(const LeaseHolders& holders);
+
+ private:
+  using Decision = std::function<MetadataDecision(const MetadataImage&)>;
+
+  BrokerIds brokers_to_fence(const LeaseHolders& holders) const;
+  boost::asio::awaitable<protocol::Result<bool>> commit(const LeaseHolders& holders, const BrokerIds& absent,
+                                                        const Decision& decision);
+  protocol::Instant next_balance_time() const;
+
+  MetadataLog& metadata_;
+  EtcdBackend& backend_;
+  const BrokerLeases& leases_;
+  const protocol::Clock& clock_;
+  bool needs_reconciling_ = true;
+  protocol::Instant fence_from_;
+  protocol::Instant balance_at_;
+};
+
+}  // namespace braid::broker

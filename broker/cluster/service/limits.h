@@ -1,0 +1,15 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+namespace braid::broker {
+
+/// etcd grants leases of at least 2 s by default, and looks for expired ones twice a second.
+inline constexpr std::chrono::seconds kLeaseExpirySlack{3};
+/// Each fenced broker adds a condition to the transaction, and etcd allows 128.
+inline constexpr std::size_t kBrokersFencedAtOnceMax = 64;
+/// How often a stopping broker checks whether it has handed over all partitions.
+inline constexpr std::chrono::milliseconds kHandOverCheckInterval{20};
+
+}  // namespace braid::broker

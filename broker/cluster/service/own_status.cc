@@ -1,0 +1,49 @@
+#include "broker/cluster/service/own_status.h"
+
+#include <functional>
+
+#include "broker/cluster/controller/leadership.h"
+
+namespace braid::broker {
+namespace {
+
+bool any_local_replica(const MetadataImage& image, const std::function<bool(const PartitionState&)>& matches) {
+  for (const auto& topic : image.by_id) {
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      const PartitionState* const state = topic->partitions.find(index);
+      if (state != nullptr && has_broker(state->replicas, image.node_id) && matches(*state)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+BrokerStatus status_of_new_process(const ClusterImage& cluster, const BrokerRegistration& own,
+                                   BrokerEpoch clean_shutdown_epoch) {
+  const BrokerEpoch epoch = cluster.last_broker_epoch + 1;
+  BrokerStatus status{.epoch = epoch, .crash_epoch = epoch, .store_epoch = epoch, .alive = true};
+  const BrokerRegistration* const previous = cluster.find(own.id);
+  if (previous == nullptr || previous->store_id != own.store_id) return status;
+  status.store_epoch = previous->status.store_epoch;
+  // The registration with which a single broker starts a cluster has no endpoints, so it acknowledged nothing.
+  if (previous->status.epoch == clean_shutdown_epoch || previous->endpoints.empty())
+    status.crash_epoch = previous->status.crash_epoch;
+  return status;
+}
+
+bool has_handed_over(const MetadataImage& image) {
+  const auto waits = [&](const PartitionState& state) { return delays_shutdown(state, image.node_id, *image.cluster); };
+  return image.cluster->status(image.node_id).stopping && !any_local_replica(image, waits);
+}
+
+bool has_lagging_replica(const MetadataImage& image) {
+  const BrokerId self = image.node_id;
+  const BrokerEpoch epoch = image.cluster->status(self).epoch;
+  return any_local_replica(image, [&](const PartitionState& state) {
+    if (state.phase == PartitionPhase::kElecting || has_broker(state.adding, self)) return false;
+    return !has_broker(state.isr, self) || state.broker_epoch < epoch;
+  });
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,19 @@
+#pragma once
+
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/metadata/image.h"
+
+namespace braid::broker {
+
+// What the metadata says, or should say, about this broker. These are pure functions.
+
+/// The status with which a new process registers. It records whether the broker may have lost writes or its store.
+BrokerStatus status_of_new_process(const ClusterImage& cluster, const BrokerRegistration& own,
+                                   BrokerEpoch clean_shutdown_epoch);
+
+/// Whether this broker is marked as stopping, and no partition waits for it any more.
+bool has_handed_over(const MetadataImage& image);
+/// Whether this broker is outside the ISR of a partition that has a writable leader. New replicas do not count.
+bool has_lagging_replica(const MetadataImage& image);
+
+}  // namespace braid::broker
