@@ -9,6 +9,7 @@
 
 #include "broker/api/cluster/features.h"
 #include "broker/broker_wiring.h"
+#include "broker/cluster/service/cluster_service.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/limits.h"
@@ -64,6 +65,18 @@ Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config
 
 Broker::Wiring::~Wiring() = default;
 
+/// Runs the first loop until the step returns its problem. Returns none if the broker is stopped first.
+std::string Broker::Wiring::run_startup_step(asio::awaitable<std::string> step) {
+  const auto problem = std::make_shared<std::optional<std::string>>();
+  asio::co_spawn(
+      loops.front()->context(), std::move(step),
+      [problem](const std::exception_ptr& /*none is thrown*/, std::string text) { *problem = std::move(text); });
+  while (!*problem && !stopping) {
+    if (loops.front()->context().run_one() == 0) return "the broker was forced to shut down";
+  }
+  return problem->value_or("");
+}
+
 /// On the thread that will run the first loop: it acts as the lane until the broker serves.
 std::string Broker::Wiring::open_storage() {
   log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dir}});
@@ -86,16 +99,11 @@ std::string Broker::Wiring::open_storage() {
   parts->shard.start();
 
   const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
-  std::optional<std::string> problem;
-  asio::co_spawn(loops.front()->context(), parts->metadata.start(new_id),
-                 [&](const std::exception_ptr&, std::string text) { problem = std::move(text); });
-  while (!problem && !stopping) loops.front()->context().run_one();
-  if (!problem) return {};  // asked to stop
+  if (std::string problem = start_metadata(new_id); !problem.empty() || stopping) return problem;
   facts.cluster_id = parts->metadata.state().cluster_id();
-  if (problem->empty() && !settings.cluster_id.empty() && settings.cluster_id != facts.cluster_id)
+  if (!settings.cluster_id.empty() && settings.cluster_id != facts.cluster_id)
     return "cluster.id=" + excerpt(settings.cluster_id) + ", but the data directory belongs to cluster " +
            excerpt(facts.cluster_id);
-  if (!problem->empty()) return *problem;
   take_altered(*parts->metadata.image()->broker);
   while (limits_applied < limits_requested && !stopping) loops.front()->context().run_one();
   parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
@@ -183,7 +191,8 @@ std::string Broker::open() {
   if (std::string problem = wiring_->open_authentication(); !problem.empty() || wiring_->stopping) return problem;
   wiring_->open_sets();
   if (std::string problem = wiring_->open_listeners(); !problem.empty()) return problem;
-  return wiring_->open_http();
+  if (std::string problem = wiring_->open_http(); !problem.empty() || wiring_->cluster == nullptr) return problem;
+  return wiring_->join_cluster();
 }
 
 int Broker::run() {

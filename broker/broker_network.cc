@@ -6,6 +6,7 @@
 
 #include "broker/api/api_table.h"
 #include "broker/broker_wiring.h"
+#include "broker/cluster/service/cluster_service.h"
 #include "broker/http/metrics_snapshot.h"
 #include "broker/http/store_figures.h"
 #include "broker/limits.h"
@@ -71,6 +72,7 @@ std::string Broker::Wiring::open_http() {
 
 std::vector<std::string_view> Broker::Wiring::unready_reasons() const {
   std::vector<std::string_view> reasons;
+  if (cluster != nullptr) reasons = cluster->unready_reasons();
   if (parts->shard.failed()) reasons.emplace_back("the storage has failed");
   if (stopping) reasons.emplace_back("the broker is stopping");
   return reasons;

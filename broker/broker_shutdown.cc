@@ -12,15 +12,15 @@ namespace asio = boost::asio;
 
 void Broker::Wiring::asked_to_stop(int times) {
   if (times == 1) {
-    drain();
+    stopping = true;
+    report_service_state(ServiceState::kStopping);
+    hand_over_and_drain();
   } else {
     give_up("forced shutdown after a second signal; abandoning requests in flight");
   }
 }
 
 void Broker::Wiring::drain() {
-  stopping = true;
-  report_service_state(ServiceState::kStopping);
   parts->fetch_sessions.end_waiting();
   parts->groups.end_waiting();
   for (const auto& listener : listeners) listener->close();
@@ -54,7 +54,7 @@ void Broker::Wiring::loop_answered() {
 void Broker::Wiring::set_drained() {
   if (sets_to_drain == 0) return;
   --sets_to_drain;
-  if (sets_to_drain == 0) finish();
+  if (sets_to_drain == 0) leave_and_finish();
 }
 
 void Broker::Wiring::give_up(const char* why) {
@@ -87,6 +87,7 @@ void Broker::Wiring::close_storage() {
     return;
   }
   parts->indexer.close();
+  mark_clean_shutdown();
 }
 
 void Broker::Wiring::finish() {

@@ -23,8 +23,10 @@
 
 namespace braid::broker {
 
-/// The parts of a running broker. broker.cc has the startup, broker_network.cc the listeners and status pages, and
-/// broker_shutdown.cc the shutdown.
+class ClusterService;
+
+/// The parts of a running broker. broker.cc has the startup, broker_network.cc the listeners and status pages,
+/// broker_cluster.cc joining and leaving a cluster, and broker_shutdown.cc the shutdown.
 ///
 /// Members are in the order of construction: whatever runs on a loop is destroyed before it.
 struct Broker::Wiring final : StatusSource {
@@ -32,7 +34,9 @@ struct Broker::Wiring final : StatusSource {
          const protocol::Clock& given_clock);
   ~Wiring() override;
 
+  std::string run_startup_step(boost::asio::awaitable<std::string> step);
   std::string open_storage();
+  std::string start_metadata(const std::string& cluster_id_if_new);
   std::string open_relocated();
   void take_altered(const Config& altered);
   std::string open_authentication();
@@ -40,6 +44,7 @@ struct Broker::Wiring final : StatusSource {
   void open_sets();
   std::string open_listeners();
   std::string open_http();
+  std::string join_cluster();
   void log_banner() const;
   int run();
 
@@ -53,14 +58,17 @@ struct Broker::Wiring final : StatusSource {
   ConnectionSet& set_of(const boost::asio::io_context& loop);
   void connection_closed(const Peer& peer);
   void asked_to_stop(int times);
+  void hand_over_and_drain();
   void drain();
   void set_drained();
   void give_up_what_is_left();
   void loop_answered();
   void give_up(const char* why);
   void storage_failed();
+  void leave_and_finish();
   void finish();
   void close_storage();
+  void mark_clean_shutdown() const;
 
   const BrokerSettings settings;
   const Config& config;
@@ -75,6 +83,7 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
   std::unique_ptr<NodeParts> parts;
   std::unique_ptr<LogCleaner> cleaner;               // likewise
+  std::unique_ptr<ClusterService> cluster;           // null on a single broker
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
   std::unique_ptr<Workers> handshake_workers;        // null without TLS
   Admission admission;

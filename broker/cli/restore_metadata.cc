@@ -13,6 +13,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"
+#include "broker/transport/tls_context.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/inspect/json_row.h"
 #include "storage/layout/overlay_file_system.h"
@@ -41,12 +42,17 @@ std::string restore_summary(const HistoryHead& head, const MetadataImage& image,
 }
 
 int publish_restored(const MetadataState& copy, HistoryPosition position, const Config& config, bool json) {
-  boost::asio::io_context loop;
-  const auto etcd = EtcdClient::create(loop, config);
-  if (etcd.has_error()) return restore_failed(etcd.error().text, kExitUsage);
   const ClusterSettings settings = cluster_settings(config);
+  std::shared_ptr<const TlsContext> tls;
+  if (settings.etcd_uses_tls()) {
+    const auto loaded = load_client_tls(config, "cluster.etcd.");
+    if (loaded.has_error()) return restore_failed(loaded.error().text, kExitUsage);
+    tls = *loaded;
+  }
+  boost::asio::io_context loop;
+  EtcdClient etcd(loop, settings.etcd_endpoints, tls);
   std::variant<HistoryHead, std::string> outcome;
-  boost::asio::co_spawn(loop, restore_history(**etcd, settings, copy, position),
+  boost::asio::co_spawn(loop, restore_history(etcd, settings, copy, position),
                         [&](const std::exception_ptr& /*none is thrown*/, const auto& result) { outcome = result; });
   loop.run();
   if (const auto* problem = std::get_if<std::string>(&outcome)) return restore_failed(*problem);

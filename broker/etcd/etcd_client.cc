@@ -9,7 +9,6 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/delay.h"
 #include "broker/transport/dial.h"
-#include "broker/transport/tls_context.h"
 
 namespace braid::broker {
 namespace {
@@ -22,16 +21,7 @@ constexpr std::string_view kNotEtcd = "the response is not one of etcd's v3 API"
 
 }  // namespace
 
-OrProblem<std::unique_ptr<EtcdClient>> EtcdClient::create(asio::io_context& loop, const Config& config) {
-  const ClusterSettings settings = cluster_settings(config);
-  std::shared_ptr<TlsContext> tls;
-  if (settings.etcd_uses_tls()) {
-    TRY(tls, load_client_tls(config, "cluster.etcd."));
-  }
-  return std::make_unique<EtcdClient>(loop, settings.etcd_endpoints, std::move(tls));
-}
-
-EtcdClient::EtcdClient(asio::io_context& loop, std::vector<Endpoint> endpoints, std::shared_ptr<TlsContext> tls)
+EtcdClient::EtcdClient(asio::io_context& loop, std::vector<Endpoint> endpoints, std::shared_ptr<const TlsContext> tls)
     : loop_(loop), endpoints_(std::move(endpoints)), tls_(std::move(tls)) {}
 
 asio::awaitable<Result<EtcdResponse>> EtcdClient::transact(const EtcdTransaction& transaction) {
@@ -59,14 +49,13 @@ asio::awaitable<Result<std::int64_t>> EtcdClient::grant_lease(std::chrono::secon
   co_return lease;
 }
 
-asio::awaitable<Result<bool>> EtcdClient::renew_lease(std::int64_t lease, Stream::Timeout timeout) {
+asio::awaitable<Result<std::int64_t>> EtcdClient::renew_lease(std::int64_t lease, Stream::Timeout timeout) {
   const Request request{"/v3/lease/keepalive", encode_etcd_number("ID", lease), timeout};
   const auto body = co_await call(request);
   if (body.has_error()) co_return body.error();
   const auto seconds = decode_etcd_number(*body, "TTL");
-  if (seconds.has_value()) co_return (*seconds > 0);
-  fail_over(current_, decode_etcd_error(*body));
-  co_return seconds.error();
+  if (seconds.has_error()) fail_over(current_, decode_etcd_error(*body));
+  co_return seconds;
 }
 
 asio::awaitable<Result<std::string>> EtcdClient::call(const Request& request) {

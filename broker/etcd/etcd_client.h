@@ -13,7 +13,6 @@
 #include "broker/etcd/etcd_store.h"
 #include "broker/etcd/gateway_connection.h"
 #include "broker/etcd/limits.h"
-#include "broker/transport/problem.h"
 
 namespace braid::broker {
 
@@ -21,9 +20,8 @@ namespace braid::broker {
 /// tried them all. It must stay alive while its loop runs.
 class EtcdClient final : public EtcdStore {
  public:
-  /// Reads the `cluster.etcd.*` keys of a validated configuration, and the TLS files that they name.
-  static OrProblem<std::unique_ptr<EtcdClient>> create(boost::asio::io_context& loop, const Config& config);
-  EtcdClient(boost::asio::io_context& loop, std::vector<Endpoint> endpoints, std::shared_ptr<TlsContext> tls);
+  /// `tls` is null for http:// endpoints.
+  EtcdClient(boost::asio::io_context& loop, std::vector<Endpoint> endpoints, std::shared_ptr<const TlsContext> tls);
 
   boost::asio::awaitable<protocol::Result<EtcdResponse>> transact(const EtcdTransaction& transaction) override;
   void watch(EtcdRange range, Changed changed) override;
@@ -32,11 +30,8 @@ class EtcdClient final : public EtcdStore {
 
   /// Returns the id of a new lease.
   boost::asio::awaitable<protocol::Result<std::int64_t>> grant_lease(std::chrono::seconds duration);
-  /// Returns false if the lease has expired. The timeout applies to each endpoint.
-  boost::asio::awaitable<protocol::Result<bool>> renew_lease(std::int64_t lease, Stream::Timeout timeout);
-
-  /// Null without TLS.
-  const std::shared_ptr<TlsContext>& tls_context() const { return tls_; }
+  /// Returns the seconds that the lease has left, or 0 if it has expired. The timeout applies to each endpoint.
+  boost::asio::awaitable<protocol::Result<std::int64_t>> renew_lease(std::int64_t lease, Stream::Timeout timeout);
 
  private:
   using ConnectionPointer = std::unique_ptr<GatewayConnection>;
@@ -66,7 +61,7 @@ class EtcdClient final : public EtcdStore {
 
   boost::asio::io_context& loop_;
   const std::vector<Endpoint> endpoints_;
-  const std::shared_ptr<TlsContext> tls_;
+  const std::shared_ptr<const TlsContext> tls_;
   std::size_t current_ = 0;
   std::vector<ConnectionPointer> idle_;  // to the current endpoint
   std::list<Watch> watches_;

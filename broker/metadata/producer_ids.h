@@ -18,6 +18,8 @@ class ProducerIds {
 
   /// Fails like MetadataLog::commit().
   boost::asio::awaitable<protocol::Result<protocol::ProducerId>> next();
+  /// Commits a new block of ids, and uses it if none are left.
+  boost::asio::awaitable<protocol::Result<void>> reserve_block();
 
  private:
   MetadataLog& metadata_;

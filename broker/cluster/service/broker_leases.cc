@@ -55,13 +55,14 @@ BrokerLeases::Task<void> BrokerLeases::claim(BrokerId broker, protocol::Uuid sto
   co_return executed;
 }
 
-BrokerLeases::Task<bool> BrokerLeases::renew() {
-  if (lease_ == 0) co_return false;
+BrokerLeases::Task<void> BrokerLeases::renew() {
+  if (lease_ == 0) co_return make_error_code(MetadataErrc::lease_lost);
   // The timeout leaves time to try another endpoint before the lease expires.
   const auto renewed =
       co_await etcd_.renew_lease(lease_, std::min(std::chrono::milliseconds(duration_) / 3, kEtcdRequestTimeout));
   if (renewed.has_error()) co_return make_error_code(MetadataErrc::unavailable);
-  co_return renewed;
+  if (*renewed <= 0) co_return make_error_code(MetadataErrc::lease_lost);
+  co_return protocol::ok();
 }
 
 BrokerLeases::Task<void> BrokerLeases::remove(EtcdEntry key) {

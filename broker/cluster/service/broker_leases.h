@@ -36,8 +36,8 @@ class BrokerLeases {
   bool is_own(const EtcdEntry& key) const { return lease_ != 0 && key.lease == lease_; }
   /// Takes a new lease and creates the broker's key, unless it exists.
   Task<void> claim(BrokerId broker, protocol::Uuid store_id);
-  /// Returns false if there is no lease, or it has expired.
-  Task<bool> renew();
+  /// Also fails with lease_lost if there is no lease, or it has expired.
+  Task<void> renew();
   /// Deletes a key, unless it has been created again since it was read.
   Task<void> remove(EtcdEntry key);
 

@@ -109,19 +109,19 @@ asio::awaitable<std::string> ClusterService::register_broker(std::vector<Endpoin
 
 asio::awaitable<void> ClusterService::run() {
   while (!left_) {
-    const auto busy = co_await step();
-    if (busy.has_error()) {  // the back end logs an outage
+    const auto stepped = co_await step();
+    if (stepped.has_error()) {  // the back end logs an outage
       holders_outdated_ = true;
-      if (busy.error() != make_error_code(MetadataErrc::lease_lost)) co_await delay(kEtcdRetryInterval);
-    } else if (!*busy) {
+      if (stepped.error() != make_error_code(MetadataErrc::lease_lost)) co_await delay(kEtcdRetryInterval);
+    } else if (*stepped == ClusterStep::kIdle) {
       if (registered_) first_registration_.fire();
       static_cast<void>(co_await work_.wait(settings_.heartbeat_interval));
     }
   }
 }
 
-/// Does the most urgent thing. Returns false if there was nothing to do.
-asio::awaitable<Result<bool>> ClusterService::step() {
+/// Does the most urgent thing.
+asio::awaitable<Result<ClusterStep>> ClusterService::step() {
   const BrokerStatus recorded = metadata_.image()->cluster->status(own_.id);
   Result<void> done = protocol::ok();
   if (registered_ && recorded.epoch > own_.status.epoch) {
@@ -135,19 +135,19 @@ asio::awaitable<Result<bool>> ClusterService::step() {
     done = co_await claim_lease();
   } else if (!holds_lease()) {
     // Only a starting process replaces a key, and only that of its predecessor on the same store.
-    if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return false;
+    if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return ClusterStep::kIdle;
     done = co_await leases_.remove(holders_.at(own_.id));
     holders_outdated_ = true;
   } else if (!registered_ || !recorded.alive || recorded.stopping != own_.status.stopping) {
     done = co_await commit_registration();
   } else if (oldest_lease_holder(holders_) == own_.id) {
-    const auto busy = co_await controller_.step(holders_);
-    co_return busy;
+    const auto stepped = co_await controller_.step(holders_);
+    co_return stepped;
   } else {
-    co_return false;
+    co_return ClusterStep::kIdle;
   }
   if (done.has_error()) co_return done.error();
-  co_return true;
+  co_return ClusterStep::kWorked;
 }
 
 asio::awaitable<Result<void>> ClusterService::claim_lease() {
@@ -183,7 +183,7 @@ asio::awaitable<void> ClusterService::send_heartbeats() {
     // A broker that cannot apply metadata lets its lease expire, so that the others take over.
     if (backend_.error() && backend_.error() != make_error_code(MetadataErrc::unavailable)) continue;
     const auto renewed = co_await leases_.renew();
-    if (renewed.has_error() || !*renewed) leases_changed();
+    if (renewed.has_error()) leases_changed();
   }
 }
 

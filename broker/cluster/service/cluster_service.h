@@ -45,7 +45,7 @@ class ClusterService {
  private:
   boost::asio::awaitable<std::string> await_free_node_id();
   boost::asio::awaitable<void> run();
-  boost::asio::awaitable<protocol::Result<bool>> step();
+  boost::asio::awaitable<protocol::Result<ClusterStep>> step();
   boost::asio::awaitable<protocol::Result<void>> claim_lease();
   boost::asio::awaitable<protocol::Result<void>> commit_registration();
   boost::asio::awaitable<void> send_heartbeats();

@@ -46,26 +46,26 @@ void ControllerRole::metadata_changed(const MetadataChange& change) {
   if (change.before.cluster->controller != change.after.cluster->controller) balance_at_ = next_balance_time();
 }
 
-asio::awaitable<Result<bool>> ControllerRole::step(const LeaseHolders& holders) {
+asio::awaitable<Result<ClusterStep>> ControllerRole::step(const LeaseHolders& holders) {
   const BrokerIds absent = brokers_to_fence(holders);
   const bool in_office = metadata_.image()->cluster->controller == metadata_.image()->node_id;
-  Result<bool> changed = false;
+  Result<std::size_t> changed = std::size_t{0};
   if (!absent.empty() || !in_office) {
     const Decision fence = [&](const MetadataImage& image) { return take_office_and_fence(image, absent); };
     changed = co_await commit(holders, absent, fence);
   } else if (std::exchange(needs_reconciling_, false)) {
     const Decision reconcile = reconcile_cluster;
     changed = co_await commit(holders, absent, reconcile);
-    if (changed.has_error() || *changed) needs_reconciling_ = true;
+    if (changed.has_error() || *changed > 0) needs_reconciling_ = true;
   } else if (clock_.now() >= balance_at_) {
     const Decision balance = balance_leaders;
     changed = co_await commit(holders, absent, balance);
-    if (changed.has_value() && !*changed) balance_at_ = next_balance_time();
+    if (changed.has_value() && *changed == 0) balance_at_ = next_balance_time();
   } else {
-    co_return false;
+    co_return ClusterStep::kIdle;
   }
   if (changed.has_error()) co_return changed.error();
-  co_return true;
+  co_return ClusterStep::kWorked;
 }
 
 BrokerIds ControllerRole::brokers_to_fence(const LeaseHolders& holders) const {
@@ -78,21 +78,21 @@ BrokerIds ControllerRole::brokers_to_fence(const LeaseHolders& holders) const {
   return absent;
 }
 
-/// Commits only while this broker has its lease and the absent ones have none. Returns whether anything changed.
-asio::awaitable<Result<bool>> ControllerRole::commit(const LeaseHolders& holders, const BrokerIds& absent,
-                                                     const Decision& decision) {
+/// Commits only while this broker has its lease and the absent ones have none. Returns the number of records.
+asio::awaitable<Result<std::size_t>> ControllerRole::commit(const LeaseHolders& holders, const BrokerIds& absent,
+                                                            const Decision& decision) {
   std::vector<EtcdCondition> conditions;
   conditions.push_back(leases_.unchanged(holders, metadata_.image()->node_id));
   for (const BrokerId id : absent) conditions.push_back(leases_.unchanged(holders, id));
-  bool changed = false;
+  std::size_t count = 0;
   auto committing = backend_.commit_if(std::move(conditions), [&] {
     MetadataDecision records = decision(*metadata_.state().image());
-    changed = !records.empty();
+    count = records.size();
     return records;
   });
   const auto committed = co_await std::move(committing);
   if (committed.has_error()) co_return committed.error();
-  co_return changed;
+  co_return count;
 }
 
 protocol::Instant ControllerRole::next_balance_time() const {

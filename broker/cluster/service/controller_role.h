@@ -1,13 +1,15 @@
 #pragma once
 
 #include <chrono>
-#include <optional>
+#include <functional>
 
 #include "broker/cluster/service/broker_leases.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/shared/etcd_backend.h"
 
 namespace braid::broker {
+
+enum class ClusterStep { kIdle, kWorked };
 
 /// What a broker does while it is the controller: it fences brokers without a lease, moves leadership and balances it.
 /// All its commits are conditional on its own lease. Runs on the lane.
@@ -21,15 +23,15 @@ class ControllerRole {
   /// Fences nobody for this long. When etcd expires all leases at once, the others need time to register again too.
   void suspend_fencing(std::chrono::seconds duration) { fence_from_ = clock_.now() + duration; }
 
-  /// Commits the most urgent decision. Returns false if there was nothing to do. `holders` must outlive the call.
-  boost::asio::awaitable<protocol::Result<bool>> step(const LeaseHolders& holders);
+  /// Commits the most urgent decision. `holders` must outlive the call.
+  boost::asio::awaitable<protocol::Result<ClusterStep>> step(const LeaseHolders& holders);
 
  private:
   using Decision = std::function<MetadataDecision(const MetadataImage&)>;
 
   BrokerIds brokers_to_fence(const LeaseHolders& holders) const;
-  boost::asio::awaitable<protocol::Result<bool>> commit(const LeaseHolders& holders, const BrokerIds& absent,
-                                                        const Decision& decision);
+  boost::asio::awaitable<protocol::Result<std::size_t>> commit(const LeaseHolders& holders, const BrokerIds& absent,
+                                                               const Decision& decision);
   protocol::Instant next_balance_time() const;
 
   MetadataLog& metadata_;

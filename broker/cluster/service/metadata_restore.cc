@@ -7,6 +7,7 @@
 #include "broker/cluster/service/limits.h"
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/metadata_errc.h"
 #include "broker/metadata/shared/etcd_history.h"
 #include "broker/metadata/shared/history_start.h"
 #include "broker/runtime/delay.h"
@@ -26,9 +27,10 @@ EtcdHistory::Task<std::string> check_restore_is_needed(EtcdHistory& history, con
         excerpt(own.cluster_id), excerpt(head.cluster_id));
   if (head.position.generation > own.position.generation)
     co_return std::string("the metadata has already been restored; start the brokers");
-  const auto known = co_await history.contains(own.position);
-  if (known.has_error()) co_return known.error();
-  if (!*known && head.position.index - own.position.index <= history.sizes().hashes_max) co_return std::string{};
+  const auto known = co_await history.verify(own.position);
+  if (known.error() == make_error_code(MetadataErrc::unavailable)) co_return known.error();
+  if (known.has_error() && head.position.index - own.position.index <= history.sizes().hashes_max)
+    co_return std::string{};
   co_return std::string("etcd is not behind this broker; run the command on a broker that reports missing metadata");
 }
 
@@ -69,9 +71,10 @@ asio::awaitable<std::variant<HistoryHead, std::string>> restore_history(EtcdClie
   const std::vector<MetadataRecord> records = records_of_restore(copy);
   const auto replaced = co_await history.replace(*head, restored, records);
   if (replaced.has_error()) co_return history.explain(replaced.error());
-  const auto written = co_await history.contains(restored.position);
+  const auto written = co_await history.verify(restored.position);
+  if (written.error() == make_error_code(MetadataErrc::diverged))
+    co_return std::string("the metadata in etcd changed meanwhile; stop all brokers and try again");
   if (written.has_error()) co_return history.explain(written.error());
-  if (!*written) co_return std::string("the metadata in etcd changed meanwhile; stop all brokers and try again");
   co_return restored;
 }
 

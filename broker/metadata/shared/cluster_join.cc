@@ -70,9 +70,9 @@ ClusterJoin::Verdict ClusterJoin::check_history(const HistoryHead& head) {
   const bool continues = applied_.membership() && head.position.generation <= member_.position.generation;
   if (!was_single_ && !continues) co_return std::string{};
   const HistoryPosition own = was_single_ ? first_position() : member_.position;
-  const auto known = co_await history_.contains(own);
-  if (known.has_error()) co_return known.error();
-  if (*known) co_return std::string{};
+  const auto known = co_await history_.verify(own);
+  if (known.has_value()) co_return std::string{};
+  if (known.error() != make_error_code(MetadataErrc::diverged)) co_return known.error();
   if (was_single_)
     co_return std::string(
         "the data directory is that of a single broker, which can only become the first node of a new cluster, but "

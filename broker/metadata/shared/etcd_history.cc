@@ -66,11 +66,12 @@ EtcdHistory::Task<std::optional<HistoryHead>> EtcdHistory::load_head() {
   co_return std::optional(*head);
 }
 
-EtcdHistory::Task<bool> EtcdHistory::contains(HistoryPosition position) {
+EtcdHistory::Task<void> EtcdHistory::verify(HistoryPosition position) {
   const EtcdTransaction transaction{.then = lookup(position)};
   const auto response = co_await execute(transaction);
   if (response.has_error()) co_return response.error();
-  co_return lookup_found(*response, position);
+  if (!lookup_found(*response, position)) co_return make_error_code(MetadataErrc::diverged);
+  co_return protocol::ok();
 }
 
 EtcdHistory::Task<HistoryUpdate> EtcdHistory::read_after(const HistoryHead& applied) {
@@ -91,9 +92,8 @@ EtcdHistory::Task<HistoryUpdate> EtcdHistory::read_after(const HistoryHead& appl
   if (!entries.empty() && index_in_key(entries.front().key) == after.index + 1) {
     update = co_await read_entries(after, entries);
   } else if (head->position != after) {
-    const auto known = co_await contains(after);
+    const auto known = co_await verify(after);
     if (known.has_error()) co_return known.error();
-    if (!*known) co_return make_error_code(MetadataErrc::diverged);
     update = co_await read_snapshot(after.generation);
     if (update.has_value() && update->position.index <= after.index) co_return make_error_code(MetadataErrc::corrupt);
   }

@@ -49,8 +49,8 @@ class EtcdHistory {
 
   /// Empty if etcd has no history.
   Task<std::optional<HistoryHead>> load_head();
-  /// Whether the history has, or had, an entry with this index and hash.
-  Task<bool> contains(HistoryPosition position);
+  /// Fails with diverged unless the history has, or had, an entry with this index and hash.
+  Task<void> verify(HistoryPosition position);
   /// The next entries, or the snapshot if they have been deleted. Fails with diverged unless `applied` is in the
   /// history.
   Task<HistoryUpdate> read_after(const HistoryHead& applied);

@@ -1,0 +1,60 @@
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <exception>
+#include <utility>
+
+#include "broker/broker_wiring.h"
+#include "broker/cluster/service/clean_shutdown.h"
+#include "broker/cluster/service/cluster_service.h"
+#include "broker/logging/log.h"
+#include "broker/security/sasl/authentication.h"
+
+namespace braid::broker {
+
+namespace asio = boost::asio;
+
+std::string Broker::Wiring::start_metadata(const std::string& cluster_id_if_new) {
+  if (!parts->metadata.clustered()) return run_startup_step(parts->metadata.start(cluster_id_if_new));
+  auto etcd = std::make_unique<EtcdClient>(loops.front()->context(), cluster_settings(config).etcd_endpoints,
+                                           authentication.etcd_tls());
+  parts->shard.producer_keeper().expect_truncation();
+  cluster = std::make_unique<ClusterService>(parts->shard, parts->metadata, std::move(etcd), [this] {
+    give_up("forced shutdown: another process has registered with this node.id");
+  });
+  return run_startup_step(cluster->start_metadata(cluster_id_if_new, data->lost_synced_data()));
+}
+
+/// The last step of startup: the listeners are bound, so their ports are known, but they do not accept yet.
+std::string Broker::Wiring::join_cluster() {
+  std::vector<Endpoint> endpoints;
+  endpoints.reserve(facts.addresses.size());
+  for (const AdvertisedAddress& address : facts.addresses)
+    endpoints.push_back({address.listener, address.host, address.port});
+  const BrokerEpoch clean_epoch = data->files() == nullptr ? 0 : load_clean_shutdown_epoch(*data->files());
+  std::string problem = run_startup_step(cluster->register_broker(std::move(endpoints), clean_epoch));
+  if (!problem.empty() || stopping) return problem;
+  // With a block of ids in hand, new idempotent producers can start while etcd is down.
+  asio::co_spawn(loops.front()->context(), parts->producer_ids.reserve_block(), asio::detached);
+  return {};
+}
+
+void Broker::Wiring::hand_over_and_drain() {
+  if (cluster == nullptr || cluster->epoch() == 0 || !config.boolean("controlled.shutdown.enable")) return drain();
+  asio::co_spawn(loops.front()->context(), cluster->hand_over(settings.drain_max),
+                 [this](const std::exception_ptr& /*none is thrown*/) { drain(); });
+}
+
+void Broker::Wiring::leave_and_finish() {
+  if (cluster == nullptr) return finish();
+  asio::co_spawn(loops.front()->context(), cluster->leave(),
+                 [this](const std::exception_ptr& /*none is thrown*/) { finish(); });
+}
+
+void Broker::Wiring::mark_clean_shutdown() const {
+  if (cluster == nullptr || data->files() == nullptr) return;
+  if (const auto recorded = record_clean_shutdown(*data->files(), cluster->epoch()); recorded.has_error())
+    log(LogLevel::kWarning, "cluster", "cannot record the clean shutdown, so it counts as a crash",
+        {{"cause", recorded.error().message()}});
+}
+
+}  // namespace braid::broker

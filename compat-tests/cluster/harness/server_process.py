@@ -1,0 +1,121 @@
+"""A server on the loopback interface that can be stopped, killed, paused and wiped."""
+
+import abc
+import os
+import pathlib
+import shutil
+import signal
+import socket
+import subprocess
+import time
+from collections.abc import Callable
+
+HOST = "127.0.0.1"
+TIMEOUT_SECONDS = 90  # for what must happen; never waited out when it does
+
+
+def wait_until(condition: Callable[[], object], what: str) -> None:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError(f"waited {TIMEOUT_SECONDS} s for {what}")
+        time.sleep(0.03)
+
+
+def clean_environment() -> dict[str, str]:
+    """This process's environment, without the variables that configure a broker or etcd."""
+    return {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
+
+
+class ServerProcess(abc.ABC):
+    """Its data is in `directory`, and the output of all its runs in `log_path`."""
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        self.directory = directory
+        self.log_path = directory.with_suffix(".log")
+        self.log_path.touch()
+        self.process: subprocess.Popen[bytes] | None = None
+        self.paused = False
+        self._log_start = 0
+        self._reserved: list[socket.socket] = []
+
+    @abc.abstractmethod
+    def command(self) -> list[str]:
+        """The program and its arguments."""
+
+    @abc.abstractmethod
+    def is_started(self) -> bool:
+        """Whether the current run has finished its startup."""
+
+    def reserve_port(self) -> int:
+        """A port that the kernel gives to nobody else, even while the server is down. The server can still listen on it."""
+        holder = socket.socket()
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind((HOST, 0))
+        self._reserved.append(holder)
+        return int(holder.getsockname()[1])
+
+    @property
+    def running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def start(self, wait: bool = True) -> None:
+        assert not self.running, f"{self.directory.name} is already running"
+        self.paused = False
+        with self.log_path.open("ab") as log:
+            self._log_start = log.tell()
+            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=clean_environment())
+        if wait:
+            self.await_start()
+
+    def await_start(self) -> None:
+        wait_until(lambda: not self.running or self.is_started(), f"{self.directory.name} to start")
+        if not self.running:
+            raise AssertionError(f"{self.directory.name} did not start:\n{self.log()}")
+
+    def signal(self, number: int = signal.SIGTERM) -> None:
+        if self.process is not None:
+            self.process.send_signal(number)
+
+    def wait(self) -> int:
+        """Waits for the process to end, and returns its exit code."""
+        assert self.process is not None
+        return self.process.wait(TIMEOUT_SECONDS)
+
+    def stop(self) -> int:
+        self.signal()
+        self.resume()
+        return self.wait()
+
+    def kill(self) -> None:
+        if self.running:
+            self.signal(signal.SIGKILL)
+            self.wait()
+
+    def pause(self) -> None:
+        self.signal(signal.SIGSTOP)
+        self.paused = True
+
+    def resume(self) -> None:
+        self.signal(signal.SIGCONT)
+        self.paused = False
+
+    def wipe(self) -> None:
+        """Kills the server and deletes its data."""
+        self.kill()
+        if self.directory.exists():
+            shutil.rmtree(self.directory)
+
+    def log(self) -> str:
+        """The output of the latest run."""
+        return self.log_path.read_bytes()[self._log_start:].decode(errors="replace")
+
+    def logged(self, text: str) -> list[str]:
+        """Waits for lines with this text, and returns them."""
+        wait_until(lambda: text in self.log(), f"{self.directory.name} to log {text!r}")
+        return [line for line in self.log().splitlines() if text in line]
+
+    def close(self) -> None:
+        self.kill()
+        for holder in self._reserved:
+            holder.close()
