@@ -15,6 +15,7 @@
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
+#include "broker/replication/service/replication_service.h"
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"

@@ -7,6 +7,7 @@
 #include "broker/cluster/service/clean_shutdown.h"
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/logging/log.h"
+#include "broker/replication/service/replication_service.h"
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
@@ -17,7 +18,8 @@ std::string Broker::Wiring::start_metadata(const std::string& cluster_id_if_new)
   if (!parts->metadata.clustered()) return run_startup_step(parts->metadata.start(cluster_id_if_new));
   auto etcd = std::make_unique<EtcdClient>(loops.front()->context(), cluster_settings(config).etcd_endpoints,
                                            authentication.etcd_tls());
-  parts->shard.producer_keeper().expect_truncation();
+  replication = std::make_unique<ReplicationService>(parts->shard, parts->metadata, parts->workers, parts->peers,
+                                                     settings.node_id, data->files());
   cluster = std::make_unique<ClusterService>(parts->shard, parts->metadata, std::move(etcd), [this] {
     give_up("forced shutdown: another process has registered with this node.id");
   });
@@ -33,6 +35,7 @@ std::string Broker::Wiring::join_cluster() {
   const BrokerEpoch clean_epoch = data->files() == nullptr ? 0 : load_clean_shutdown_epoch(*data->files());
   std::string problem = run_startup_step(cluster->register_broker(std::move(endpoints), clean_epoch));
   if (!problem.empty() || stopping) return problem;
+  replication->start(cluster->epoch(), [this](BrokerId peer, BrokerEpoch epoch) { cluster->peer_down(peer, epoch); });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.front()->context(), parts->producer_ids.reserve_block(), asio::detached);
   return {};

@@ -4,6 +4,7 @@
 #include "broker/broker_wiring.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/replication/service/replication_service.h"
 #include "broker/runtime/service_state.h"
 
 namespace braid::broker {
@@ -78,6 +79,7 @@ void Broker::Wiring::storage_failed() {
 void Broker::Wiring::close_storage() {
   cleaner.reset();
   parts->workers.stop();
+  if (replication != nullptr) replication->close();
   parts->indexer.stop();
   parts->shard.stop();
   if (parts->shard.failed()) return;

@@ -24,6 +24,7 @@
 namespace braid::broker {
 
 class ClusterService;
+class ReplicationService;
 
 /// The parts of a running broker. broker.cc has the startup, broker_network.cc the listeners and status pages,
 /// broker_cluster.cc joining and leaving a cluster, and broker_shutdown.cc the shutdown.
@@ -83,6 +84,7 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
   std::unique_ptr<NodeParts> parts;
   std::unique_ptr<LogCleaner> cleaner;               // likewise
+  std::unique_ptr<ReplicationService> replication;   // null on a single broker
   std::unique_ptr<ClusterService> cluster;           // null on a single broker
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only
   std::unique_ptr<Workers> handshake_workers;        // null without TLS
