@@ -71,7 +71,8 @@ braid_embed(braid_explorer_assets
   kExplorerRecords http/explorer/web/records.js
   kExplorerStorage http/explorer/web/storage.js
   kExplorerTopics http/explorer/web/topics.js
-  kExplorerTrace http/explorer/web/trace.js)
+  kExplorerTrace http/explorer/web/trace.js
+  kExplorerTransactions http/explorer/web/transactions.js)
 
 # What `braid bench` shares with the broker, to connect with TLS and SASL.
 set(foundation_folders logging runtime config metrics transport security/sasl)

@@ -110,6 +110,8 @@ std::string Broker::Wiring::open_storage() {
   parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
   if (data->files() != nullptr) parts->indexer.start(*data->files(), data->queue_tags());
   parts->groups.start();
+  parts->transactions.runtime().start();
+  parts->producer_expiry.start();
   parts->renew_in_each_file();
   if (relocating != nullptr)
     cleaner = std::make_unique<LogCleaner>(parts->shard, parts->metadata, *relocating, [this] { parts->renew(); });

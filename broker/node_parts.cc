@@ -1,6 +1,7 @@
 #include "broker/node_parts.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
 
@@ -29,6 +30,11 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       workers(of.worker_threads),
       indexer(shard, metadata, workers),
       groups(shard, metadata, topics, workers, of.config),
+      transactions({shard, metadata, topics, producer_ids, workers, peers, of.config},
+                   [this](Partition& partition, const protocol::EndTxnMarker& marker) {
+                     groups.marker_appended(partition, marker);
+                   }),
+      producer_expiry(shard, std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
@@ -46,7 +52,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .indexer = indexer,
            .groups = groups,
            .request_bytes = of.request_bytes,
-           .fetch_bytes = of.fetch_bytes} {}
+           .fetch_bytes = of.fetch_bytes,
+           .transactions = &transactions} {}
 
 void NodeParts::renew_in_each_file() {
   shard.watch_growth(next_renewal(), [this] {
@@ -58,6 +65,7 @@ void NodeParts::renew_in_each_file() {
 bool NodeParts::renew() {
   if (!metadata.renew()) return false;
   groups.renew();
+  transactions.runtime().renew();
   return true;
 }
 
@@ -65,7 +73,8 @@ storage::LogPosition NodeParts::next_renewal() {
   constexpr std::int64_t kOthersBytesMin = 8;  // for each byte that is said again
   const std::int64_t file_bytes = shard.store().file_bytes();
   const std::int64_t position =
-      shard.store().progress().written.value + kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes());
+      shard.store().progress().written.value +
+      kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes() + transactions.runtime().live_bytes());
   return storage::LogPosition{(position / file_bytes + 1) * file_bytes};
 }
 

@@ -5,8 +5,10 @@
 
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
+#include "broker/partition/producer_expiry.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/lane.h"
 #include "broker/security/acl/authorizer.h"
@@ -51,6 +53,8 @@ struct NodeParts {
   Workers workers;
   Indexer indexer;
   GroupCoordinator groups;
+  TransactionCoordinator transactions;
+  ProducerExpiry producer_expiry;
   Node node;
 
  private:

@@ -83,16 +83,25 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
   const Partition* const partition = shard_.find(key.topic, key.queue.value);
   if (partition == nullptr || partition->topic().name == kMetadataTopic || is_internal_topic(partition->topic().name))
     return std::nullopt;
-  // Without transactions, the last stable offset is the high watermark.
-  return Cleanable{partition->settings().cleaning, partition->high_watermark()};
+  return Cleanable{partition->settings().cleaning,
+                   std::max(partition->last_stable_offset(), shard_.view(*partition).start)};
 }
 
-std::map<std::int64_t, std::int32_t> LogCleaner::last_sequences(const storage::PartitionKey& key) {
-  std::map<std::int64_t, std::int32_t> sequences;
+storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,
+                                                       storage::Offset end) {
+  Partition* const partition = shard_.find(key.topic, key.queue.value);
+  if (partition == nullptr) return {};
+  const ProducerTable& producers = shard_.producers(*partition);
+  storage::CompactionConstraints found{.aborted = producers.find_aborted(begin, end),
+                                       .replicated_end = partition->replicated_end()};
+  for (const ProducerTable::Listed& each : producers.list())
+    found.producers[each.producer.value] = {each.epoch, each.last_sequence, each.last_offset};
+  return found;
+}
+
+void LogCleaner::compacted(const storage::PartitionKey& key, storage::Offset end) {
   if (Partition* const partition = shard_.find(key.topic, key.queue.value))
-    for (const ProducerTable::Listed& each : shard_.producers(*partition).list())
-      sequences[each.producer.value] = each.last_sequence;
-  return sequences;
+    shard_.producer_keeper().prune(*partition, std::min(end, shard_.view(*partition).compacted_end), shard_.age_now());
 }
 
 void LogCleaner::start_moved(const storage::PartitionKey& key) {

@@ -3,7 +3,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -42,7 +41,9 @@ class LogCleaner final : private storage::CleanerHost {
   void report(Severity severity, const std::string& message) override;
   storage::CleanerSettings settings() override;
   std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
-  std::map<std::int64_t, std::int32_t> last_sequences(const storage::PartitionKey& key) override;
+  storage::CompactionConstraints constraints(const storage::PartitionKey& key, storage::Offset begin,
+                                             storage::Offset end) override;
+  void compacted(const storage::PartitionKey& key, storage::Offset end) override;
   void start_moved(const storage::PartitionKey& key) override;
   void rewrite_internal_topics() override { rewrite_internal_(); }
 

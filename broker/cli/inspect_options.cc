@@ -168,6 +168,19 @@ void add_space(CLI::App& inspect, InspectOptions& options) {
           std::string(kExitCodes));
 }
 
+void add_transactions(CLI::App& inspect, InspectOptions& options) {
+  CLI::App* const command = add_subject(inspect, options, Subject::kTransactions, "transactions",
+                                        "list transactional ids, or a topic's open and aborted transactions", "DIR",
+                                        "data directory or shard directory");
+  command->add_option("TOPIC", options.topic, "read this topic instead of __transaction_state");
+  command->footer(
+      "In a cluster, the output covers the replicas in this directory.\n\n"
+      "Examples:\n"
+      "  braid inspect transactions /var/lib/braid\n"
+      "  braid inspect transactions /var/lib/braid orders --format json\n\n" +
+      std::string(kExitCodes));
+}
+
 void add_verify(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kVerify, "verify", "verify all checksums and ConsumeQueue entries", "DIR",
               "data directory, shard directory, directory of log files, or log file")
@@ -204,6 +217,7 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_find(*inspect, options);
   add_index(*inspect, options);
   add_space(*inspect, options);
+  add_transactions(*inspect, options);
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);
   inspect->footer(

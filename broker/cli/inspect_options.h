@@ -12,7 +12,18 @@ namespace braid::broker {
 
 /// `braid inspect …` as it was typed.
 struct InspectOptions {
-  enum class Subject { kCommitLog, kConsumeQueue, kCheckpoint, kWhere, kFind, kIndex, kSpace, kVerify, kRebuild };
+  enum class Subject {
+    kCommitLog,
+    kConsumeQueue,
+    kCheckpoint,
+    kWhere,
+    kFind,
+    kIndex,
+    kSpace,
+    kTransactions,
+    kVerify,
+    kRebuild
+  };
   Subject subject = Subject::kCommitLog;
   std::string path;
   bool json = false;

@@ -29,6 +29,7 @@ std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& 
   add_topics(snapshot, page);
   if (snapshot.detail == MetricsDetail::kPartitions) add_partitions(snapshot, page);
   add_groups(snapshot, page);
+  add_transactions(snapshot, page);
   add_cluster(snapshot, page);
   add_quorum(snapshot, before, page);
   add_log(snapshot, page);

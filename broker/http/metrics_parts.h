@@ -14,6 +14,7 @@ void add_authentication(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_topics(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_partitions(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page);
+void add_transactions(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_cluster(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/coordinator/groups/group_state.h"
+#include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
@@ -33,10 +34,21 @@ struct PartitionFigures {
   std::int32_t index = 0;
   std::int64_t start = 0;
   std::int64_t high_watermark = 0;
+  std::int64_t unstable_offsets = 0;
   std::int64_t end = 0;
   std::int64_t size_bytes = 0;
   bool under_min_isr = false;
   bool at_min_isr = false;
+};
+
+struct TransactionFigures {
+  TransactionLog::StateCounts ids = {};
+  TransactionCounters counters = {};
+  // Summed over the local replicas.
+  std::size_t producers = 0;
+  std::size_t open = 0;
+  std::size_t aborted = 0;
+  std::size_t late_partitions = 0;
 };
 
 struct GroupFigures {
@@ -98,6 +110,7 @@ struct MetricsSnapshot {
   std::vector<GroupFigures> groups;               // from kTopics on
   std::vector<GroupTopicFigures> group_topics;    // from kTopics on
   std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
+  TransactionFigures transactions;
   QuorumFigures quorum;
   Shard::LogFigures log;
   storage::LogFootprint footprint;

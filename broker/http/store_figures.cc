@@ -6,6 +6,8 @@
 #include <string>
 
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/transactions/limits.h"
+#include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/http/limits.h"
 #include "broker/partition/fetch_session.h"
 
@@ -41,14 +43,16 @@ void add_partition(const Shard& shard, const Partition& partition, MetricsSnapsh
   snapshot.partition_bytes += view.size_bytes;
   snapshot.queue_units += view.end.value - view.start.value;
   if (snapshot.detail != MetricsDetail::kPartitions) return;
-  snapshot.partitions.push_back({.topic = snapshot.topics.size() - 1,
-                                 .index = partition.place().index,
-                                 .start = view.start.value,
-                                 .high_watermark = partition.high_watermark().value,
-                                 .end = view.end.value,
-                                 .size_bytes = view.size_bytes,
-                                 .under_min_isr = under_min_isr,
-                                 .at_min_isr = at_min_isr});
+  snapshot.partitions.push_back(
+      {.topic = snapshot.topics.size() - 1,
+       .index = partition.place().index,
+       .start = view.start.value,
+       .high_watermark = partition.high_watermark().value,
+       .unstable_offsets = partition.high_watermark().value - partition.last_stable_offset().value,
+       .end = view.end.value,
+       .size_bytes = view.size_bytes,
+       .under_min_isr = under_min_isr,
+       .at_min_isr = at_min_isr});
 }
 
 asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
@@ -124,6 +128,24 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
   }
 }
 
+TransactionFigures transaction_figures(const Node& node) {
+  TransactionFigures figures{.counters = node.transactions->counters()};
+  for (const auto& each : node.transactions->runtime().logs())
+    for (std::size_t i = 0; i < figures.ids.size() && each->is_loaded(); ++i) figures.ids[i] += each->state_counts()[i];
+  const std::int64_t late_before_ms = node.shard.age_now().milliseconds -
+                                      node.config.integer("transaction.max.timeout.ms") -
+                                      kLateTransactionMargin.count();
+  for (const Partition* const partition : node.shard.partitions()) {
+    const ProducerTable::TransactionCounts counts = partition->producers().transaction_counts();
+    figures.producers += partition->producers().size();
+    figures.open += counts.open;
+    figures.aborted += counts.aborted;
+    if (counts.oldest_open_written_at && counts.oldest_open_written_at->milliseconds < late_before_ms)
+      ++figures.late_partitions;
+  }
+  return figures;
+}
+
 MemoryFigures figures_of(const ByteBudget& budget) {
   return {budget.used_bytes(), budget.limit_bytes(), budget.waiting_count()};
 }
@@ -145,6 +167,7 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   add_metadata_log(node, *snapshot);
   co_await add_topics(node, snapshot);
   co_await add_all_groups(node, snapshot);
+  snapshot->transactions = transaction_figures(node);
   snapshot->all_topics = node.shard.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
   snapshot->waiting_for_room = node.shard.room_waiter_count();

@@ -33,8 +33,8 @@ class FetchReader {
   /// The shard and the workers must outlive this object.
   FetchReader(Shard& shard, Workers& workers) : shard_(shard), workers_(workers) {}
 
-  /// Adds a read from an offset in [log start, high watermark). Returns its index for outcome().
-  std::size_t add(const Partition& partition, storage::Offset from, std::size_t bytes_max);
+  /// Adds a read of offsets within [log start, high watermark). Returns its index for outcome().
+  std::size_t add(const Partition& partition, const storage::ReadRequest& request);
   /// Replaces the read with this index, which then has a round of its own.
   void filter(std::size_t index, FilteredRead filtered) { reads_[index].filtered = std::move(filtered); }
   bool empty() const { return reads_.empty(); }

@@ -12,6 +12,7 @@
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
+#include "storage/index/record_tag.h"
 
 namespace braid::broker {
 namespace {
@@ -228,7 +229,8 @@ Result<storage::Appended> Shard::append_internal(Partition& partition, protocol:
                                                  storage::Purpose purpose) {
   TRY_DO(partition.check_writable(Acks::kLeader));
   TRY(storage::Reservation reservation, reserve(store_.entry_bytes(batch.size()), purpose));
-  return append(partition, batch, now, reservation);
+  const bool is_tagged = !partition.settings().tag_header.empty() && protocol::RecordBatch(batch).control();
+  return append(partition, batch, now, reservation, {&storage::kControlTagHash, is_tagged ? 1U : 0U});
 }
 
 Result<storage::ReadPlan> Shard::plan_read(const Partition& partition, const storage::ReadRequest& request) {

@@ -54,7 +54,10 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
                         [&](const std::exception_ptr&, std::string text) { problem = std::move(text); });
   run_until([&] { return problem.has_value(); });
   protocol::check(problem->empty(), "a node in memory starts");
-  boost::asio::post(loop_, [this] { parts_.groups.start(); });
+  boost::asio::post(loop_, [this] {
+    parts_.groups.start();
+    parts_.transactions.runtime().start();
+  });
 }
 
 TestNode::~TestNode() {

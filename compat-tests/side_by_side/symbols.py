@@ -21,6 +21,7 @@ KINDS = {
 }
 # Arrays whose order means nothing: Kafka takes them out of hash tables. They are told as objects, by the first of LABELS that their elements have.
 UNORDERED = {
+    "add_partitions_to_txn": ("results_by_topic_v3_and_below", "topic_results", "results_by_partition"),
     "api_versions": ("api_keys", "finalized_features", "supported_features"),
     "alter_partition_reassignments": ("responses",),
     "alter_replica_log_dirs": ("results", "partitions"),
@@ -32,10 +33,12 @@ UNORDERED = {
     "describe_configs": ("configs",),
     "describe_groups": ("groups",),
     "describe_log_dirs": ("topics", "partitions"),
+    "describe_producers": ("active_producers",),
     "elect_leaders": ("replica_election_results", "partition_result"),
     "fetch": ("responses", "partitions"),
     "list_config_resources": ("config_resources",),
     "list_groups": ("groups",),
+    "list_transactions": ("transaction_states",),
     "list_offsets": ("topics", "partitions"),
     "metadata": ("topics",),
     "offset_commit": ("topics", "partitions"),
@@ -44,7 +47,8 @@ UNORDERED = {
     "offset_for_leader_epoch": ("topics", "partitions"),
     "produce": ("responses", "partition_responses"),
 }
-LABELS = ("name", "topic", "topic_name", "topic_id", "group_id", "index", "partition_index", "partition_id", "partition", "api_key", "resource_type", "resource_name")
+LABELS = ("name", "topic", "topic_name", "topic_id", "group_id", "index", "partition_index", "partition_id", "partition", "api_key", "resource_type", "resource_name",
+          "producer_id")
 NONE = ("", 0, -1, None, "AAAAAAAAAAAAAAAAAAAAAA")  # no id
 UNKNOWN_NUMBER = 987_654_321
 VARYING = ("finalized_features_epoch", "usable_bytes", "crc")  # these go on while nothing happens; times are under a checksum

@@ -2,12 +2,12 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 
 #include "protocol/base/result.h"
 #include "storage/cleaner/policy.h"
+#include "storage/compaction/compaction_constraints.h"
 #include "storage/relocation/relocated_files.h"
 #include "storage/types.h"
 
@@ -37,8 +37,10 @@ class CleanerHost {
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
-  /// The last sequence number of each active producer, by producer id.
-  virtual std::map<std::int64_t, std::int32_t> last_sequences(const PartitionKey& key) = 0;
+  /// For a compaction whose dirty range is [begin, end).
+  virtual CompactionConstraints constraints(const PartitionKey& key, Offset begin, Offset end) = 0;
+  /// The aborted records below `end` have been removed, durably.
+  virtual void compacted(const PartitionKey& key, Offset end) = 0;
   /// Retention has moved the partition's log start, durably.
   virtual void start_moved(const PartitionKey& key) = 0;
   /// Asks the internal topics to append their live records again, because they pin an old file.

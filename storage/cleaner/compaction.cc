@@ -104,7 +104,9 @@ Result<void> PartitionCompaction::run_pass(Offset end, std::size_t key_bytes_max
       .key_bytes_max = key_bytes_max,
       .now_ms = now_ms_,
       .delete_horizon_ms = later_by(now_ms_, std::min(policy_.delete_retention_ms, INT64_MAX / 2))};
-  TRY_DO(access_.host().on_lane([&] { options.last_sequences = access_.host().last_sequences(partition_.entry.key); }));
+  CleanerHost& host = access_.host();
+  TRY_DO(host.on_lane([&] { options.constraints = host.constraints(partition_.entry.key, dirty_begin(), end); }));
+  const bool removes_aborted = !options.constraints.aborted.empty();
   Compactor compactor(std::move(options));
   const auto scan = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
     TRY_DO(access_.throttle(batch.bytes().size()));
@@ -113,6 +115,10 @@ Result<void> PartitionCompaction::run_pass(Offset end, std::size_t key_bytes_max
   };
   TRY_DO(access_.scan(partition_, dirty_begin(), end, scan));
   TRY_DO(rewrite(compactor));
+  if (removes_aborted) {
+    TRY_DO(access_.sync());
+    TRY_DO(host.on_lane([&] { host.compacted(partition_.entry.key, compactor.scanned_end()); }));
+  }
   if (compactor.oversized_batches() > 0)
     access_.host().report(CleanerHost::Severity::kWarning,
                           "compaction of " + partition_.name() + " kept " +

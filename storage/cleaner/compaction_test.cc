@@ -26,6 +26,16 @@ class Compaction : public CleanedStoreTest {
       world.append(1, records, {.codec = static_cast<Codec>(batch % (protocol::kCodecLast + 1))});
     }
   }
+  /// The compactor does not look into markers, so all have the key "a", which must supersede nothing.
+  void append_transactional(std::int64_t producer, const std::optional<std::string>& key) {
+    world.append(1, {{key.value_or("a"), "v"}},
+                 {.producer_id = producer, .producer_epoch = 0, .transactional = true, .control = !key});
+  }
+  std::string offsets() {
+    std::string text;
+    for (const auto& [offset, record] : world.consume(1)) text += std::to_string(offset);
+    return text;
+  }
 
  private:
   SplitMix random_{19};
@@ -90,13 +100,45 @@ TEST_P(Compaction, KeepsTheLastBatchOfAnActiveProducerAndOfTheLogWithoutRecords)
     world.append(1, {{"k", "a"}, {"k", "b"}},
                  {.codec = Codec::kLz4, .producer_id = producer, .producer_epoch = 0, .base_sequence = 3});
   world.append(1, {{"k", std::nullopt}});
-  world.producers = {{6, 4}};
+  world.known.producers[6] = {.last_sequence = 4};
   world.clean(1000, 2);
   expect_contents(1, {});
   const ReadBatches read = world.fetch(1, Offset{0}).value();
   ASSERT_EQ(read.batches.size(), 2U);
   EXPECT_EQ(protocol::RecordBatch(read.batches[0]).producer_id(), 6);
   EXPECT_EQ(protocol::RecordBatch(read.batches[0]).last_sequence(), 4);
+}
+
+TEST_P(Compaction, RemovesAbortedRecordsAtOnceAndMarkersOneHorizonAfterTheirTransactions) {
+  world.create(1, kEager);
+  for (const int producer : {5, 5, 6}) {
+    append_transactional(producer, "a");
+    append_transactional(producer, std::nullopt);
+  }
+  world.append(1, {{"z", "last"}});
+  world.known.aborted = {{5, Offset{2}, Offset{3}}, {6, Offset{4}, Offset{5}}};
+  world.known.producers[6] = {.last_offset = Offset{5}};
+  world.clean(10);
+  EXPECT_EQ(offsets(), "01356");
+  EXPECT_TRUE(world.known.aborted.empty());
+  world.clean(999);
+  EXPECT_EQ(offsets(), "01356");
+  world.clean(1);
+  EXPECT_EQ(offsets(), "0156") << "1 ends a remaining record, and 5 holds an active producer's epoch";
+}
+
+TEST_P(Compaction, KeepsTombstonesAndMarkersUntilEveryReplicaHasThem) {
+  world.create(1, kEager);
+  append_transactional(5, std::nullopt);
+  world.append(1, {{"k", std::nullopt}});
+  world.append(1, {{"z", "last"}});
+  world.known.replicated_end = Offset{0};
+  world.clean(1000, 5);
+  EXPECT_EQ(offsets(), "012");
+  EXPECT_EQ(world.counters().compactions, 2) << "waiting for a replica does not compact in a loop";
+  world.known.replicated_end = Offset{2};
+  world.clean(300'000);
+  EXPECT_EQ(offsets(), "2");
 }
 
 TEST_P(Compaction, CombinesWithRetentionAndSurvivesAChangeOfPolicy) {

@@ -1,6 +1,7 @@
 #include "storage/compaction/compactor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/records/record_cursor.h"
 #include "protocol/wire/varint.h"
@@ -15,6 +16,13 @@ using protocol::RecordIterator;
 using protocol::Result;
 
 namespace {
+
+/// How soon a tombstone or marker that waits for a replica is considered again. Each attempt rewrites the partition.
+constexpr std::int64_t kReplicaRetryMs = 300'000;
+
+std::pair<std::int64_t, std::int64_t> by_producer(const AbortedTransaction& aborted) {
+  return {aborted.producer_id, aborted.marker.value};
+}
 
 /// Removes the first record from `content` and returns it without its length. The record must be well-formed.
 ByteView take_record(ByteView& content) {
@@ -44,9 +52,14 @@ void append_rebased(ByteView record, std::int64_t old_base, std::int64_t new_bas
 
 }  // namespace
 
+Compactor::Compactor(Options options)
+    : options_(std::move(options)), keys_(options_.key_bytes_max), scanned_end_(options_.dirty_begin) {
+  std::ranges::sort(options_.constraints.aborted, {}, by_producer);
+}
+
 Result<void> Compactor::scan(const RecordBatch& batch) {
   TRY(const std::optional<ByteView> content, content_of(batch));
-  if (content && !batch.control()) {
+  if (content && !batch.control() && !is_aborted(batch)) {
     RecordIterator records(batch, *content);
     while (true) {
       TRY(const std::optional<Record> record, records.next());
@@ -63,7 +76,26 @@ Result<void> Compactor::scan(const RecordBatch& batch) {
 }
 
 Result<ByteView> Compactor::filter(const RecordBatch& batch, bool is_last) {
-  if (batch.control() || batch.base_offset() >= scanned_end_.value) return batch.bytes();
+  if (batch.base_offset() >= scanned_end_.value) return batch.bytes();
+  if (batch.control()) return filter_marker(batch, is_last);
+  TRY(const ByteView remains, filter_records(batch, is_last));
+  if (batch.transactional() && !remains.empty()) producers_with_batches_.insert(batch.producer_id());
+  return remains;
+}
+
+Result<ByteView> Compactor::filter_marker(const RecordBatch& batch, bool is_last) {
+  if (producers_with_batches_.erase(batch.producer_id()) > 0 || is_last || ends_a_producer(batch)) return batch.bytes();
+  if (has_expired(batch)) return ByteView{};
+  schedule_removal(batch);
+  if (has_horizon(batch)) return batch.bytes();
+  return rewrite(batch, batch.body(), {batch.record_count(), batch.max_timestamp()}, true);
+}
+
+Result<ByteView> Compactor::filter_records(const RecordBatch& batch, bool is_last) {
+  if (is_aborted(batch)) {
+    if (is_last || ends_a_producer(batch)) return rewrite(batch, {}, {}, false);
+    return ByteView{};
+  }
   TRY(const std::optional<ByteView> content, content_of(batch));
   if (!content) {
     ++oversized_batches_;
@@ -74,15 +106,35 @@ Result<ByteView> Compactor::filter(const RecordBatch& batch, bool is_last) {
 
   // A tombstone starts to age once every older record of its key is gone.
   const bool ages = survivors.has_tombstone && batch.next_offset() <= scanned_end_.value && oversized_batches_ == 0;
-  // A horizon in a dirty batch was not set by this broker.
-  const bool has_horizon = batch.has_delete_horizon() && batch.next_offset() <= options_.dirty_begin.value;
-  if (ages) {
-    const std::int64_t horizon_ms = has_horizon ? batch.base_timestamp() : options_.delete_horizon_ms;
-    next_horizon_ms_ = std::min(next_horizon_ms_.value_or(horizon_ms), horizon_ms);
-  }
-  const bool sets_horizon = ages && !has_horizon;
+  if (ages) schedule_removal(batch);
+  const bool sets_horizon = ages && !has_horizon(batch);
   if (survivors.count == batch.record_count() && !sets_horizon) return batch.bytes();
   return rewrite(batch, *content, survivors, sets_horizon);
+}
+
+bool Compactor::is_aborted(const RecordBatch& batch) const {
+  if (!batch.transactional()) return false;
+  const auto& aborted = options_.constraints.aborted;
+  const auto next =
+      std::ranges::lower_bound(aborted, std::pair(batch.producer_id(), batch.base_offset()), {}, by_producer);
+  return next != aborted.end() && next->producer_id == batch.producer_id() && next->first.value <= batch.base_offset();
+}
+
+// A horizon in a dirty batch was not set by this broker.
+bool Compactor::has_horizon(const RecordBatch& batch) const {
+  return batch.has_delete_horizon() && batch.next_offset() <= options_.dirty_begin.value;
+}
+
+bool Compactor::has_expired(const RecordBatch& batch) const {
+  return has_horizon(batch) && batch.base_timestamp() <= options_.now_ms &&
+         batch.next_offset() <= options_.constraints.replicated_end.value;
+}
+
+void Compactor::schedule_removal(const RecordBatch& batch) {
+  std::int64_t due_ms = options_.delete_horizon_ms;
+  if (has_horizon(batch))
+    due_ms = batch.base_timestamp() > options_.now_ms ? batch.base_timestamp() : options_.now_ms + kReplicaRetryMs;
+  next_horizon_ms_ = std::min(next_horizon_ms_.value_or(due_ms), due_ms);
 }
 
 Result<std::optional<ByteView>> Compactor::content_of(const RecordBatch& batch) {
@@ -94,17 +146,17 @@ Result<std::optional<ByteView>> Compactor::content_of(const RecordBatch& batch) 
 }
 
 bool Compactor::survives(const RecordBatch& batch, const Record& record) const {
-  if (record.offset >= scanned_end_.value) return true;
+  if (record.offset >= scanned_end_.value || batch.control()) return true;
   if (!record.key || keys_.supersedes(*record.key, Offset{record.offset})) return false;
   // An oversized batch may still hold a value that this tombstone deletes.
-  if (record.value || oversized_batches_ > 0) return true;
-  const bool is_clean = batch.next_offset() <= options_.dirty_begin.value;
-  return !is_clean || !batch.has_delete_horizon() || options_.now_ms < batch.base_timestamp();
+  return record.value || oversized_batches_ > 0 || !has_expired(batch);
 }
 
 bool Compactor::ends_a_producer(const RecordBatch& batch) const {
-  const auto active = options_.last_sequences.find(batch.producer_id());
-  return active != options_.last_sequences.end() && active->second == batch.last_sequence();
+  const auto active = options_.constraints.producers.find(batch.producer_id());
+  if (active == options_.constraints.producers.end() || active->second.epoch != batch.producer_epoch()) return false;
+  return batch.control() ? active->second.last_offset.value == batch.base_offset()
+                         : active->second.last_sequence == batch.last_sequence();
 }
 
 Result<Compactor::Survivors> Compactor::count_survivors(const RecordBatch& batch, ByteView content) const {

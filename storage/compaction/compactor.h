@@ -2,9 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <utility>
+#include <set>
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
@@ -12,6 +11,7 @@
 #include "protocol/records/decompression.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/records/record_iterator.h"
+#include "storage/compaction/compaction_constraints.h"
 #include "storage/compaction/key_map.h"
 #include "storage/types.h"
 
@@ -19,6 +19,9 @@ namespace braid::storage {
 
 /// One pass of log compaction over one partition, by Kafka's rules. It does no I/O: the caller passes the dirty batches
 /// to scan(), and then all batches from the log start to filter(), each in offset order.
+///
+/// Aborted records are removed and supersede nothing. A transaction marker ages like a tombstone, from the pass that
+/// removes the last batch of its transaction.
 class Compactor {
  public:
   struct Options {
@@ -26,11 +29,10 @@ class Compactor {
     std::size_t key_bytes_max = 0;
     std::int64_t now_ms = 0;
     std::int64_t delete_horizon_ms = 0;  // when tombstones that this pass is the first to see may be removed
-    std::map<std::int64_t, std::int32_t> last_sequences = {};  // by id of each active producer
-    std::size_t content_bytes_max = std::size_t{32} << 20;     // a batch that decompresses to more is kept whole
+    CompactionConstraints constraints = {};
+    std::size_t content_bytes_max = std::size_t{32} << 20;  // a batch that decompresses to more is kept whole
   };
-  explicit Compactor(Options options)
-      : options_(std::move(options)), keys_(options_.key_bytes_max), scanned_end_(options_.dirty_begin) {}
+  explicit Compactor(Options options);
 
   /// Records the batch's keys. Must not be called once the key map is full, which can happen in the middle of a batch.
   protocol::Result<void> scan(const protocol::RecordBatch& batch);
@@ -41,7 +43,7 @@ class Compactor {
   /// Returns what remains of the batch, valid until the next call, or nothing if it is removed. The last batch of the
   /// pass and of each producer remain even without records, so that offsets and sequences can be continued.
   protocol::Result<protocol::ByteView> filter(const protocol::RecordBatch& batch, bool is_last);
-  /// The earliest time at which a remaining tombstone may be removed.
+  /// The earliest time at which a remaining tombstone or marker may be removed.
   std::optional<std::int64_t> next_horizon_ms() const { return next_horizon_ms_; }
   std::int64_t oversized_batches() const { return oversized_batches_; }
 
@@ -52,6 +54,12 @@ class Compactor {
     bool has_tombstone = false;
   };
 
+  protocol::Result<protocol::ByteView> filter_records(const protocol::RecordBatch& batch, bool is_last);
+  protocol::Result<protocol::ByteView> filter_marker(const protocol::RecordBatch& batch, bool is_last);
+  bool is_aborted(const protocol::RecordBatch& batch) const;
+  bool has_horizon(const protocol::RecordBatch& batch) const;
+  bool has_expired(const protocol::RecordBatch& batch) const;
+  void schedule_removal(const protocol::RecordBatch& batch);
   /// Nothing for an oversized batch.
   protocol::Result<std::optional<protocol::ByteView>> content_of(const protocol::RecordBatch& batch);
   bool survives(const protocol::RecordBatch& batch, const protocol::Record& record) const;
@@ -62,7 +70,8 @@ class Compactor {
   protocol::Result<protocol::ByteView> rewrite(const protocol::RecordBatch& batch, protocol::ByteView content,
                                                const Survivors& survivors, bool sets_horizon);
 
-  const Options options_;
+  Options options_;
+  std::set<std::int64_t> producers_with_batches_;  // whose current transaction still has a batch
   KeyMap keys_;
   Offset scanned_end_;
   bool is_full_ = false;

@@ -189,7 +189,12 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     if (policy == policies.end()) return std::nullopt;
     return Cleanable{policy->second, std::min(stable_end, store->view(*store->find(key.topic, key.queue)).end)};
   }
-  std::map<std::int64_t, std::int32_t> last_sequences(const PartitionKey& /*key*/) override { return producers; }
+  CompactionConstraints constraints(const PartitionKey& /*key*/, Offset /*begin*/, Offset /*end*/) override {
+    return known;
+  }
+  void compacted(const PartitionKey& /*key*/, Offset end) override {
+    std::erase_if(known.aborted, [&](const AbortedTransaction& aborted) { return aborted.marker < end; });
+  }
   void start_moved(const PartitionKey& /*key*/) override {}
   void rewrite_internal_topics() override {}
 
@@ -207,7 +212,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   CommitLogOptions commit_log_options = small_store_options();
   CleanerSettings cleaner_settings;
   std::map<TopicId, CleaningPolicy> policies;
-  std::map<std::int64_t, std::int32_t> producers;
+  CompactionConstraints known;
   Offset stable_end{INT64_MAX};
   std::int64_t wall_ms = 1'700'000'000'000;
   std::int64_t uptime_ms = 0;

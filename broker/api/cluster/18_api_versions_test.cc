@@ -182,7 +182,7 @@ TEST_F(ApiVersions, ListsFeaturesWithTheOneLevelThatTheyHaveHere) {
   facts_.features = served_features();
   for (std::int16_t version = 3; version <= 5; ++version) {
     const ApiVersionsResponse response = exchange(named(), version);
-    ASSERT_EQ(response.finalized_features.size(), 1U);
+    ASSERT_EQ(response.finalized_features.size(), 3U);
     EXPECT_EQ(response.finalized_features[0].name, "metadata.version") << "by which tools know Kafka's version";
     EXPECT_EQ(response.finalized_features[0].max_version_level, 33);
   }

@@ -351,7 +351,9 @@ TEST(UpdateFeatures, TakesTheLevelsThatThereAreAndNoOthers) {
                                    {"metadata.version", 34, 1, kFailed},
                                    {"metadata.version", 33, 0, kFailed},
                                    {"metadata.version", 33, 4, kFailed},
-                                   {"transaction.version", 2, 1, kFailed}}) {
+                                   {"transaction.version", 2, 1, ErrorCode::kNone},
+                                   {"transaction.version", 1, 2, kFailed},
+                                   {"share.version", 1, 1, kFailed}}) {
     for (std::int16_t version = 0; version <= 2; ++version) {
       if (version == 0 && given.type != 1) continue;  // it has no types
       const protocol::UpdateFeaturesRequest::FeatureUpdateKey update{given.feature, given.level, false, given.type};

@@ -16,14 +16,19 @@
 // - When the log has no room for now the request waits in the order of arrival, and its connection is not read on.
 // - A compressed batch above 64 KiB is checked by a worker; what comes behind it on its connection waits until it is
 //   appended, not until it is durable.
-// - There are no transactions yet: a transactional batch without a transactional id is refused with the whole request,
-//   with one it is INVALID_TXN_STATE.
+// - A transactional batch without a transactional id is refused with the whole request. The first batch of a
+// transaction
+//   in a partition needs the coordinator's confirmation: up to 11 the partition must have been added (else
+//   INVALID_TXN_STATE, in 11 TRANSACTION_ABORTABLE), and from 12 on the broker adds it.
 // - 5 log start, also where it is refused what is in a batch, 7 zstd allowed, 8 record errors, 13 topic ids in place of
 //   names.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <memory>
 #include <utility>
 
@@ -59,20 +64,33 @@ bool is_heavy(const ProduceRequest& request) {
                              [&](const auto& topic) { return std::ranges::any_of(topic.partition_data, heavy); });
 }
 
-/// Checks on a worker, then goes on on the lane. Nothing behind it on its connection may pass it.
-protocol::Result<Answer> produce_with_a_worker(const RequestContext& context) {
+boost::asio::awaitable<void> enlist_and_append(Shard& shard, std::unique_ptr<ProduceRun> run, EffectNotice notice) {
+  co_await boost::asio::post(shard.lane().loop(), boost::asio::use_awaitable);  // the notice must follow the handler
+  co_await run->enlist();
+  if (!append_in_turn(shard, *run)) shard.await_room(std::make_unique<ProduceInLine>(std::move(run)));
+  notice.give();
+}
+
+/// For a request that waits for a worker or for its transaction coordinator. Nothing behind it on its connection may
+/// pass it.
+protocol::Result<Answer> produce_in_steps(const RequestContext& context, bool needs_worker) {
   TRY(auto kept, keep<ProduceRequest>(context));
   Shard& shard = context.node.shard;
   EffectNotice notice = kept->promise.effect_notice();
-  auto run = std::make_shared<std::unique_ptr<ProduceRun>>(std::make_unique<ProduceRun>(context.node, std::move(kept)));
-  context.node.workers.run([&shard, run = std::move(run), notice = std::move(notice)]() mutable {
-    thread_local LoopTools tools;
-    (*run)->check(tools);
-    boost::asio::post(shard.lane().loop(), [&shard, run = std::move(run), notice = std::move(notice)] {
-      if (!append_in_turn(shard, **run)) shard.await_room(std::make_unique<ProduceInLine>(std::move(*run)));
-      notice.give();
+  auto check = [&shard, run = std::make_unique<ProduceRun>(context.node, std::move(kept)),
+                notice = std::move(notice)](LoopTools& tools) mutable {
+    run->check(tools);
+    boost::asio::co_spawn(shard.lane().loop(), enlist_and_append(shard, std::move(run), std::move(notice)),
+                          boost::asio::detached);
+  };
+  if (needs_worker) {
+    context.node.workers.run([on_worker = std::move(check)]() mutable {
+      thread_local LoopTools tools;
+      on_worker(tools);
     });
-  });
+  } else {
+    check(context.tools);
+  }
   return Answer(Later{.holds_back = true});
 }
 
@@ -84,7 +102,7 @@ protocol::Result<Answer> answer_produce(RequestContext& context) {
   ProduceRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  if (is_heavy(request)) return produce_with_a_worker(context);
+  if (const bool heavy = is_heavy(request); heavy || request.transactional_id) return produce_in_steps(context, heavy);
   if (shard.lane().here()) {
     ProduceRun run(context, request);
     run.check(context.tools);

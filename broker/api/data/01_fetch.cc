@@ -16,8 +16,9 @@
 // - Sessions (KIP-227): (0, 0) asks for one and gets one if there is a place; (id, n) goes on with the n-th request and
 //   names only what changes, and the answer holds only partitions with records, an error, or other offsets than told
 //   before; (id, 0) begins anew; (id, -1) ends it. What was answered comes last next time, so that nobody starves.
-// - A replica's fetch is served like a consumer's. There are no transactions yet: isolation levels see the same, and
-//   read_committed gets an empty list of aborted ones.
+// - A replica's fetch is served like a consumer's.
+// - read_committed ends at the last stable offset, and lists the aborted transactions that overlap the returned
+// batches.
 // - 5 log start, 7 sessions, 9 leader epochs, 12 the epoch of the last record, 13 topic ids in place of names. Below 6
 //   a storage error is shown as "not the leader".
 #include "broker/api/handlers.h"

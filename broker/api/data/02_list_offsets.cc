@@ -1,9 +1,10 @@
 // ListOffsets, key 2, versions 1-11: the offset at a time, or at either end.
 //
-// - -1 the end that readers see (the high watermark; as there are no transactions yet, also for read_committed), with
+// - -1 the end that readers see (the high watermark, or for read_committed the last stable offset), with
 //   timestamp -1; -2 the log start; from 8 on -4, the local log start, is the same.
 // - A time: the first record, not batch, with that timestamp or a later one; none: offset and timestamp -1, no error.
 // - From 7 on -3: the first record that has the greatest timestamp; -1 and -1 for an empty partition.
+// - read_committed finds no record at or above the last stable offset.
 // - From 9 on -5 and from 11 on -6 ask for a tier that does not exist: offset -1.
 // - Any of these in too low a version: UNSUPPORTED_VERSION, whether the partition is there or not.
 // - The same partition twice: one answer, INVALID_REQUEST.
@@ -12,6 +13,7 @@
 //   OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE below 5 (KIP-207).
 #include "broker/api/handlers.h"
 
+#include <algorithm>
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -90,7 +92,8 @@ asio::awaitable<void> look_up_time(Node& node, const protocol::Uuid topic, const
   }
 }
 
-asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& asked, std::int16_t version) {
+asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& asked, std::int16_t version,
+                              bool committed_only) {
   Told told;
   told.partition_index = asked.partition_index;
   if (version < allowed_from(asked.timestamp)) {
@@ -110,9 +113,10 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
     co_return told;
   }
   if (version >= kLeaderEpochsFrom) told.leader_epoch = partition->leader_epoch().value;
+  const Offset stable = std::max(partition->last_stable_offset(), node.shard.view(*partition).start);
   switch (asked.timestamp) {
     case kLatest:
-      told.offset = partition->high_watermark().value;
+      told.offset = committed_only ? stable.value : partition->high_watermark().value;
       break;
     case kEarliest:
     case kEarliestLocal:
@@ -123,6 +127,7 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
       break;
     default:
       co_await look_up_time(node, topic->id, asked.timestamp, told);
+      if (committed_only && told.offset >= stable.value) told.offset = told.timestamp = -1;
   }
   if (told.offset < 0) told.leader_epoch = -1;
   // A client validates its position with this epoch, which must therefore be the record's.
@@ -158,7 +163,8 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         bad.partition_index = asked.partition_index;
         bad.error_code = ErrorCode::kInvalidRequest;
       } else {
-        const Told one = co_await look_up(node, named, asked, request->head.version);
+        const Told one =
+            co_await look_up(node, named, asked, request->head.version, request->message.isolation_level == 1);
         told[i].push_back(one);
       }
     }

@@ -1,7 +1,7 @@
 // DescribeProducers, key 61, version 0: the idempotent producers that a partition remembers, by rising id.
 //
 // - Those that were silent longer than producer.id.expiration.ms are not among them.
-// - There are no transactions yet: no coordinator's epoch, and no transaction is open (-1 each).
+// - Each has the coordinator epoch of its last marker and the first offset of its open transaction, or -1.
 #include "broker/api/handlers.h"
 
 #include <memory>
@@ -43,7 +43,8 @@ Told describe(Node& node, const TopicImage* topic, std::int32_t index, protocol:
     states[i].producer_epoch = listed[i].epoch;
     states[i].last_sequence = listed[i].last_sequence;
     states[i].last_timestamp = listed[i].last_timestamp;
-    states[i].coordinator_epoch = -1;
+    states[i].coordinator_epoch = listed[i].coordinator_epoch;
+    states[i].current_txn_start_offset = listed[i].transaction_first.value_or(storage::Offset{-1}).value;
   }
   told.active_producers = states;
   return told;

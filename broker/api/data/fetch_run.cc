@@ -12,6 +12,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/limits.h"
 #include "broker/partition/partition_errc.h"
+#include "protocol/records/record_batch.h"
 
 namespace braid::broker {
 namespace {
@@ -24,6 +25,17 @@ using protocol::RecycledVector;
 constexpr std::int16_t kStorageErrorFrom = 6;
 constexpr std::int16_t kFollowerReadsFrom = 11;
 constexpr std::int16_t kLeaderHintsFrom = 16;
+
+/// The offset after the last of these whole batches.
+storage::Offset end_of_batches(protocol::ByteView batches) {
+  storage::Offset end;
+  while (!batches.empty()) {
+    const protocol::RecordBatch batch(batches);
+    end.value = batch.next_offset();
+    batches = batches.subspan(protocol::kBatchPrefixBytes + static_cast<std::size_t>(batch.batch_length()));
+  }
+  return end;
+}
 
 }  // namespace
 
@@ -105,9 +117,13 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
   found.start = view.start.value;
-  if (!found.ends_waiting() && of.position.from < partition->high_watermark())
+  found.last_stable = std::max(partition->last_stable_offset().value, std::min(found.start, found.high_watermark));
+  found.compacted_end = view.compacted_end;
+  found.epoch = partition->leader_epoch();
+  const storage::Offset end{limits_.committed_only ? found.last_stable : found.high_watermark};
+  if (!found.ends_waiting() && of.position.from < end)
     found.read =
-        reader_.add(*partition, of.position.from, static_cast<std::size_t>(std::max(0, of.position.bytes_max)));
+        reader_.add(*partition, {of.position.from, end, static_cast<std::size_t>(std::max(0, of.position.bytes_max))});
   if (found.read && of.view_settings)
     reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.committed_only));
   return found;
@@ -188,12 +204,29 @@ void FetchRun::decide() {
     found.memory = std::move(outcome.records);
     found.held_back = outcome.has_more;
     found.stale = outcome.stale;
+    if (limits_.committed_only && !found.memory.empty()) list_aborted(found);
   }
   share_.become(reader_.read_bytes());
   if (may_answer()) {
     answer();
   } else {
     wait();
+  }
+}
+
+void FetchRun::list_aborted(Found& found) const {
+  const Partition* const partition = found.of->partition();
+  const storage::Offset from = found.of->position.from;
+  // Records that were deleted, compacted or truncated during the read may have lost their entries in the list.
+  const auto is_unchanged = [&](const storage::PartitionView& view) {
+    return view.start <= from && view.compacted_end == found.compacted_end && partition->leader_epoch() == found.epoch;
+  };
+  if (partition == nullptr || !is_unchanged(node_.shard.view(*partition))) {
+    found.memory.clear();
+    found.stale = true;
+  } else if (partition->producers().transaction_counts().aborted > 0) {
+    for (const auto& each : partition->producers().find_aborted(from, end_of_batches(found.memory)))
+      found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
 }
 
@@ -284,7 +317,8 @@ protocol::FetchResponsePartitionData FetchRun::told(const Found& found) const {
     data.error_code = ErrorCode::kNotLeaderOrFollower;
   const bool good = found.error == ErrorCode::kNone;
   data.high_watermark = good ? found.high_watermark : -1;
-  data.last_stable_offset = data.high_watermark;  // no transaction is ever open
+  data.last_stable_offset = good ? found.last_stable : -1;
+  data.aborted_transactions = found.aborted;
   data.log_start_offset = good ? found.start : -1;
   data.diverging_epoch = found.diverging;
   data.preferred_read_replica.value = found.preferred_replica;

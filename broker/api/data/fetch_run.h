@@ -56,7 +56,11 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     FetchedPartition* of = nullptr;
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     std::int64_t high_watermark = -1;
+    std::int64_t last_stable = -1;
     std::int64_t start = -1;
+    storage::Offset compacted_end;
+    storage::LeaderEpoch epoch;
+    std::vector<protocol::FetchResponseAbortedTransaction> aborted;
     protocol::FetchResponseEpochEndOffset diverging;
     std::int32_t preferred_replica = -1;
     std::optional<std::size_t> read;  // its index in the FetchReader
@@ -82,6 +86,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void wait_for_memory();
   void forget_found();
   void decide();
+  void list_aborted(Found& found) const;
   protocol::Instant deadline() const;
   bool may_answer() const;
   void wait();

@@ -84,8 +84,10 @@ bool is_refused_for_contents(const ProducePart& part) {
   constexpr std::array kBeforeLooking = {null_records,  no_batch,         batch_cut_short,     old_magic,
                                          unknown_magic, bad_batch_length, several_batches,     bytes_after_batch,
                                          crc_mismatch,  batch_too_large,  larger_than_segment, zstd_too_early};
-  if (part.good()) return false;
-  if (part.error == ErrorCode::kOutOfOrderSequenceNumber || part.error == ErrorCode::kInvalidProducerEpoch) return true;
+  if (part.good() || part.unverified) return false;
+  if (part.error == ErrorCode::kInvalidTxnState || part.error == ErrorCode::kOutOfOrderSequenceNumber ||
+      part.error == ErrorCode::kInvalidProducerEpoch)
+    return true;
   const auto is = [&](protocol::BatchErrc fault) { return part.fault == make_error_code(fault); };
   return part.fault.failed() && std::ranges::none_of(kBeforeLooking, is);
 }
@@ -228,7 +230,7 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
     list_record_errors(part, tools.record_errors);
     return;
   }
-  if (is_transactional(part.batch)) return part.refuse(ErrorCode::kInvalidTxnState);  // there are no transactions yet
+  part.transactional = is_transactional(part.batch);
   if (rules.header_observer != nullptr) part.tag_hashes = tag_hashes_.emplace_back(tags.finish(valid->record_count));
   settle_timestamps(part.batch, *valid, rules);
   if (rules.timestamp_type == protocol::TimestampType::kLogAppendTime) part.log_append_time_ms = now_.milliseconds;
@@ -296,6 +298,8 @@ void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
       find_replica(node_->shard, part.image, request_->topic_data[part.topic].partition_data[part.place].index);
   if (found.has_error()) return part.refuse(to_kafka(found.error()));
   Partition* const partition = part.partition = *found;
+  if (part.transactional) part.error = admit_transactional(part);
+  if (!part.good()) return;
   const auto stored = appender.append(*partition, part.batch, part.tag_hashes);
   if (stored.has_error()) return part.refuse(to_kafka(stored.error()));
   part.commit_end = stored->commit_end;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <boost/system/error_code.hpp>
 #include <cstdint>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "broker/api/node.h"
 #include "broker/api/request.h"
 #include "broker/partition/produce_appender.h"
+#include "broker/partition/transaction_guard.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/records/batch_validation.h"
 
@@ -40,6 +42,9 @@ struct ProducePart {
   std::int64_t log_append_time_ms = -1;
   std::int64_t log_start_offset = -1;
   std::optional<storage::Offset> commit_end;  // set if the response waits for other replicas
+  bool transactional = false;
+  bool unverified = false;                // the transaction coordinator refused it
+  std::optional<TransactionGuard> guard;  // set by enlist() if this broker leads the partition
 
   bool good() const { return error == protocol::ErrorCode::kNone; }
   void refuse(protocol::ErrorCode why) { error = why; }
@@ -56,6 +61,9 @@ class ProduceRun {
 
   /// Judges every part, and puts right what the broker writes into batches. Any loop.
   void check(LoopTools& tools);
+  /// Has the transaction coordinator confirm the partitions in which a batch would begin a transaction. A request with
+  /// a transactional id needs this between check() and append(), and must own its frame. Lane.
+  boost::asio::awaitable<void> enlist();
   /// Reserves, appends what is good, answers or waits. False: there is no room now, and nothing has happened. Lane.
   bool append();
   /// Nothing borrowed is used any more.
@@ -72,6 +80,7 @@ class ProduceRun {
   Partition* find_partition(const ProducePart& part) const;
   void count() const;
 
+  protocol::ErrorCode admit_transactional(const ProducePart& part) const;
   void append_part(ProducePart& part, ProduceAppender& appender);
   void answer(const ProduceAppender& appender);
   Reply make_reply() const;

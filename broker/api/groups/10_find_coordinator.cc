@@ -18,6 +18,7 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "protocol/messages/10_find_coordinator.h"
 
 namespace braid::broker {
@@ -61,8 +62,6 @@ std::optional<Told> rejection(const Permissions& permissions, std::int8_t key_ty
     return refused(ErrorCode::kGroupAuthorizationFailed, kGroupDenied);
   if (key_type == kTransactionKey && !permissions.authorize(AclOperation::kDescribe, transactional_id_resource(key)))
     return refused(ErrorCode::kTransactionalIdAuthorizationFailed, kTransactionalIdDenied);
-  if (key_type == kTransactionKey)
-    return refused(ErrorCode::kTransactionalIdAuthorizationFailed, "This broker does not support transactions.");
   if (key_type != kGroupKey && key_type != kTransactionKey)
     return refused(ErrorCode::kInvalidRequest, "Unknown coordinator type.");
   return std::nullopt;
@@ -78,6 +77,7 @@ boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCo
     all.push_back(rejection(request->client.permissions, asked.key_type, key).value_or(Told{}));
 
   CoordinatorPartitions* runtime = &node.groups.runtime();
+  if (asked.key_type == kTransactionKey) runtime = &node.transactions->runtime();
   ErrorCode error = ErrorCode::kNone;
   if (std::ranges::count(all, ErrorCode::kNone, &Told::error_code) > 0) error = co_await runtime->prepare();
   const auto image = node.metadata.image();

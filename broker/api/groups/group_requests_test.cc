@@ -52,8 +52,7 @@ TEST(FindCoordinator, OtherKindsOfKeysHaveTheirErrors) {
   const std::string_view key = "k";
   request.coordinator_keys = {&key, 1};
   request.key_type = 1;
-  EXPECT_EQ(node.ask<FindCoordinatorResponse>(request, 5).coordinators[0].error_code,
-            ErrorCode::kTransactionalIdAuthorizationFailed);
+  EXPECT_EQ(node.ask<FindCoordinatorResponse>(request, 5).coordinators[0].error_code, ErrorCode::kNone);
   request.key_type = 2;
   EXPECT_EQ(node.ask<FindCoordinatorResponse>(request, 5).coordinators[0].error_code, ErrorCode::kInvalidRequest);
   EXPECT_EQ(node.node().metadata.image()->find("__consumer_offsets"), nullptr);

@@ -28,6 +28,7 @@ constexpr std::array kRoutes{
     Route{"/api/v1/commitlog/entries", get_log_entries},
     Route{"/api/v1/records", get_records},
     Route{"/api/v1/trace", get_trace},
+    Route{"/api/v1/transactions", get_transactions},
     Route{"/api/v1/groups", get_groups},
     Route{"/api/v1/offsets", get_offsets},
 };
@@ -46,6 +47,7 @@ constexpr std::array kAssets{
     Asset{"/assets/app.js", &embedded::kExplorerApp},
     Asset{"/assets/components.js", &embedded::kExplorerComponents},
     Asset{"/assets/format.js", &embedded::kExplorerFormat},
+    Asset{"/assets/transactions.js", &embedded::kExplorerTransactions},
     Asset{"/assets/groups.js", &embedded::kExplorerGroups},
     Asset{"/assets/log_map.js", &embedded::kExplorerLogMap},
     Asset{"/assets/records.js", &embedded::kExplorerRecords},

@@ -16,5 +16,6 @@ RouteHandler get_log_files, get_log_entries;                        // log_route
 RouteHandler get_records;                                           // record_route.cc
 RouteHandler get_trace;                                             // trace_route.cc
 RouteHandler get_groups, get_offsets;                               // group_routes.cc
+RouteHandler get_transactions;                                      // transaction_route.cc
 
 }  // namespace braid::broker

@@ -70,6 +70,7 @@ json::object partition_json(const ExplorerSources& sources, const TopicImage& to
           {"partition", partition.place().index},
           {"start_offset", view.start.value},
           {"high_watermark", partition.high_watermark().value},
+          {"last_stable_offset", std::max(partition.last_stable_offset(), view.start).value},
           {"size_bytes", topic.settings->view ? 0 : view.size_bytes},
           {"segment_count", segments.size()},
           {"segments", std::move(newest)}};

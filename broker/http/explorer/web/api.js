@@ -25,6 +25,8 @@
  *   batch: Batch, record: KafkaRecord}} Trace
  * @typedef {{name: string, state: string, members: number, topics: number, lag: number}} Group
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
+ * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
+ *   partition_count: number, partitions: {topic: string, partition: number}[]}} Transaction
  */
 
 /**
@@ -44,6 +46,7 @@
  *   trace: Trace,
  *   groups: Page<Group> & {loading: boolean},
  *   offsets: Page<GroupOffset> & {group: Group},
+ *   transactions: Page<Transaction> & {loading: boolean},
  * }} Responses
  */
 

@@ -7,6 +7,7 @@ import { recordsForm, recordsPage } from "./records.js";
 import { segmentsPage, storagePage } from "./storage.js";
 import { partitionsPage, topicsForm, topicsPage } from "./topics.js";
 import { traceForm, tracePage } from "./trace.js";
+import { transactionsForm, transactionsPage } from "./transactions.js";
 
 /** @import { Broker, Query } from "./api.js" */
 /** @import { Child } from "./components.js" */
@@ -24,6 +25,7 @@ const ROUTES = [
   { name: "trace", live: false, form: traceForm, load: tracePage },
   { name: "groups", live: true, form: groupsForm, load: groupsPage },
   { name: "offsets", tab: "groups", live: true, load: offsetsPage },
+  { name: "transactions", live: true, form: transactionsForm, load: transactionsPage },
 ];
 
 /** @param {string} id */

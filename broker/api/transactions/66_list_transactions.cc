@@ -1,0 +1,89 @@
+// ListTransactions, key 66, versions 0-2: the transactional ids that this broker coordinates and the client may
+// describe.
+//
+// - Filters by state and producer id. Unknown state names are returned, and match nothing.
+// - COORDINATOR_LOAD_IN_PROGRESS while any partition loads.
+// - 1 a minimum age of the transaction, 2 an RE2 pattern for the whole id; a bad one is INVALID_REGULAR_EXPRESSION.
+#include "broker/api/handlers.h"
+
+#include <re2/re2.h>
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/api/later.h"
+#include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "protocol/messages/66_list_transactions.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::ListTransactionsRequest;
+using protocol::ListTransactionsResponse;
+
+struct ListedTransaction {
+  std::string id;
+  protocol::ProducerId producer;
+  std::string_view state;
+};
+
+/// Kafka also has two states that last no time here.
+bool is_unknown_state(std::string_view name) {
+  return std::ranges::count(kTransactionStateNames, name) == 0 && name != "Dead" && name != "PrepareEpochFence";
+}
+
+/// Returns false if the pattern is invalid.
+bool keep_matching(std::string_view pattern, std::vector<ListedTransaction>& listed) {
+  const re2::RE2 expression(re2::StringPiece(pattern.data(), pattern.size()), re2::RE2::Quiet);
+  if (!expression.ok()) return false;
+  std::erase_if(listed, [&](const ListedTransaction& each) { return !re2::RE2::FullMatch(each.id, expression); });
+  return true;
+}
+
+boost::asio::awaitable<void> list_transactions(Node& node,
+                                               std::unique_ptr<KeptRequest<ListTransactionsRequest>> request) {
+  const ListTransactionsRequest& message = request->message;
+  const std::set<std::string_view> states(message.state_filters.begin(), message.state_filters.end());
+  const std::set<protocol::ProducerId> producers(message.producer_id_filters.begin(),
+                                                 message.producer_id_filters.end());
+  const std::int64_t now_ms = node.shard.age_now().milliseconds;
+  const auto is_selected = [&](std::string_view id, const TransactionMetadata& metadata) {
+    return (states.empty() || states.contains(metadata.state_name())) &&
+           (producers.empty() || producers.contains(metadata.producer.id)) &&
+           (message.duration_filter < 0 || metadata.started_at_ms < now_ms - message.duration_filter) &&
+           request->client.permissions.allows(AclOperation::kDescribe, transactional_id_resource(id));
+  };
+  std::vector<ListedTransaction> listed;
+  for (const auto& each : node.transactions->runtime().logs()) {
+    if (!each->is_loaded())
+      co_return request->reply(ListTransactionsResponse{.error_code = ErrorCode::kCoordinatorLoadInProgress});
+    for (const auto& [id, entry] : each->entries())
+      if (is_selected(id, entry.metadata))
+        listed.push_back({id, entry.metadata.producer.id, entry.metadata.state_name()});
+  }
+  if (!message.transactional_id_pattern.value_or("").empty()) {
+    bool is_valid = false;
+    const auto match = [&] { is_valid = keep_matching(*message.transactional_id_pattern, listed); };
+    co_await node.workers.finish(node.shard.lane().loop(), match);
+    if (!is_valid)
+      co_return request->reply(ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression});
+  }
+  std::vector<std::string_view> unknown;
+  std::ranges::copy_if(states, std::back_inserter(unknown), is_unknown_state);
+  std::vector<ListTransactionsResponse::TransactionState> rows;
+  rows.reserve(listed.size());
+  for (const ListedTransaction& each : listed) rows.push_back({each.id, each.producer, each.state});
+  request->reply(ListTransactionsResponse{.unknown_state_filters = unknown, .transaction_states = rows});
+}
+
+}  // namespace
+
+protocol::Result<Answer> answer_list_transactions(RequestContext& context) {
+  return answer_later<ListTransactionsRequest>(context, list_transactions);
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+/// Bounds of the transaction coordinator, with their reasons.
+namespace braid::broker {
+
+/// A request waits this long for a state change or a marker to be committed, well within a client's request timeout.
+inline constexpr std::chrono::milliseconds kTransactionCommitTimeout{5'000};
+/// A request to another broker may take a little longer than that broker waits.
+inline constexpr std::chrono::milliseconds kTransactionPeerTimeout{6'000};
+
+/// Markers are retried until they are written. The pause doubles between these two.
+inline constexpr std::chrono::milliseconds kMarkerBackoffMin{10};
+inline constexpr std::chrono::milliseconds kMarkerBackoffMax{500};
+
+/// Concurrent requests of one API to one broker. Transactions beyond them queue, and share the next request.
+inline constexpr std::size_t kPeerBatchesMax = 8;
+/// Transactions in one such request.
+inline constexpr std::size_t kPeerBatchJobsMax = 256;
+
+/// Partitions of one transaction. Every state change writes all of them again.
+inline constexpr std::size_t kTransactionPartitionsMax = 100'000;
+
+/// Transactions that one tick aborts, or ids that it expires: a few milliseconds of the lane.
+inline constexpr std::size_t kTransactionsPerTickMax = 1000;
+
+/// Kafka counts a transaction as late this long after transaction.max.timeout.ms.
+inline constexpr std::chrono::milliseconds kLateTransactionMargin{300'000};
+
+}  // namespace braid::broker

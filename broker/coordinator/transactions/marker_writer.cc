@@ -1,0 +1,120 @@
+#include "broker/coordinator/transactions/marker_writer.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <limits>
+#include <vector>
+
+#include "broker/partition/partition_errc.h"
+#include "broker/partition/producer_entry.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+using protocol::Result;
+using storage::StorageErrc;
+
+enum class MarkerVerdict : std::uint8_t { kAppend, kSkip };
+
+/// Fails if the marker comes too late (KIP-1228).
+Result<MarkerVerdict> judge_marker(const MarkerWrite& markers, const ProducerEntry* entry) {
+  if (entry == nullptr) return MarkerVerdict::kAppend;
+  const protocol::EndTxnMarker& marker = markers.marker;
+  const bool bumps_epoch = markers.version == TransactionVersion::kV2;
+  const bool same_epoch = marker.producer_epoch == entry->epoch;
+  const bool next_has_begun =
+      bumps_epoch && same_epoch && entry->transaction_first && entry->epoch < std::numeric_limits<std::int16_t>::max();
+  if (marker.producer_epoch < entry->epoch || next_has_begun) return make_error_code(PartitionErrc::old_producer_epoch);
+  if (marker.coordinator_epoch < entry->coordinator_epoch && !markers.from_sole_coordinator)
+    return make_error_code(PartitionErrc::old_coordinator_epoch);
+  // In version 1, only the coordinator epoch in the log keeps a predecessor's late marker out of the next transaction.
+  const bool fences_coordinator =
+      !bumps_epoch && !markers.from_sole_coordinator && marker.coordinator_epoch > entry->coordinator_epoch;
+  return same_epoch && entry->ends_with_marker() && !fences_coordinator ? MarkerVerdict::kSkip : MarkerVerdict::kAppend;
+}
+
+ErrorCode marker_error(const boost::system::error_code& error) {
+  using enum PartitionErrc;
+  static constexpr std::array kCodes = {
+      std::pair(old_producer_epoch, ErrorCode::kInvalidProducerEpoch),
+      std::pair(old_coordinator_epoch, ErrorCode::kTransactionCoordinatorFenced),
+      std::pair(not_leader, ErrorCode::kNotLeaderOrFollower),
+      std::pair(not_enough_replicas, ErrorCode::kNotEnoughReplicas),
+      std::pair(not_enough_replicas_after_append, ErrorCode::kNotEnoughReplicasAfterAppend),
+      std::pair(commit_timed_out, ErrorCode::kRequestTimedOut)};
+  if (!error) return ErrorCode::kNone;
+  for (const auto& [cause, code] : kCodes)
+    if (error == make_error_code(cause)) return code;
+  return error == make_error_code(StorageErrc::unknown_partition) ? ErrorCode::kUnknownTopicOrPartition
+                                                                  : ErrorCode::kKafkaStorageError;
+}
+
+}  // namespace
+
+Result<MarkerWriter::Pending> MarkerWriter::append(const MarkerWrite& markers, protocol::ByteView batch,
+                                                   TransactionTarget& target) {
+  const auto image = metadata_.image();
+  const TopicImage* const topic = image->find(target.topic);
+  Partition* const partition = topic == nullptr ? nullptr : shard_.find(topic->id, target.index);
+  if (partition == nullptr) return make_error_code(StorageErrc::unknown_partition);
+  TRY_DO(partition->check_writable(Acks::kAll));
+  const protocol::ProducerId producer{markers.marker.producer_id};
+  TRY(const MarkerVerdict verdict, judge_marker(markers, partition->producers().find(producer)));
+  if (verdict == MarkerVerdict::kSkip) {
+    partition->producers().marker_skipped(producer);
+    return Pending{&target, topic->id, partition->leader_epoch(), shard_.view(*partition).end};
+  }
+  TRY(const storage::Appended appended,
+      shard_.append_internal(*partition, batch, shard_.clock().wall_now(), storage::Purpose::kEssential));
+  observer_(*partition, markers.marker);
+  return Pending{&target, topic->id, partition->leader_epoch(), appended.end};
+}
+
+bool MarkerWriter::try_append(const MarkerWrite& markers) {
+  const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, shard_.clock().wall_now());
+  return std::ranges::all_of(markers.targets,
+                             [&](TransactionTarget& target) { return append(markers, batch, target).has_value(); });
+}
+
+boost::asio::awaitable<void> MarkerWriter::write(std::span<const MarkerWrite> writes, protocol::Instant deadline) {
+  std::vector<Pending> pending;
+  for (const MarkerWrite& markers : writes) {
+    const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, shard_.clock().wall_now());
+    for (TransactionTarget& target : markers.targets) {
+      Result<Pending> appended = append(markers, batch, target);
+      while (appended.error() == make_error_code(StorageErrc::not_yet)) {
+        const bool in_time = co_await shard_.moved_by(deadline);
+        if (!in_time) break;
+        appended = append(markers, batch, target);
+      }
+      target.error = marker_error(appended.error());
+      if (appended.has_value()) pending.push_back(*appended);
+    }
+  }
+  co_await await_commit(pending, deadline);
+}
+
+boost::asio::awaitable<void> MarkerWriter::await_commit(std::span<const Pending> pending, protocol::Instant deadline) {
+  bool needs_fsync = false;
+  for (const Pending& each : pending) {
+    Partition* const partition = shard_.find(each.topic, each.target->index);
+    if (partition == nullptr || partition->leader_epoch() != each.epoch) {
+      each.target->error = ErrorCode::kNotLeaderOrFollower;
+      continue;
+    }
+    needs_fsync = needs_fsync || commits_without_fsync(*partition);
+    const Result<void> committed = co_await shard_.committed(*partition, each.end, deadline);
+    each.target->error = marker_error(committed.error());
+  }
+  if (!needs_fsync) co_return;
+  // The coordinator is about to forget the transaction, so a lost marker would never be written again.
+  const storage::LogPosition end = shard_.log_figures().appended;
+  const bool synced = co_await shard_.reached(storage::Durability::kSynced, end);
+  if (synced) co_return;
+  for (const Pending& each : pending) each.target->error = ErrorCode::kKafkaStorageError;
+}
+
+}  // namespace braid::broker

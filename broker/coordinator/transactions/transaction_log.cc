@@ -1,0 +1,146 @@
+#include "broker/coordinator/transactions/transaction_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/coordinator/transactions/limits.h"
+#include "broker/coordinator/transactions/transaction_rules.h"
+#include "broker/logging/log.h"
+
+namespace braid::broker {
+
+using protocol::ErrorCode;
+
+TransactionLog::TransactionLog(CoordinatorContext& context, Partition& stored_in, TransactionContext& shared)
+    : CoordinatorLog(context, stored_in),
+      shared_(shared),
+      record_bytes_max_(context.batch_bytes_max),
+      timeouts_due_(context.shard.clock().now() + shared.timeout_interval),
+      expiry_due_(context.shard.clock().now() + shared.expiry_interval) {}
+
+const TransactionMetadata* TransactionLog::find(std::string_view id) const {
+  const auto found = entries_.find(id);
+  return found == entries_.end() ? nullptr : &found->second.metadata;
+}
+
+bool TransactionLog::write(std::string_view id, TransactionMetadata next) {
+  std::vector<CoordinatorRecord> records;
+  records.push_back(transaction_record(id, &next));
+  // The end of a transaction adds only a few bytes to its record, and must not fail.
+  if (records.front().size_bytes() > record_bytes_max_ && !next.is_prepared() && !next.is_complete()) return false;
+  if (const auto found = entries_.find(id); found != entries_.end())
+    found->second.metadata.last_epoch = next.last_epoch;
+  append(std::move(records));
+  if (next.is_prepared()) complete(id, std::move(next));
+  return true;
+}
+
+boost::asio::awaitable<ErrorCode> TransactionLog::durable_by(protocol::Instant deadline, bool needs_fsync) {
+  const ErrorCode error = co_await committed_by(deadline);
+  if (error != ErrorCode::kNone) co_return error;
+  if (has_resigned()) co_return ErrorCode::kNotCoordinator;
+  // Otherwise a power loss could keep a batch or marker, and lose the state that it depends on.
+  if (!commits_without_fsync(partition()) || (shared_.appends_are_ordered() && !needs_fsync))
+    co_return ErrorCode::kNone;
+  const storage::LogPosition end = shard().log_figures().appended;
+  const bool synced = co_await shard().reached(storage::Durability::kSynced, end);
+  co_return synced ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
+}
+
+protocol::Result<void> TransactionLog::replay(const ReplayedRecord& record) {
+  TRY(const std::string_view id, decode_transaction_key(record.key));
+  TransactionMetadata next;
+  if (record.value) {
+    TRY(next, decode_transaction_value(*record.value));
+  }
+  auto place = entries_.find(id);
+  if (place == entries_.end()) {
+    place = entries_.try_emplace(std::string(id)).first;
+    place->second.id = place->first;
+  } else {
+    --state_counts_.at(static_cast<std::size_t>(place->second.metadata.state));
+    ongoing_.erase(id);
+  }
+  Entry& entry = place->second;
+  if (!record.value) {
+    live_.remove(entry);
+    entries_.erase(place);
+    return protocol::ok();
+  }
+  next.last_epoch = entry.metadata.last_epoch;
+  entry.metadata = std::move(next);
+  ++state_counts_.at(static_cast<std::size_t>(entry.metadata.state));
+  if (entry.metadata.state == TransactionState::kOngoing) ongoing_.insert(entry.id);
+  live_.put_last(entry, record.place, record.key.size() + record.value->size());
+  return protocol::ok();
+}
+
+std::vector<CoordinatorRecord> TransactionLog::oldest(std::int64_t bytes_max) const {
+  std::vector<CoordinatorRecord> records;
+  for (auto next = live_.begin(); next != live_.end() && bytes_max > 0; ++next) {
+    const auto& entry = static_cast<const Entry&>(*next);
+    records.push_back(transaction_record(entry.id, &entry.metadata));
+    bytes_max -= entry.bytes;
+  }
+  return records;
+}
+
+void TransactionLog::loaded() {
+  const std::int64_t now_ms = shard().age_now().milliseconds;
+  for (auto& [id, entry] : entries_) {
+    TransactionMetadata& metadata = entry.metadata;
+    // A previous coordinator whose clock was ahead must not keep a transaction open.
+    metadata.started_at_ms = std::min(metadata.started_at_ms, now_ms);
+    if (metadata.version == TransactionVersion::kV2 && (metadata.is_prepared() || metadata.is_complete()))
+      metadata.last_epoch = static_cast<std::int16_t>(metadata.producer.epoch - 1);
+    if (metadata.is_prepared()) complete(id, metadata);
+  }
+}
+
+std::optional<protocol::Instant> TransactionLog::next_due() const {
+  if (entries_.empty()) return std::nullopt;
+  return ongoing_.empty() ? expiry_due_ : std::min(timeouts_due_, expiry_due_);
+}
+
+void TransactionLog::tick() {
+  const protocol::Instant now = shard().clock().now();
+  if (now >= timeouts_due_ && abort_timed_out()) timeouts_due_ = now + shared_.timeout_interval;
+  if (now >= expiry_due_ && is_available() && expire_ids()) expiry_due_ = now + shared_.expiry_interval;
+}
+
+bool TransactionLog::abort_timed_out() {
+  const std::int64_t now_ms = shard().age_now().milliseconds;
+  std::vector<std::string_view> due;
+  for (const std::string_view id : ongoing_) {
+    const TransactionMetadata& metadata = *find(id);
+    if (metadata.started_at_ms < now_ms - metadata.timeout_ms) due.push_back(id);
+    if (due.size() == kTransactionsPerTickMax) break;
+  }
+  for (const std::string_view id : due) {
+    if (!is_available()) return false;
+    if (const auto suppressed = shared_.log_rate.admit(shard().clock().now()))
+      log(LogLevel::kInfo, "transactions", "aborting a transaction that has timed out",
+          {{"transactional_id", excerpt(id)},
+           {"timeout_ms", std::to_string(find(id)->timeout_ms)},
+           {"suppressed", std::to_string(*suppressed)}});
+    ++shared_.counters.timed_out;
+    write(id, fence_transaction(*find(id), now_ms));
+  }
+  return due.size() < kTransactionsPerTickMax;
+}
+
+bool TransactionLog::expire_ids() {
+  const std::int64_t before_ms = shard().age_now().milliseconds - shared_.id_expiration_ms;
+  std::vector<CoordinatorRecord> tombstones;
+  for (const auto& [id, entry] : entries_) {
+    if (!entry.metadata.is_active() && entry.metadata.updated_at_ms <= before_ms)
+      tombstones.push_back(transaction_record(id, nullptr));
+    if (tombstones.size() == kTransactionsPerTickMax) break;
+  }
+  const bool is_done = tombstones.size() < kTransactionsPerTickMax;
+  if (!tombstones.empty()) append(std::move(tombstones));
+  return is_done;
+}
+
+}  // namespace braid::broker

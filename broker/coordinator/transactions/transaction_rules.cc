@@ -1,0 +1,172 @@
+#include "broker/coordinator/transactions/transaction_rules.h"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <utility>
+
+#include "broker/coordinator/transactions/limits.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+
+/// No client gets the greatest epoch, so that the coordinator can always fence one.
+constexpr std::int16_t kFencingEpoch = std::numeric_limits<std::int16_t>::max();
+constexpr std::int16_t kLastClientEpoch = kFencingEpoch - 1;
+
+TransactionMetadata transition(TransactionMetadata from, TransactionState state, std::int64_t now_ms) {
+  from.previous_producer_id = from.producer.id;
+  from.state = state;
+  from.updated_at_ms = now_ms;
+  return from;
+}
+
+void bump_epoch(TransactionMetadata& metadata) {
+  metadata.last_epoch = metadata.producer.epoch;
+  if (metadata.producer.epoch < kFencingEpoch) ++metadata.producer.epoch;
+}
+
+TransactionDecision written(TransactionMetadata next) {
+  const ProducerIdentity producer =
+      next.next_producer_id.value < 0 ? next.producer : ProducerIdentity{next.next_producer_id, 0};
+  return {.producer = producer, .next = std::move(next)};
+}
+
+/// Whether the producer's id was replaced because it had used its last epoch.
+bool was_rotated(const TransactionMetadata& current, ProducerIdentity producer) {
+  return producer == ProducerIdentity{current.previous_producer_id, kLastClientEpoch} &&
+         producer.id != current.producer.id;
+}
+
+ErrorCode check_producer(const TransactionMetadata* current, ProducerIdentity producer) {
+  if (current == nullptr || current->producer.id != producer.id) return ErrorCode::kInvalidProducerIdMapping;
+  if (current->producer.epoch != producer.epoch || producer.epoch == kFencingEpoch) return ErrorCode::kProducerFenced;
+  return ErrorCode::kNone;
+}
+
+TransactionDecision prepare_end(const TransactionInput& input, TransactionVersion version, bool commit) {
+  TransactionMetadata next = transition(
+      *input.current, commit ? TransactionState::kPrepareCommit : TransactionState::kPrepareAbort, input.now_ms);
+  next.version = version;
+  if (input.current->state != TransactionState::kOngoing) next.started_at_ms = input.now_ms;
+  if (version == TransactionVersion::kV2) bump_epoch(next);
+  if (next.producer.epoch == kFencingEpoch) {
+    if (!input.unused_id) return {.needs_id = true};
+    next.next_producer_id = *input.unused_id;
+  }
+  return written(std::move(next));
+}
+
+/// The response to an EndTxn for a transaction that has already been decided.
+TransactionDecision repeat_end(const TransactionInput& input, bool commit) {
+  const TransactionMetadata& current = *input.current;
+  if (current.state == TransactionState::kEmpty || current.commits() != commit)
+    return {.error = ErrorCode::kInvalidTxnState};
+  if (current.is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
+  if (current.producer.epoch < kFencingEpoch) return {.producer = current.producer};
+  if (!input.unused_id) return {.needs_id = true};  // a timeout has used the last epoch
+  TransactionMetadata next = transition(current, current.state, input.now_ms);
+  next.producer = {*input.unused_id, 0};
+  return written(std::move(next));
+}
+
+}  // namespace
+
+TransactionDecision decide_init(const TransactionInput& input, std::int32_t timeout_ms,
+                                std::optional<ProducerIdentity> expected) {
+  if (input.current == nullptr) {
+    if (!input.unused_id) return {.needs_id = true};
+    return written({.producer = {*input.unused_id, 0},
+                    .previous_producer_id = *input.unused_id,
+                    .timeout_ms = timeout_ms,
+                    .updated_at_ms = input.now_ms});
+  }
+  const TransactionMetadata& current = *input.current;
+  if (expected && expected->id != current.producer.id && !was_rotated(current, *expected))
+    return {.error = ErrorCode::kProducerFenced};
+  if (current.is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
+  if (current.state == TransactionState::kOngoing)
+    return {.error = ErrorCode::kConcurrentTransactions, .next = fence_transaction(current, input.now_ms)};
+
+  TransactionMetadata next = transition(current, TransactionState::kEmpty, input.now_ms);
+  next.timeout_ms = timeout_ms;
+  next.started_at_ms = -1;
+  if (!expected || *expected == current.producer) {
+    bump_epoch(next);
+    if (!expected) next.last_epoch = -1;  // the previous instance cannot come back
+  } else if (expected->epoch == current.last_epoch) {
+    next.previous_producer_id = current.previous_producer_id;  // a retry, which may be retried again
+  } else {
+    return {.error = ErrorCode::kProducerFenced};
+  }
+  if (next.producer.epoch == kFencingEpoch) {
+    if (!input.unused_id) return {.needs_id = true};
+    next.producer = {*input.unused_id, 0};
+  }
+  return written(std::move(next));
+}
+
+TransactionDecision decide_add(const TransactionInput& input, ProducerIdentity producer, TransactionVersion version,
+                               std::span<const TransactionTarget> targets) {
+  const TransactionMetadata* const current = input.current;
+  if (current != nullptr && current->is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
+  if (const ErrorCode error = check_producer(current, producer); error != ErrorCode::kNone) return {.error = error};
+  const bool begins = current->state != TransactionState::kOngoing;
+  if (!begins && std::ranges::all_of(targets, [&](const auto& target) { return current->contains(target); })) return {};
+
+  TransactionMetadata next = transition(*current, TransactionState::kOngoing, input.now_ms);
+  next.version = version;
+  if (begins) next.started_at_ms = input.now_ms;
+  auto& partitions = next.partitions;
+  for (const TransactionTarget& target : targets) partitions.push_back({std::string(target.topic), target.index});
+  std::ranges::sort(partitions);
+  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  if (partitions.size() > kTransactionPartitionsMax) return {.error = ErrorCode::kInvalidRequest};
+  return written(std::move(next));
+}
+
+TransactionDecision decide_verify(const TransactionInput& input, ProducerIdentity producer,
+                                  std::span<TransactionTarget> targets) {
+  if (const ErrorCode error = check_producer(input.current, producer); error != ErrorCode::kNone)
+    return {.error = error};
+  if (input.current->is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
+  for (TransactionTarget& target : targets)
+    if (!input.current->contains(target)) target.error = ErrorCode::kTransactionAbortable;
+  return {};
+}
+
+TransactionDecision decide_end(const TransactionInput& input, ProducerIdentity producer, TransactionVersion version,
+                               bool commit) {
+  const TransactionMetadata* const current = input.current;
+  if (version == TransactionVersion::kV2 && current != nullptr && (current->is_prepared() || current->is_complete())) {
+    const bool was_bumped = producer.id == current->producer.id && producer.epoch + 1 == current->producer.epoch;
+    if (was_bumped || was_rotated(*current, producer)) return repeat_end(input, commit);
+    if (current->is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
+  }
+  if (const ErrorCode error = check_producer(current, producer); error != ErrorCode::kNone) return {.error = error};
+  if (current->state == TransactionState::kOngoing) return prepare_end(input, version, commit);
+  if (version == TransactionVersion::kV1) return repeat_end(input, commit);
+  // A version 2 producer cannot know whether a failed write has begun a transaction, so it may always abort.
+  if (commit) return {.error = ErrorCode::kInvalidTxnState};
+  return prepare_end(input, version, false);
+}
+
+TransactionMetadata fence_transaction(const TransactionMetadata& ongoing, std::int64_t now_ms) {
+  TransactionMetadata next = transition(ongoing, TransactionState::kPrepareAbort, now_ms);
+  next.version = TransactionVersion::kV2;
+  bump_epoch(next);
+  return next;
+}
+
+TransactionMetadata complete_transaction(TransactionMetadata prepared, std::int64_t now_ms) {
+  const auto state = prepared.commits() ? TransactionState::kCompleteCommit : TransactionState::kCompleteAbort;
+  TransactionMetadata next = transition(std::move(prepared), state, now_ms);
+  next.partitions.clear();
+  if (next.next_producer_id.value >= 0)
+    next.producer = {std::exchange(next.next_producer_id, protocol::ProducerId{-1}), 0};
+  return next;
+}
+
+}  // namespace braid::broker

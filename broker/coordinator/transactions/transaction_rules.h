@@ -1,0 +1,43 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "broker/coordinator/transactions/transaction_metadata.h"
+
+/// The state transitions of a transactional id, as pure functions. docs/transactions.md has the diagram.
+namespace braid::broker {
+
+struct TransactionInput {
+  const TransactionMetadata* current = nullptr;  // null: the transactional id is unknown
+  std::int64_t now_ms = 0;
+  std::optional<protocol::ProducerId> unused_id = {};
+};
+
+struct TransactionDecision {
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  ProducerIdentity producer = {};                // what the client continues with
+  std::optional<TransactionMetadata> next = {};  // to be written, possibly despite an error
+  bool needs_id = false;                         // nothing was decided: ask again with an unused producer id
+};
+
+/// InitProducerId. `expected` is set by a producer that bumps its own epoch (KIP-360).
+TransactionDecision decide_init(const TransactionInput& input, std::int32_t timeout_ms,
+                                std::optional<ProducerIdentity> expected);
+/// AddPartitionsToTxn and AddOffsetsToTxn.
+TransactionDecision decide_add(const TransactionInput& input, ProducerIdentity producer, TransactionVersion version,
+                               std::span<const TransactionTarget> targets);
+/// Sets TRANSACTION_ABORTABLE on the targets that are not in the producer's ongoing transaction.
+TransactionDecision decide_verify(const TransactionInput& input, ProducerIdentity producer,
+                                  std::span<TransactionTarget> targets);
+/// EndTxn.
+TransactionDecision decide_end(const TransactionInput& input, ProducerIdentity producer, TransactionVersion version,
+                               bool commit);
+
+/// Aborts an ongoing transaction in a new epoch, so that its producer cannot continue.
+TransactionMetadata fence_transaction(const TransactionMetadata& ongoing, std::int64_t now_ms);
+/// The state after all markers are written.
+TransactionMetadata complete_transaction(TransactionMetadata prepared, std::int64_t now_ms);
+
+}  // namespace braid::broker

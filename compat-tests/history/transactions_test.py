@@ -1,0 +1,87 @@
+"""Transactions keep the rules of transaction_rules.py while a single broker is killed, and while the brokers of a cluster fail over.
+
+BRAID_KILLS sets the number of faults, which BRAID_FULL raises to 200. BRAID_SEED repeats the random choices.
+"""
+
+import collections
+import importlib.util
+import os
+import pathlib
+import random
+import sys
+import tempfile
+import time
+import unittest
+
+if importlib.util.find_spec("confluent_kafka") is None:
+    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
+    sys.exit(77)
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster/harness"))
+
+from braid_process import Broker, eventually  # noqa: E402
+from local_cluster import Cluster  # noqa: E402
+from schema_client import call  # noqa: E402
+from transaction_rules import findings  # noqa: E402
+from transaction_workload import Workload  # noqa: E402
+
+KILLS = int(os.environ.get("BRAID_KILLS") or (200 if os.environ.get("BRAID_FULL") else 6))
+SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
+SETTINGS = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3,
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50}
+WRITERS = ("writer-1", "writer-2")
+EVERYONE = (*WRITERS, "copier", "librdkafka", "librdkafka reader")
+
+
+def is_in_sync(port):
+    time.sleep(0.1)
+    return all(len(each["isr_nodes"]) == 3 for topic in call(port, "metadata", 4, {"topics": None})["topics"] for each in topic["partitions"])
+
+
+class Transactions(unittest.TestCase):
+    def judge(self, ports, fault):
+        print(f"BRAID_SEED={SEED} BRAID_KILLS={KILLS}", flush=True)
+        chance = random.Random(SEED)
+        with Workload(ports, SEED) as workload:
+            for number in range(KILLS):
+                workload.await_commits(*(WRITERS if number % 10 else EVERYONE))
+                time.sleep(chance.expovariate(500))
+                fault(workload, chance)
+                if number % 20 == 19:
+                    print(f"{number + 1} faults", flush=True)
+            workload.await_commits(*EVERYONE)
+        history = workload.history
+        self.assertEqual(findings(history)[:20], [])
+        outcomes = collections.Counter(each.outcome for each in history.transactions if each.writes)
+        print(f"{dict(outcomes)}, {len(history.polls)} polls, {workload.retried_ends} retried EndTxn requests")
+        self.assertTrue(any(poll.aborted for poll in history.polls), "no fetch met an aborted transaction")
+        self.assertGreaterEqual(workload.retried_ends, KILLS // 40, "too few faults met an EndTxn")
+
+    def test_the_rules_hold_over_kills_of_a_single_broker(self):
+        settings = {**SETTINGS, "log.dirs": self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))}
+        self.broker = Broker(settings)
+        self.addCleanup(lambda: self.broker.kill())
+
+        def restart(_workload, chance):
+            self.assertIsNone(self.broker.process.poll(), self.broker.log())
+            self.broker.kill()
+            self.broker = Broker({**settings, "listeners": f"PLAINTEXT://127.0.0.1:{self.broker.port}", "flush.mode": chance.choice(("sync", "async"))})
+
+        self.judge([self.broker.port], restart)
+
+    def test_the_rules_hold_over_failovers(self):
+        cluster = self.enterContext(Cluster(brokers=3, settings=SETTINGS))
+
+        def fail_over(workload, chance):
+            broker = chance.choice(list(cluster.brokers.values()))
+            chance.choice((broker.kill, broker.kill, broker.kill, broker.stop))()
+            workload.await_commits(*WRITERS)
+            if chance.random() < 0.1:
+                broker.wipe()
+            broker.start()
+            eventually(lambda: is_in_sync(broker.port), "all replicas to be in sync")
+
+        self.judge([broker.port for broker in cluster.brokers.values()], fail_over)
+
+
+if __name__ == "__main__":
+    unittest.main()
