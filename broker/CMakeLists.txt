@@ -64,6 +64,7 @@ braid_embed(braid_explorer_assets
   kExplorerLogo http/explorer/web/logo.svg
   kExplorerApi http/explorer/web/api.js
   kExplorerApp http/explorer/web/app.js
+  kExplorerCluster http/explorer/web/cluster.js
   kExplorerComponents http/explorer/web/components.js
   kExplorerFormat http/explorer/web/format.js
   kExplorerGroups http/explorer/web/groups.js

@@ -11,6 +11,7 @@
 #include "broker/http/store_figures.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
 
 namespace braid::broker {
@@ -89,6 +90,7 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->running = !stopping;
   snapshot->footprint = data->footprint();
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
+  if (replication != nullptr) snapshot->replication.traffic = replication->traffic();
   snapshot->growing.at = clock.now();
   asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
                  [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 
 /// Bounds of a page of metrics, with their reasons; that of clients' names is in broker/limits.h.
@@ -10,5 +11,8 @@ inline constexpr std::size_t kFiguresAtOnceMax = 1000;
 
 /// Committed offsets that have lines of their own: some 250 bytes each. Beyond them, groups are told of by topic.
 inline constexpr std::size_t kGroupOffsetsShownMax = 100'000;
+
+/// How long a page waits for another broker. It is well below the usual scrape timeout of 10 s.
+inline constexpr std::chrono::seconds kRemoteWatermarkTimeout{1};
 
 }  // namespace braid::broker

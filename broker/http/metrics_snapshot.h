@@ -11,6 +11,7 @@
 
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/transactions/transaction_log.h"
+#include "broker/http/replication_figures.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
@@ -37,8 +38,7 @@ struct PartitionFigures {
   std::int64_t unstable_offsets = 0;
   std::int64_t end = 0;
   std::int64_t size_bytes = 0;
-  bool under_min_isr = false;
-  bool at_min_isr = false;
+  PartitionHealth health = {};
 };
 
 struct TransactionFigures {
@@ -98,8 +98,7 @@ struct MetricsSnapshot {
   TopicCounters all_topics;
   std::size_t topic_count = 0;
   std::size_t partition_count = 0;
-  std::size_t under_min_isr = 0;
-  std::size_t at_min_isr = 0;
+  ReplicationFigures replication;
   std::vector<TopicFigures> topics;          // from kTopics on
   std::vector<PartitionFigures> partitions;  // kPartitions
   std::size_t active_group_partitions = 0;

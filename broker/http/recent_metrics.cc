@@ -66,11 +66,12 @@ void add_quorum(const MetricsSnapshot& snapshot, const GrowingFigures& before, M
   const GrowingFigures& now = snapshot.growing;
   const double seconds = Seconds(now.at - before.at).count();
   const double syncs = static_cast<double>(count_of(now.syncs_us) - count_of(before.syncs_us));
+  const std::int32_t controller = snapshot.replication.controller;
   page.begin(prometheus::MetricType::Untyped, "kafka_server_raftmetrics_current_state",
-             "1 if this node leads the metadata log")
-      .add(1, {{"current_state", "leader"}});
-  gauge("kafka_server_raftmetrics_current_leader", "node id of the leader", snapshot.node_id);
-  gauge("kafka_server_raftmetrics_current_vote", "node id that this node voted for (always its own)", snapshot.node_id);
+             "leader on the controller, observer on other brokers")
+      .add(1, {{"current_state", controller == snapshot.node_id ? "leader" : "observer"}});
+  gauge("kafka_server_raftmetrics_current_leader", "node id of the controller", controller);
+  gauge("kafka_server_raftmetrics_current_vote", "node id of the controller", controller);
   gauge("kafka_server_raftmetrics_current_epoch",
         "epoch of the metadata log; increases when recovery truncates the log", snapshot.quorum.epoch);
   gauge("kafka_server_raftmetrics_high_watermark", "high watermark of the metadata log",
@@ -78,7 +79,7 @@ void add_quorum(const MetricsSnapshot& snapshot, const GrowingFigures& before, M
   gauge("kafka_server_raftmetrics_log_end_offset", "log end offset", static_cast<double>(snapshot.quorum.end));
   gauge("kafka_server_raftmetrics_append_records_rate", "metadata records appended per second",
         seconds > 0 ? static_cast<double>(now.metadata_end - before.metadata_end) / seconds : 0);
-  gauge("kafka_server_raftmetrics_fetch_records_rate", "always 0: there are no other replicas", 0);
+  gauge("kafka_server_raftmetrics_fetch_records_rate", "always 0: metadata from etcd counts as appended", 0);
   gauge(
       "kafka_server_raftmetrics_commit_latency_avg", "average metadata commit latency (one fsync) in milliseconds",
       syncs > 0 ? Milliseconds(std::chrono::microseconds(now.syncs_us.sum - before.syncs_us.sum)).count() / syncs : 0);

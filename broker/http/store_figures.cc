@@ -3,20 +3,21 @@
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <optional>
 #include <string>
 
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/http/high_watermarks.h"
 #include "broker/http/limits.h"
 #include "broker/partition/fetch_session.h"
+#include "broker/partition/hosted_replica.h"
 
 namespace braid::broker {
 namespace {
 
 namespace asio = boost::asio;
-
-constexpr std::int32_t kReplicas = 1;
 
 /// Counts what was looked at, and says when it is time for others.
 class Turn {
@@ -32,14 +33,12 @@ class Turn {
   std::size_t looked_at_ = 0;
 };
 
-void add_partition(const Shard& shard, const Partition& partition, MetricsSnapshot& snapshot) {
+void add_partition(const Shard& shard, const Partition& partition, const PartitionHealth& health,
+                   MetricsSnapshot& snapshot) {
   const storage::PartitionView view = shard.view(partition);
-  const std::int32_t in_sync_min = std::min(partition.settings().in_sync_replicas_min, kReplicas);
-  const bool under_min_isr = in_sync_min > kReplicas;
-  const bool at_min_isr = in_sync_min == kReplicas;
   ++snapshot.partition_count;
-  if (under_min_isr) ++snapshot.under_min_isr;
-  if (at_min_isr) ++snapshot.at_min_isr;
+  if (const HostedReplica* const replica = partition.replica())
+    snapshot.replication.follower_lag_max = std::max(snapshot.replication.follower_lag_max, replica->lag());
   snapshot.partition_bytes += view.size_bytes;
   snapshot.queue_units += view.end.value - view.start.value;
   if (snapshot.detail != MetricsDetail::kPartitions) return;
@@ -51,8 +50,7 @@ void add_partition(const Shard& shard, const Partition& partition, MetricsSnapsh
        .unstable_offsets = partition.high_watermark().value - partition.last_stable_offset().value,
        .end = view.end.value,
        .size_bytes = view.size_bytes,
-       .under_min_isr = under_min_isr,
-       .at_min_isr = at_min_isr});
+       .health = health});
 }
 
 asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
@@ -61,31 +59,35 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
   Turn turn;
   for (const auto& topic : image->by_name) {
     ++snapshot->topic_count;
+    if (topic->settings->view) continue;
     bool is_new = true;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      if (turn.is_over(1)) co_await asio::post(shard.lane().loop(), asio::use_awaitable);
+      const PartitionHealth health = partition_health(*image, *topic, index);
+      snapshot->replication.cluster.add(health);
+      if (health.leader == image->node_id) snapshot->replication.led.add(health);
       Partition* const partition = shard.find(topic->id, index);
-      if (partition == nullptr) continue;  // being made
+      if (partition == nullptr) continue;  // on other brokers, or being created
       if (is_new && snapshot->detail != MetricsDetail::kBroker)
         snapshot->topics.push_back(
             {topic->name, static_cast<std::size_t>(topic->partition_count), partition->counters()});
       is_new = false;
-      add_partition(shard, *partition, *snapshot);
-      if (turn.is_over(1)) co_await asio::post(shard.lane().loop(), asio::use_awaitable);
+      add_partition(shard, *partition, health, *snapshot);
     }
   }
 }
 
 /// What the snapshot's last group has left of a topic.
-void add_group_topic(const Node& node, const std::string& name, const DurableGroups::Partitions& offsets,
-                     MetricsSnapshot& snapshot) {
+void add_group_topic(const Node& node, const HighWatermarks& watermarks, const std::string& name,
+                     const DurableGroups::Partitions& offsets, MetricsSnapshot& snapshot) {
   const auto image = node.metadata.image();
   const TopicImage* const topic = image->find_stored(name);
   if (topic == nullptr) return;  // it was deleted just now
   GroupTopicFigures& figures = snapshot.group_topics.emplace_back(snapshot.groups.size() - 1, name, 0);
   for (const auto& [index, committed] : offsets) {
-    const Partition* const partition = node.shard.find(topic->id, index);
-    if (partition == nullptr) continue;
-    const std::int64_t lag = std::max<std::int64_t>(0, partition->high_watermark().value - committed.offset);
+    const std::optional<std::int64_t> end = watermarks.find(*topic, index);
+    if (!end) continue;
+    const std::int64_t lag = std::max<std::int64_t>(0, *end - committed.offset);
     figures.lag += lag;
     if (snapshot.detail == MetricsDetail::kPartitions && snapshot.group_offsets.size() < kGroupOffsetsShownMax)
       snapshot.group_offsets.push_back({snapshot.group_topics.size() - 1, index, committed.offset, lag});
@@ -93,7 +95,7 @@ void add_group_topic(const Node& node, const std::string& name, const DurableGro
 }
 
 /// Groups and their topics are found again by name after each turn: any of them may be gone.
-asio::awaitable<void> add_groups(const Node& node, const GroupMachine& machine,
+asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& watermarks, const GroupMachine& machine,
                                  std::shared_ptr<MetricsSnapshot> snapshot) {
   const DurableGroups& groups = machine.durable();
   Turn turn;
@@ -105,7 +107,7 @@ asio::awaitable<void> add_groups(const Node& node, const GroupMachine& machine,
       const auto topic = of->offsets.upper_bound(last_topic);
       if (topic == of->offsets.end()) break;
       last_topic = topic->first;
-      add_group_topic(node, last_topic, topic->second, *snapshot);
+      add_group_topic(node, watermarks, last_topic, topic->second, *snapshot);
       if (turn.is_over(topic->second.size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
     }
     if (turn.is_over(1)) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
@@ -114,6 +116,8 @@ asio::awaitable<void> add_groups(const Node& node, const GroupMachine& machine,
 }
 
 asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
+  HighWatermarks watermarks(node);
+  if (snapshot->detail != MetricsDetail::kBroker) co_await watermarks.load();
   const auto logs = node.groups.logs();
   Turn turn;
   for (const auto& log : logs) {
@@ -124,7 +128,7 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
     if (turn.is_over(groups.groups().size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
     snapshot->group_count += groups.groups().size();
     snapshot->committed_offsets += groups.offset_count();
-    if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, log->machine(), snapshot);
+    if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, watermarks, log->machine(), snapshot);
   }
 }
 
@@ -173,6 +177,8 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   snapshot->waiting_for_room = node.shard.room_waiter_count();
   snapshot->request_memory = figures_of(node.request_bytes);
   snapshot->fetch_memory = figures_of(node.fetch_bytes);
+  snapshot->replication.count_brokers(*node.metadata.image());
+  snapshot->replication.events = node.topics.events();
   snapshot->node_id = node.facts.node_id;
 }
 

@@ -57,6 +57,8 @@ std::int64_t HostedReplica::lag() const { return replicator_.lag(key()); }
 
 void HostedReplica::set_state(const PartitionState& state, BrokerId self) {
   partition_.status_.has_other_replicas = state.replicas.size() > 1;
+  adding_ = state.adding;
+  being_added_ = is_adding(self);
   recovering_ = has_broker(state.recovering, self);
 }
 

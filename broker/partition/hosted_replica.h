@@ -28,6 +28,9 @@ class HostedReplica {
   /// As in Replicator.
   std::optional<storage::Offset> follower_end(BrokerId follower) const;
   std::int64_t lag() const;
+  /// Whether a reassignment is adding that replica, or this one.
+  bool is_adding(BrokerId follower) const { return has_broker(adding_, follower); }
+  bool is_being_added() const { return being_added_; }
 
   void set_state(const PartitionState& state, BrokerId self);
   void set_duty(const ReplicaDuty& duty);
@@ -55,6 +58,8 @@ class HostedReplica {
   ReplicaDuty duty_;
   ReplicaWatermarks watermarks_;
   std::size_t uncommitted_bytes_ = 0;
+  BrokerIds adding_;
+  bool being_added_ = false;
   bool recovering_ = false;  // no other replica relies on this log
 };
 

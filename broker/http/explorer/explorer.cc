@@ -21,6 +21,8 @@ struct Route {
 
 constexpr std::array kRoutes{
     Route{"/api/v1/broker", get_broker},
+    Route{"/api/v1/brokers", get_brokers},
+    Route{"/api/v1/replicas", get_replicas},
     Route{"/api/v1/topics", get_topics},
     Route{"/api/v1/partitions", get_partitions},
     Route{"/api/v1/segments", get_segments},
@@ -45,6 +47,7 @@ constexpr std::array kAssets{
     Asset{"/assets/logo.svg", &embedded::kExplorerLogo, "image/svg+xml"},
     Asset{"/assets/api.js", &embedded::kExplorerApi},
     Asset{"/assets/app.js", &embedded::kExplorerApp},
+    Asset{"/assets/cluster.js", &embedded::kExplorerCluster},
     Asset{"/assets/components.js", &embedded::kExplorerComponents},
     Asset{"/assets/format.js", &embedded::kExplorerFormat},
     Asset{"/assets/transactions.js", &embedded::kExplorerTransactions},

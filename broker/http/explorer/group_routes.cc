@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -7,21 +8,22 @@
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/http/high_watermarks.h"
 
 namespace braid::broker {
 namespace {
 
 /// Returns the lag on one topic, and adds its partitions to `page` if there is one.
-std::int64_t topic_lag(const ExplorerSources& sources, const std::string& name,
+std::int64_t topic_lag(const ExplorerSources& sources, const HighWatermarks& watermarks, const std::string& name,
                        const DurableGroups::Partitions& offsets, ListPage* page) {
   const auto image = sources.node.metadata.image();
-  const TopicImage* const topic = image->find(name);
+  const TopicImage* const topic = image->find_stored(name);
   if (topic == nullptr) return 0;
   std::int64_t sum = 0;
   for (const auto& [index, committed] : offsets) {
-    const Partition* const partition = sources.find(*topic, index);
-    if (partition == nullptr) continue;
-    const std::int64_t end = partition->high_watermark().value;
+    const std::optional<std::int64_t> known = watermarks.find(*topic, index);
+    if (!known) continue;
+    const std::int64_t end = *known;
     const std::int64_t lag = end - std::clamp<std::int64_t>(committed.offset, 0, end);  // clients can commit any number
     sum += lag;
     if (page != nullptr && page->selects_next())
@@ -44,8 +46,9 @@ json::object group_json(const std::string& name, const ListedGroup& group, std::
 }
 
 /// The group is looked up again for each topic, because it may be deleted during a yield.
-boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sources, GroupMachine& machine,
-                                                     const std::string& name, Pacer& pacer, ListPage* offsets) {
+boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sources, const HighWatermarks& watermarks,
+                                                     GroupMachine& machine, const std::string& name, Pacer& pacer,
+                                                     ListPage* offsets) {
   std::size_t topics = 0;
   std::int64_t lag = 0;
   std::string topic;
@@ -56,7 +59,7 @@ boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sour
     if (next == group->offsets.end()) break;
     topic = next->first;
     ++topics;
-    lag += topic_lag(sources, topic, next->second, offsets);
+    lag += topic_lag(sources, watermarks, topic, next->second, offsets);
     if (pacer.due(next->second.size())) co_await pacer.yield();
   }
   co_return group_json(name, machine.summarize(name), topics, lag);
@@ -94,6 +97,8 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   const std::string filter = query.text("filter").value_or("");
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
 
+  HighWatermarks watermarks(sources.node);
+  co_await watermarks.load();
   json::object body;
   body["loading"] = groups_are_loading(sources);
   std::map<std::string, GroupMachine*> groups;
@@ -109,7 +114,7 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   }
   for (const auto& group : groups) {
     if (!page.selects_next()) continue;
-    json::object summary = co_await summarize_group(sources, *group.second, group.first, pacer, nullptr);
+    json::object summary = co_await summarize_group(sources, watermarks, *group.second, group.first, pacer, nullptr);
     page.add(std::move(summary));
   }
   co_return page.finish(std::move(body));
@@ -120,11 +125,13 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
   const std::string name = query.text("group").value_or("");  // the empty string is a valid group id
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
 
+  HighWatermarks watermarks(sources.node);
+  co_await watermarks.load();
   const auto logs = sources.node.groups.logs();
   for (const auto& group_log : logs) {
     if (!group_log->is_loaded() || group_log->machine().summarize(name).state == GroupState::kDead) continue;
     Pacer pacer;
-    json::object summary = co_await summarize_group(sources, group_log->machine(), name, pacer, &page);
+    json::object summary = co_await summarize_group(sources, watermarks, group_log->machine(), name, pacer, &page);
     json::object body;
     body["group"] = std::move(summary);
     if (const ConsumerGroup* const group = group_log->machine().find_consumer_group(name))

@@ -43,8 +43,9 @@ std::optional<HttpReply> ExplorerSources::validate(const UrlQuery& query, const 
   const TopicImage* const known = image->find(*topic);
   if (known == nullptr) return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' does not exist");
   if (partition && find(*known, *partition) == nullptr)
-    return error_response(HttpStatus::kNotFound,
-                          "topic '" + *topic + "' has no partition " + std::to_string(*partition));
+    return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' has no partition " +
+                                                     std::to_string(*partition) +
+                                                     (image->clustered() ? " on this broker" : ""));
   return std::nullopt;
 }
 

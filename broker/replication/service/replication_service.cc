@@ -205,7 +205,10 @@ void ReplicationService::send(BrokerId peer, const StreamMessage& message) {
   MessageStream* const stream = streams_->find(peer);
   if (stream == nullptr) return;
   stream->send(message);
-  if (const auto* const append = std::get_if<StreamAppend>(&message)) sent_bytes_ += append->batch.bytes.size();
+  if (const auto* const append = std::get_if<StreamAppend>(&message)) {
+    sent_bytes_ += append->batch.bytes.size();
+    if (logs_.replica(append->session.key).is_adding(peer)) sent_reassigned_bytes_ += append->batch.bytes.size();
+  }
 }
 
 std::size_t ReplicationService::unsent_bytes(BrokerId peer) const {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/metadata/metadata_log.h"
+#include "broker/metrics/replication_traffic.h"
 #include "broker/partition/replication_hooks.h"
 #include "broker/replication/machine/replicator.h"
 #include "broker/replication/service/high_watermark_file.h"
@@ -22,13 +23,6 @@ namespace braid::broker {
 /// to one flush, and so to one write for each peer. Used on the lane.
 class ReplicationService final : private ReplicationHooks, private ReplicatorHost, private BrokerStatuses {
  public:
-  /// Totals since startup.
-  struct Traffic {
-    std::uint64_t bytes_in = 0;
-    std::uint64_t bytes_out = 0;
-    std::uint64_t failed_proposals = 0;
-  };
-
   /// Must precede MetadataLog::start(). The arguments must outlive this object, which must outlive the last job of the
   /// lane. `files` is the shard's directory, or null for a store in memory.
   ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
@@ -38,7 +32,9 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
   /// Saves the high watermarks, once the lane and the workers have stopped.
   void close();
-  Traffic traffic() const { return {logs_.received_bytes(), sent_bytes_, failed_proposals_}; }
+  ReplicationTraffic traffic() const {
+    return {logs_.received_bytes(), sent_bytes_, logs_.reassigned_bytes(), sent_reassigned_bytes_, failed_proposals_};
+  }
 
  private:
   // ReplicationHooks
@@ -87,6 +83,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::optional<protocol::Instant> timer_due_;
   storage::Progress reported_;
   std::uint64_t sent_bytes_ = 0;
+  std::uint64_t sent_reassigned_bytes_ = 0;
   std::uint64_t failed_proposals_ = 0;
   bool flush_posted_ = false;
   bool committing_ = false;

@@ -57,8 +57,10 @@ ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
 }
 
 ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {
-  const Change change = replica(key).append(batch, fsync);
+  HostedReplica& follower = replica(key);
+  const Change change = follower.append(batch, fsync);
   if (change.has_value()) received_bytes_ += batch.bytes.size();
+  if (change.has_value() && follower.is_being_added()) reassigned_bytes_ += batch.bytes.size();
   return noted(key, change);
 }
 

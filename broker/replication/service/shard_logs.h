@@ -29,6 +29,7 @@ class ShardLogs final : public ReplicaLogs {
   void appended(storage::LogPosition position) { changes_end_ = position; }
   /// Of the batches that were appended as a follower.
   std::uint64_t received_bytes() const { return received_bytes_; }
+  std::uint64_t reassigned_bytes() const { return reassigned_bytes_; }
 
   ReplicaLogView view(const ReplicaKey& key) const override;
   Change append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) override;
@@ -62,6 +63,7 @@ class ShardLogs final : public ReplicaLogs {
   const ReadHandler on_read_;
   storage::LogPosition changes_end_;
   std::uint64_t received_bytes_ = 0;
+  std::uint64_t reassigned_bytes_ = 0;
   LogRate error_rate_;
 };
 

@@ -6,6 +6,9 @@
  * @typedef {{version: string, node_id: number, layout: string, flush_mode: string, topics: number, partitions: number}} Broker
  * @typedef {{name: string, partitions: number, offsets: number, size_bytes: number, internal: boolean,
  *   tag_header: string | null, key_index: boolean, view_source: string | null}} Topic
+ * @typedef {{id: number, state: string, rack: string | null, endpoints: string[], leaders: number, replicas: number}} Registration
+ * @typedef {{broker: number, online: boolean, in_sync: boolean, adding: boolean, removing: boolean, end_offset: number | null}} Replica
+ * @typedef {{topic: string, partition: number, mode: string, phase: string, leader: number, leader_epoch: number, replicas: Replica[]}} Assignment
  * @typedef {{file: string, base_offset: number, end_offset: number, size_bytes: number, relocated: boolean}} Segment
  * @typedef {{topic: string, partition: number, start_offset: number, high_watermark: number, size_bytes: number,
  *   segment_count: number, segments: Segment[]}} Partition
@@ -37,6 +40,8 @@
 /**
  * @typedef {{
  *   broker: Broker,
+ *   brokers: Page<Registration> & {controller: number, partitions: number, under_replicated: number, offline: number, reassigning: number},
+ *   replicas: Page<Assignment>,
  *   topics: Page<Topic> & {size_bytes: number},
  *   partitions: Page<Partition>,
  *   segments: Page<Segment>,

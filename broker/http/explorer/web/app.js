@@ -1,6 +1,7 @@
 // Routing and live refresh. The URL fragment holds all state, so every view can be bookmarked.
 
 import { get } from "./api.js";
+import { clusterPage } from "./cluster.js";
 import { html } from "./components.js";
 import { groupsForm, groupsPage, offsetsPage } from "./groups.js";
 import { recordsForm, recordsPage } from "./records.js";
@@ -21,6 +22,7 @@ const ROUTES = [
   { name: "segments", tab: "storage", live: true, load: segmentsPage },
   { name: "topics", live: true, form: topicsForm, load: topicsPage },
   { name: "partitions", tab: "topics", live: true, load: partitionsPage },
+  { name: "cluster", live: true, load: clusterPage },
   { name: "records", live: false, form: recordsForm, load: recordsPage },
   { name: "trace", live: false, form: traceForm, load: tracePage },
   { name: "groups", live: true, form: groupsForm, load: groupsPage },

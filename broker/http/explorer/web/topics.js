@@ -45,9 +45,11 @@ export async function partitionsPage(query) {
   const [summary] = (await get("topics", { topic })).items;
   const largest = Math.max(...page.items.map((item) => item.size_bytes));
   return [
-    html("div", { class: "row" }, html("h1", {}, topic), features(summary), link("records", { topic }, "Search records")),
+    html("div", { class: "row" }, html("h1", {}, topic), features(summary), link("records", { topic }, "Search records"),
+      link("cluster", { topic: summary.view_source ?? topic }, "Replicas")),
     stats({ Partitions: count(summary.partitions), Offsets: count(summary.offsets), Size: size(summary.size_bytes) }),
-    card("Partitions", summary.view_source ? "A view has its source's offsets and stores no records." : "Select a partition to see its newest records.",
+    card(page.total < summary.partitions ? "Partitions on this broker" : "Partitions",
+      summary.view_source ? "A view has its source's offsets and stores no records." : "Select a partition to see its newest records.",
       table(page.items, [
         ["Partition", ({ partition, start_offset: start, high_watermark: end }) =>
           link("records", { topic, partition, offset: Math.max(start, end - RECORDS_PER_PAGE) }, `${topic}-${partition}`)],

@@ -1,0 +1,95 @@
+#include "broker/http/high_watermarks.h"
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <iterator>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/http/limits.h"
+#include "broker/logging/log.h"
+#include "broker/peer/peers.h"
+#include "broker/runtime/together.h"
+#include "protocol/messages/02_list_offsets.h"
+
+namespace braid::broker {
+
+struct HighWatermarks::LeaderRequest {
+  std::map<std::string_view, std::vector<protocol::ListOffsetsRequest::ListOffsetsPartition>> topics;
+};
+
+boost::asio::awaitable<void> HighWatermarks::load() {
+  if (!node_.metadata.clustered()) co_return;
+  constexpr std::int64_t kLatestTimestamp = -1;
+  const std::set<std::string> names = co_await consumed_topics();
+  const auto image = node_.metadata.image();
+  std::set<const TopicImage*> seen;  // a view and its source have the same partitions
+  std::map<BrokerId, LeaderRequest> requests;
+  for (const std::string& name : names) {
+    const TopicImage* const topic = image->find_stored(name);
+    if (topic == nullptr || !seen.insert(topic).second) continue;
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      const PartitionState* const state = topic->partitions.find(index);
+      if (state != nullptr && !has_broker(state->isr, image->node_id))
+        requests[state->leader].topics[topic->name].push_back({index, -1, kLatestTimestamp});
+    }
+  }
+  const auto ask = [&](std::size_t i) {
+    const auto& [leader, wanted] = *std::next(requests.begin(), static_cast<std::ptrdiff_t>(i));
+    return ask_leader(*image, leader, wanted);
+  };
+  co_await together(node_.shard.lane().loop(), requests.size(), ask);
+}
+
+std::optional<std::int64_t> HighWatermarks::find(const TopicImage& topic, std::int32_t index) const {
+  if (const auto found = remote_.find({topic.id, index}); found != remote_.end()) return found->second;
+  const Partition* const partition = node_.shard.find(topic.id, index);
+  if (partition == nullptr) return std::nullopt;
+  return partition->high_watermark().value;
+}
+
+boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() const {
+  std::set<std::string> names;
+  const auto logs = node_.groups.logs();
+  for (const auto& group_log : logs) {
+    if (!group_log->is_loaded()) continue;
+    for (const auto& group : group_log->machine().durable().groups())
+      for (const auto& topic : group.second.offsets) names.insert(topic.first);
+    co_await boost::asio::post(node_.shard.lane().loop(), boost::asio::use_awaitable);
+  }
+  co_return names;
+}
+
+boost::asio::awaitable<void> HighWatermarks::ask_leader(const MetadataImage& image, BrokerId leader,
+                                                        const LeaderRequest& wanted) {
+  constexpr std::int16_t kListOffsetsVersion = 6;
+  const Endpoint* const endpoint = image.cluster->live_endpoint(leader, node_.peers.listener_name());
+  if (endpoint == nullptr) co_return;
+  std::vector<protocol::ListOffsetsRequest::ListOffsetsTopic> topics;
+  topics.reserve(wanted.topics.size());
+  for (const auto& topic : wanted.topics) topics.push_back({topic.first, topic.second});
+  protocol::ListOffsetsRequest request;
+  request.replica_id = protocol::BrokerId{kNoBroker};
+  request.topics = topics;
+  auto pending =
+      node_.peers.call<protocol::ListOffsetsResponse>({endpoint->host, endpoint->port}, protocol::ApiKey::kListOffsets,
+                                                      kListOffsetsVersion, request, kRemoteWatermarkTimeout);
+  const auto response = co_await std::move(pending);
+  if (response.has_error()) {
+    log(LogLevel::kDebug, "http", "cannot get high watermarks for consumer lag",
+        {{"broker", std::to_string(leader)}, {"error", response.error().message()}});
+    co_return;
+  }
+  for (const auto& result : (*response)->message.topics) {
+    const TopicImage* const topic = image.find(result.name);
+    for (const auto& partition : result.partitions) {
+      if (topic != nullptr && partition.error_code == protocol::ErrorCode::kNone && partition.offset >= 0)
+        remote_[{topic->id, partition.partition_index}] = partition.offset;
+    }
+  }
+}
+
+}  // namespace braid::broker
