@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Mapping
 
 START_SECONDS = 120  # a JVM on a loaded machine takes tens of seconds
 STOP_SECONDS = 30  # then it is killed
@@ -51,6 +52,12 @@ def free_ports(count):
             each.close()
 
 
+def write_config(node: Node, settings: Mapping[str, object]) -> None:
+    """In values, {id} and {port} stand for the node's."""
+    text = "".join(f"{key}={value}\n" for key, value in settings.items())
+    node.config.write_text(text.replace("{id}", str(node.id)).replace("{port}", str(node.port)))
+
+
 def start(kind, directory, count, first_port, settings, first_id=1):
     """Starts `count` nodes in an empty folder, waits until all are ready, and returns their ports. `first_port` 0 takes free ones.
     `settings` stand above what `kind` sets."""
@@ -65,7 +72,7 @@ def start(kind, directory, count, first_port, settings, first_id=1):
     started = []
     try:
         for node, own in zip(nodes, kind.settings(nodes)):
-            node.config.write_text("".join(f"{key}={value}\n" for key, value in {**own, **settings}.items()))
+            write_config(node, {**own, **settings})
             kind.format(node)
         for node in nodes:
             with open(node.log, "wb") as log:
@@ -82,10 +89,14 @@ def start(kind, directory, count, first_port, settings, first_id=1):
 
 
 def stop(directory):
-    """Ends the nodes of the folder; kills those that do not end in time. Its files stay."""
-    record = pathlib.Path(directory).resolve() / "nodes.json"
-    if not record.exists():
-        return
+    """Ends the nodes of the folder, then the servers that they depend on, in its subfolder `services`. Its files stay."""
+    for pattern in ("nodes.json", "services/nodes.json"):
+        for record in pathlib.Path(directory).resolve().glob(pattern):
+            stop_recorded(record)
+
+
+def stop_recorded(record: pathlib.Path) -> None:
+    """Kills the processes that do not end in time."""
     nodes = json.loads(record.read_text())
     for number, seconds in ((signal.SIGTERM, STOP_SECONDS), (signal.SIGKILL, STOP_SECONDS)):
         for node in filter(alive, nodes):
@@ -125,7 +136,7 @@ def alive(node):
 
 def clean_environment():
     """Ours, without variables that would configure a broker."""
-    return {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID"))}
+    return {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
 
 
 def command_line(kind, program):

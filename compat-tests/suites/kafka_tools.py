@@ -23,6 +23,7 @@ class Step:
     expected: str  # a regular expression that the output must match
     stdin: str = ""
     file: str = ""
+    attempts: int = 1  # more for a call that waits for something to finish
 
 
 def topics(words, expected):
@@ -71,8 +72,16 @@ def partition_of(group):
     return min(number, 2**32 - number) % 50
 
 
-def assigned(partition):
-    return json.dumps({"version": 1, "partitions": [{"topic": "T", "partition": partition, "replicas": [1]}]})
+def assigned(partition, replicas=(1,)):
+    return json.dumps({"version": 1, "partitions": [{"topic": "T", "partition": partition, "replicas": replicas}]})
+
+
+def reassign(replicas: list[int], words: str, expected: str, attempts: int = 1) -> Step:
+    return Step("reassign.ReassignPartitionsCommand", f"{REASSIGN} {words}", expected, file=assigned(0, replicas), attempts=attempts)
+
+
+def described(expected: str) -> Step:
+    return dataclasses.replace(topics("--describe --topic T", expected), attempts=5)
 
 
 CREATED = topics("--create --topic T --partitions 4", "Created topic T")
@@ -170,6 +179,30 @@ TESTS = {
     "streams-groups-list": [*READ, Step("streams.StreamsGroupCommand", "--bootstrap-server B --list", NOTHING)],
 }
 
+ON_FIRST = topics("--create --topic T --replica-assignment 1", "Created topic T")
+# On three brokers.
+CLUSTER_TESTS = {
+    "replicas-create": [topics("--create --topic T --partitions 3 --replication-factor 2", "Created topic T"),
+                        described("(?s)ReplicationFactor: 2" + "".join(rf"(?=.*Leader: {node}\tReplicas: {node},\d\tIsr: \d,\d)" for node in (1, 2, 3)))],
+    "replicas-generate": [ON_FIRST, Step("reassign.ReassignPartitionsCommand", "--bootstrap-server B --generate --topics-to-move-json-file F --broker-list 3",
+                                         r'Proposed.*\n.*"replicas":\[3\]', file='{"version": 1, "topics": [{"topic": "T"}]}')],
+    "replicas-move": [ON_FIRST, PRODUCED, reassign([2, 3], "--execute --additional", "Successfully started"),
+                      reassign([2, 3], "--verify --preserve-throttles", "T-0 is completed", attempts=5), described("Leader: 2\tReplicas: 2,3\tIsr: [23],[23]"),
+                      consumed("--topic T --group G --from-beginning --max-messages 20", "value-19")],
+    "replicas-throttle-cancel": [
+        ON_FIRST, Step("ProducerPerformance", "--bootstrap-server B --topic T --num-records 500 --record-size 100000 --throughput -1", "500 records sent"),
+        reassign([2], "--execute --additional --throttle 1000", "throttle limit was set to 1000 B/s"),
+        Step("reassign.ReassignPartitionsCommand", "--bootstrap-server B --list", r"T-0: replicas: 2,1\. adding: 2\. removing: 1\."),
+        reassign([2], "--cancel", "(?s)Successfully cancelled.*Clearing topic-level throttles"), described("Leader: 1\tReplicas: 1\tIsr: 1")],
+    "replicas-preferred-election": [
+        topics("--create --topic T --replica-assignment 1:2:3", "Created topic T"), reassign([3, 2, 1], "--execute --additional", "Successfully started"),
+        Step("LeaderElectionCommand", "--bootstrap-server B --election-type preferred --topic T --partition 0", "Successfully completed"),
+        described("Leader: 3")],
+    "replicas-endpoints": [Step("ClusterTool", "list-endpoints --bootstrap-server B", "(?s)(?=.*rack-1)(?=.*rack-2)(?=.*rack-3)"),
+                           Step("MetadataQuorumCommand", "--bootstrap-server B describe --status", r"LeaderId:\s+[123]")],
+}
+TESTS |= CLUSTER_TESTS
+
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
 LATER = ("acls-add", "acls-list", "acls-remove", "configs-quota-user", "configs-quota-describe", "configs-scram", "configs-scram-describe",
          "console-consumer-848", "delegation-tokens", "producer-perf-txn", "share-console-consumer", "share-consumer-perf", "share-group-config",
@@ -190,19 +223,25 @@ class KafkaTools(Suite):
     def tests(self):
         return [*TESTS, *LATER]
 
+    def brokers(self, test: str) -> int:
+        return 3 if test in CLUSTER_TESTS else 1
+
     def run(self, test, broker, log):
         log = pathlib.Path(log)
         run = next(self.runs)  # a test that runs again finds nothing of its first time
         topic, group = f"tools-{test}-{run}", f"group-{test}-{run}"
         names = {"T": topic, "G": group, "B": broker, "P": str(partition_of(group))}
         for number, step in enumerate(TESTS[test]):
-            said = self._call(step, names, log.with_suffix(f".{number}"))
-            if said is None:
-                return FAIL, f"{step.tool} did not end"
-            with open(log, "a") as whole:
-                whole.write(said)
             expected = re.sub(r"\b[TG]\b", lambda name: re.escape(names[name[0]]), step.expected)
-            if not re.search(expected, said, re.M):
+            for _ in range(step.attempts):
+                said = self._call(step, names, log.with_suffix(f".{number}"))
+                if said is None:
+                    return FAIL, f"{step.tool} did not end"
+                with open(log, "a") as whole:
+                    whole.write(said)
+                if re.search(expected, said, re.M):
+                    break
+            else:
                 lines = [line for line in said.splitlines() if line and not line.startswith("\tat ")]
                 return FAIL, f"{step.tool} {step.words}: {' / '.join(lines[-3:])[:300]}"
         return PASS, ""

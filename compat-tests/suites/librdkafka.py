@@ -23,6 +23,8 @@ TOOLS = {
 # What only a broker without auto-creation serves.
 NO_AUTO_CREATION = ("0045_subscribe_update_topic_remove", "0045_subscribe_update_non_exist_and_partchange", "0107_topic_recreate",
                     "0111_delay_create_topics")
+# These create topics with three replicas.
+ON_THREE_BROKERS = ("0098_", "0101_", "0103_", "0107_", "0111_", "0135_")
 # Seconds, where more than usual are needed.
 LONG = {"0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
 # Long tests whose parts need different things. Each part is a test here: a text by which the suite's own filter finds it.
@@ -94,6 +96,9 @@ class Librdkafka(Suite):
         if test.startswith(("0089_", "0102_", "0113_")):
             return {"group.initial.rebalance.delay.ms": "3000"}
         return {}
+
+    def brokers(self, test: str) -> int:
+        return 3 if test.startswith(ON_THREE_BROKERS) else 1
 
     def limit(self, test):
         return LONG.get(test, self.seconds_max)

@@ -48,23 +48,31 @@ SETTINGS = {
     "transaction.state.log.min.isr": "1",
     "transaction.state.log.replication.factor": "1",
 }
+# In addition, for several brokers. Each is in a rack of its own and serves the consumers of that rack.
+CLUSTER_SETTINGS = {
+    "broker.rack": "rack-{id}",
+    "default.replication.factor": "3",
+    "offsets.topic.replication.factor": "3",
+    "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+    "transaction.state.log.replication.factor": "3",
+}
 
 
 def say(text):
     print(f"compat: {text}", file=sys.stderr, flush=True)
 
 
-def run_suite(suite, kind, tests):
+def run_suite(suite, kind, tests, brokers_min=1):
     """Yields a Result per test, as they end. Tests that need the same broker share one."""
     profiles = {}
     for test in tests:
-        profiles.setdefault(tuple(sorted(suite.profile(test).items())), []).append(test)
-    for number, (profile, sharing) in enumerate(profiles.items()):
+        profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(suite.profile(test).items()))), []).append(test)
+    for number, ((count, profile), sharing) in enumerate(profiles.items()):
         folder = whole_run.WORK / kind.name / suite.name / f"broker-{number}"
         servers.stop(folder)  # of a run that was cut off
-        port = suite.port or servers.free_ports(1)[0]
+        settings = {**SETTINGS, **(CLUSTER_SETTINGS if count > 1 else {}), **suite.broker_settings("{port}"), **dict(profile)}
         try:
-            servers.start(kind, folder, 1, port, {**SETTINGS, **suite.broker_settings(port), **dict(profile)}, suite.node_id)
+            port = servers.start(kind, folder, count, suite.port, settings, suite.node_id)[0]
         except servers.CannotStart as reason:
             yield from (Result(suite.name, test, FAIL, 0, f"no broker: {str(reason)[-200:]}") for test in sharing)
             continue
@@ -103,7 +111,7 @@ def one(suite, test, broker, logs, suffix=""):
 
 def is_published(asked: argparse.Namespace) -> bool:
     """docs/compatibility.md shows whole suites on the default layout."""
-    return bool(asked.tests == "*" and not asked.everyday and asked.layout == "commitlog")
+    return bool(asked.tests == "*" and not asked.everyday and not asked.cluster and asked.layout == "commitlog")
 
 
 def run(name, asked):
@@ -117,7 +125,7 @@ def run(name, asked):
     tests = [test for test in every if test not in outside]
     say(f"{name}: {len(tests)} tests on {asked.on}")
     results = []
-    for result in run_suite(suite, BROKERS[asked.on], tests):
+    for result in run_suite(suite, BROKERS[asked.on], tests, 3 if asked.cluster else 1):
         results.append(result)
         say(f"{name}: {len(results)} {result.test} {result.outcome} {result.seconds} s {result.detail}")
     if is_published(asked):
@@ -140,6 +148,7 @@ def main():
     parser.add_argument("suites", nargs="*", metavar="SUITE", help=f"of {', '.join(SUITES)} (default: all)")
     parser.add_argument("--on", choices=BROKERS, default="braid")
     parser.add_argument("--layout", choices=("commitlog", "partition"), default="commitlog", help="Braid's storage.layout")
+    parser.add_argument("--cluster", action="store_true", help="three brokers for every test; those that assume one will fail")
     parser.add_argument("--tests", default="*", help="a pattern of names, as in a shell")
     parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test` runs")
     asked = parser.parse_args()
@@ -154,7 +163,7 @@ def main():
         except fetched.NotRun as reason:
             not_run[name] = str(reason)
             say(f"{name}: not run: {reason}")
-    if asked.on == "kafka":
+    if asked.on == "kafka" and not asked.cluster:
         scope.keep_of_kafka(results)
     elif is_published(asked):
         write_page()

@@ -49,6 +49,10 @@ class Suite:
         """What the broker of this test needs beside those: brokers are shared by tests that need the same."""
         return {}
 
+    def brokers(self, test: str) -> int:
+        """How many brokers this test needs. In their settings, {id} and {port} stand for each one's own."""
+        return 1
+
     def furnish(self, broker):
         """Makes what its tests take for granted on a broker that just started."""
 
