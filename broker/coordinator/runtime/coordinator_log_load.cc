@@ -40,7 +40,13 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
 
 /// Returns the offset to continue at.
 boost::asio::awaitable<protocol::Result<storage::Offset>> CoordinatorLog::load_some(storage::Offset from) {
-  const auto plan = shard().plan_read(*partition_, {from, end_offset(), kCoordinatorLoadBytes});
+  // A read sees only what has been written, which the latest marker or replicated batch may not be.
+  const storage::Offset end = end_offset();
+  const storage::LogPosition appended = shard().log_figures().appended;
+  const bool is_written = co_await shard().reached(storage::Durability::kWritten, appended);
+  if (!is_written || has_resigned()) co_return make_error_code(storage::StorageErrc::not_yet);
+
+  const auto plan = shard().plan_read(*partition_, {from, end, kCoordinatorLoadBytes});
   if (plan.has_error()) co_return plan.error();
   protocol::Result<storage::ReadBatches> read = storage::ReadBatches{};
   const auto read_plan = [&read, &plan, &source = shard()] { read = source.read(*plan); };
