@@ -10,6 +10,7 @@
 #include <system_error>
 
 #include "broker/cli/exit_code.h"
+#include "broker/cli/inspect_groups.h"
 #include "broker/cli/inspect_transactions.h"
 #include "broker/cli/output.h"
 #include "broker/runtime/system_clock.h"
@@ -123,7 +124,8 @@ storage::InspectSummary look_at_partitions(const InspectOptions& options, storag
 storage::InspectSummary look(const InspectOptions& options, storage::FileSystem& files, const std::string& path,
                              storage::InspectFormat format, storage::InspectSink& sink) {
   const bool depends_on_layout = options.subject != Subject::kFind && options.subject != Subject::kIndex &&
-                                 options.subject != Subject::kSpace && options.subject != Subject::kTransactions;
+                                 options.subject != Subject::kSpace && options.subject != Subject::kTransactions &&
+                                 options.subject != Subject::kGroups;
   if (const auto shard = find_partition_shard(files, path); shard && depends_on_layout)
     return look_at_partitions(options, files, *shard, {format, sink});
   switch (options.subject) {
@@ -156,6 +158,8 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
                            sink);
     case Subject::kSpace:
       return inspect_space(files, path, format, sink);
+    case Subject::kGroups:
+      return inspect_groups(files, path, {format, sink});
     case Subject::kTransactions:
       return inspect_transactions(files, path, options.topic, {format, sink});
     case Subject::kVerify:

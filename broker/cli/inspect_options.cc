@@ -168,6 +168,15 @@ void add_space(CLI::App& inspect, InspectOptions& options) {
           std::string(kExitCodes));
 }
 
+void add_group_listing(CLI::App& inspect, InspectOptions& options) {
+  add_subject(inspect, options, Subject::kGroups, "groups", "list groups with their members and offsets", "DIR",
+              "data directory or shard directory")
+      ->footer(std::string("In a cluster, the output covers the replicas in this directory.\n\n"
+                           "Examples:\n"
+                           "  braid inspect groups /var/lib/braid --format json\n\n")
+                   .append(kExitCodes));
+}
+
 void add_transactions(CLI::App& inspect, InspectOptions& options) {
   CLI::App* const command = add_subject(inspect, options, Subject::kTransactions, "transactions",
                                         "list transactional ids, or a topic's open and aborted transactions", "DIR",
@@ -217,6 +226,7 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_find(*inspect, options);
   add_index(*inspect, options);
   add_space(*inspect, options);
+  add_group_listing(*inspect, options);
   add_transactions(*inspect, options);
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);

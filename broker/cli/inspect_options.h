@@ -20,6 +20,7 @@ struct InspectOptions {
     kFind,
     kIndex,
     kSpace,
+    kGroups,
     kTransactions,
     kVerify,
     kRebuild

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/cli/partition_scan.h"
 #include "broker/coordinator/transactions/transaction_metadata.h"
 #include "broker/partition/producer_table.h"
 #include "protocol/base/printable.h"
@@ -21,8 +22,6 @@ namespace {
 
 using storage::number;
 using storage::Offset;
-
-constexpr std::size_t kTransactionScanBytes = 1 << 20;
 
 /// Prints the transactions of one partition.
 class TransactionReport {
@@ -65,13 +64,10 @@ class TransactionReport {
   }
 
   void scan(const std::function<void(const protocol::RecordBatch&)>& visit) {
-    for (Offset next = partition_.offsets.begin; next < partition_.offsets.end && !out_.enough();) {
-      const auto read = partition_.read({next, partition_.offsets.end, kTransactionScanBytes});
-      if (read.has_error() || read->batches.empty()) return report(read.error(), next);
-      for (const protocol::ByteView bytes : read->batches) visit(protocol::RecordBatch(bytes));
-      next = Offset{protocol::RecordBatch(read->batches.back()).next_offset()};
-      out_.progress(place(next));
-    }
+    scan_stored_partition(topic_, partition_, out_, [&](const protocol::RecordBatch& batch) {
+      visit(batch);
+      return protocol::ok();
+    });
   }
 
   protocol::Result<void> replay_id(const protocol::Record& record) {

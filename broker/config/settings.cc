@@ -38,6 +38,12 @@ void reject_zero_retention(const Config& config, ConfigProblems& problems) {
   }
 }
 
+void warn_of_late_heartbeats(const Config& config, ConfigNotices& notices) {
+  constexpr std::string_view kKey = "group.consumer.heartbeat.interval.ms";
+  if (config.integer(kKey) >= config.integer("group.consumer.session.timeout.ms"))
+    notices.add({true, std::string(kKey), "is not below group.consumer.session.timeout.ms, so members will time out"});
+}
+
 std::map<std::string, std::int64_t, std::less<>> address_overrides(const Config& config, ConfigProblems& problems) {
   constexpr std::string_view kKey = "max.connections.per.ip.overrides";
   std::map<std::string, std::int64_t, std::less<>> overrides;
@@ -164,6 +170,7 @@ DerivedSettings derive_settings(const Config& config, std::string_view host_name
   derived.notices = std::move(plan.notices);
   if (cluster_settings(config, derived.problems).etcd_endpoints.empty())
     warn_of_cluster_configuration(config, derived.notices);
+  warn_of_late_heartbeats(config, derived.notices);
   settings.http = http_settings(config, derived);
   const std::int64_t request_bytes = config.integer("queued.max.request.bytes");
   settings.request_bytes_max =

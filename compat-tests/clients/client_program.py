@@ -108,8 +108,8 @@ class ClientProgram:
         records = self.ask("read", topic=topic, partition=partition, count=count, start=start)["records"]
         return [Record.from_json(record) for record in records]
 
-    def subscribe(self, member, group, topics, instance=None, cooperative=False):
-        self.ask("subscribe", member=member, group=group, topics=topics, instance=instance, cooperative=cooperative)
+    def subscribe(self, member, group, topics, instance=None, cooperative=False, **more):
+        self.ask("subscribe", member=member, group=group, topics=topics, instance=instance, cooperative=cooperative, **more)
 
     def assigned(self, member):
         """Its partitions, as [topic, partition], after a short look for news."""

@@ -14,7 +14,8 @@ from records_on_the_wire import create_topic
 
 NAME = chosen()
 PARTITIONS = 4
-SETTINGS = {"group.initial.rebalance.delay.ms": "0"}
+SETTINGS = {"group.initial.rebalance.delay.ms": "0", "group.consumer.assignment.interval.ms": "0", "group.consumer.heartbeat.interval.ms": "100",
+            "group.consumer.min.heartbeat.interval.ms": "100"}
 
 
 class WithClient(unittest.TestCase):

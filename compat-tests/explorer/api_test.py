@@ -93,7 +93,8 @@ class EitherLayout:
         self.assertTrue(self.broker.api("trace", topic="table", partition=0, offset=2)["segment"]["relocated"])
 
     def test_groups_report_members_and_lag(self):
-        self.assertEqual(self.broker.api("groups", filter="bill")["items"], [{"name": "billing", "state": "Empty", "members": 0, "topics": 1, "lag": 7}])
+        self.assertEqual(self.broker.api("groups", filter="bill")["items"],
+                         [{"name": "billing", "state": "Empty", "type": "classic", "members": 0, "topics": 1, "lag": 7}])
         self.assertEqual([(each["committed_offset"], each["lag"]) for each in self.broker.api("offsets", group="billing")["items"]], [(5, 7), (99, 0)])
         with GroupClient(self.broker.port) as client:
             client.join("joining", "", 60_000, 60_000)

@@ -5,7 +5,7 @@ if(BRAID_TESTS)
   target_link_libraries(faulty_machine PRIVATE ${CMAKE_DL_LIBS})
 endif()
 foreach(loops 1 3)
-  foreach(kind admin_scale altered bad_batches clock deployment dev disk frames freeing group_kills group_soak groups http isolation kills log_events overload partitions producers read_cost requests retries serve streams waiting)
+  foreach(kind admin_scale altered bad_batches clock consumer_groups deployment dev disk frames freeing group_kills group_soak groups http isolation kills log_events overload partitions producers read_cost requests retries serve streams waiting)
     braid_script_test(frames.${kind}_with_${loops}_loops TIMEOUT 600
       COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests/codec_conformance BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_LOOPS=${loops} BRAID_SANITIZED=${BRAID_SANITIZE}
         BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine>

@@ -20,6 +20,7 @@ sys.path[:0] = [str(HERE.parent / room) for room in ("frames", "clients", "contr
 import fetched
 from brokers import FOLDER, KINDS, Brokers, start
 from comparing import ExpectedDifferences, differences
+from of_consumer_groups import consumer_walk
 from random_members import walk_of
 from random_steps import steps_of
 
@@ -149,6 +150,7 @@ def main():
             print(f"side by side: seed {seed}, {asked.steps} steps", file=sys.stderr, flush=True)
             failed += play_seed(brokers, expected, seed, asked.steps)
             failed += report(f"members of seed {seed}", play(brokers, expected, "members at random", walk_of(seed, asked.steps)), asked.all)
+            failed += report(f"consumers of seed {seed}", play(brokers, expected, "consumers at random", consumer_walk(seed, asked.steps)), asked.all)
         requests = brokers.requests
         brokers.begin()  # those that go on running keep nothing of this
     unseen = expected.unseen(many_random=asked.seeds >= MANY_SEEDS) if asked.scenarios == "*" else []

@@ -25,6 +25,8 @@ UNORDERED = {
     "api_versions": ("api_keys", "finalized_features", "supported_features"),
     "alter_partition_reassignments": ("responses",),
     "alter_replica_log_dirs": ("results", "partitions"),
+    "consumer_group_describe": ("groups", "topic_partitions"),
+    "consumer_group_heartbeat": ("topic_partitions",),
     "create_partitions": ("results",),
     "create_topics": ("topics", "configs"),
     "delete_groups": ("results",),

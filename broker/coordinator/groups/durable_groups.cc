@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/groups/group_value.h"
 #include "protocol/base/arena.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -44,6 +45,17 @@ bool DurableGroups::DurableGroup::has_pending(std::string_view topic, std::int32
   if (pending.empty()) return false;
   const auto [begin, end] = pending_range(pending, topic, partition);
   return begin != end;
+}
+
+StoredConsumerGroup DurableGroups::DurableGroup::load_consumer_group(std::string_view id) const {
+  StoredConsumerGroup stored;
+  stored.id = id;
+  for (const auto& [encoded_key, record] : consumer_records) {
+    const auto key = parse_consumer_key(std::as_bytes(std::span(encoded_key)));
+    protocol::check(key.has_value() && load_consumer_record(**key, record.value, stored).has_value(),
+                    "a record that was replayed can be read");
+  }
+  return stored;
 }
 
 Result<void> DurableGroups::replay(ByteView key, const std::optional<ByteView>& value, RecordPlace place,

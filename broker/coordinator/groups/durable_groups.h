@@ -53,6 +53,7 @@ class DurableGroups {
     std::map<PendingKey, LiveOffset> pending;
 
     bool has_pending(std::string_view topic, std::int32_t partition) const;
+    StoredConsumerGroup load_consumer_group(std::string_view id) const;
   };
   using Groups = std::map<std::string, DurableGroup, std::less<>>;
 

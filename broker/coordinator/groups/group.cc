@@ -60,6 +60,7 @@ Result<std::unique_ptr<Group>> Group::from_record(const std::string& id, ByteVie
   group->generation_ = said.generation;
   group->protocol_name_ = owned(said.protocol);
   group->leader_ = owned(said.leader);
+  group->loaded_without_leader = !said.leader && !said.members.empty();
   group->state_since_ = said.current_state_timestamp;
   for (const auto& each : said.members) {
     JoinQuestion as_joined;
@@ -269,7 +270,7 @@ std::vector<JoinedMember> Group::joined_members() const {
   return joined;
 }
 
-GroupRecord Group::record() const {
+GroupRecord Group::record(bool needs_rebalance) const {
   std::vector<protocol::GroupMetadataValueMemberMetadata> members;
   members.reserve(size());
   for (const GroupMember& member : members_) {
@@ -283,7 +284,7 @@ GroupRecord Group::record() const {
   if (protocol_type_) value.protocol_type = *protocol_type_;
   value.generation = generation_;
   value.protocol = view(protocol_name_);
-  value.leader = view(leader_);
+  value.leader = needs_rebalance ? std::nullopt : view(leader_);
   value.current_state_timestamp = state_since_;
   value.members = members;
   return record_of_group(id_, value);

@@ -104,11 +104,13 @@ class Group {
   /// What the members of the current generation are told.
   std::vector<JoinedMember> joined_members() const;
   /// Members, assignments and generation.
-  GroupRecord record() const;
+  /// With `needs_rebalance` it names no leader, which makes the next load start one.
+  GroupRecord record(bool needs_rebalance = false) const;
 
   GroupTimer& join_timer() { return join_timer_; }
   GroupTimer& sync_timer() { return sync_timer_; }
 
+  bool loaded_without_leader = false;
   // Of the first rebalance (KIP-134):
   bool member_added_meanwhile = false;
   std::chrono::milliseconds initial_delay_left{};

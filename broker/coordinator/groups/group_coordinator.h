@@ -16,8 +16,6 @@
 
 namespace braid::broker {
 
-inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
-
 /// The groups whose partitions of __consumer_offsets this broker leads. It expires their offsets and follows topic
 /// deletions. Lane only.
 class GroupCoordinator final : private TopicFollower {

@@ -18,8 +18,8 @@ void GroupLog::write(GroupOutcome outcome) {
 }
 
 void GroupLog::loaded() {
-  machine_.finish_loading(time());
   GroupOutcome outcome;
+  machine_.finish_loading(time(), outcome);
   machine_.remove_unknown_topics(outcome);
   write(std::move(outcome));
   forget_removed_topics();

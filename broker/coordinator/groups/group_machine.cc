@@ -8,13 +8,18 @@ namespace braid::broker {
 
 using protocol::ErrorCode;
 
-void GroupMachine::finish_loading(GroupTime time) {
+void GroupMachine::finish_loading(GroupTime time, GroupOutcome& out) {
   for (const auto& [id, durable] : durable_.groups()) {
-    if (!durable.consumer_records.empty()) load_consumer_group(id, durable, time);
-    if (!durable.metadata || !durable.consumer_records.empty()) continue;
+    if (!durable.consumer_records.empty()) {
+      add_consumer_group(
+          std::make_unique<ConsumerGroup>(durable.load_consumer_group(id), settings_.consumer, environment_, time.now));
+      continue;
+    }
+    if (!durable.metadata) continue;
     auto group = Group::from_record(id, *durable.metadata);
     protocol::check(group.has_value(), "a record that was replayed can be read");
     for (GroupMember& member : (*group)->members()) restart_session(member, time);
+    if ((*group)->loaded_without_leader) start_rebalance(**group, time, out);
     live_[id] = *std::move(group);
   }
 }

@@ -64,7 +64,7 @@ class GroupMachine {
   }
   void end_transaction(std::int64_t producer_id, bool commits) { durable_.end_transaction(producer_id, commits); }
   /// All records of a start were replayed: groups live again, and each member has a session timeout to show up.
-  void finish_loading(GroupTime time);
+  void finish_loading(GroupTime time, GroupOutcome& out);
   const DurableGroups& durable() const { return durable_; }
 
   // -- members
@@ -182,7 +182,6 @@ class GroupMachine {
   static GroupEvent event_of(std::string_view message, const ConsumerGroup& group) {
     return {message, group.stored().id, group.stored().epoch, group.size()};
   }
-  void load_consumer_group(const std::string& group_id, const DurableGroups::DurableGroup& durable, GroupTime time);
   ConsumerHeartbeatResult begin_consumer_group(const ConsumerHeartbeat& request, GroupTime time, GroupOutcome& out);
   void add_consumer_group(std::unique_ptr<ConsumerGroup> group);
   void delete_consumer_group(const ConsumerGroup& group, GroupOutcome& out);

@@ -1,10 +1,8 @@
-// Consumer groups (KIP-848) within the machine: how they begin, load and lose members.
+// Consumer groups (KIP-848) within the machine: how they begin and lose members.
 #include <algorithm>
-#include <span>
 
 #include "broker/config/excerpt.h"
 #include "broker/coordinator/groups/group_machine.h"
-#include "protocol/base/check.h"
 
 namespace braid::broker {
 
@@ -28,18 +26,6 @@ std::string GroupMachine::why_no_consumer_group(std::string_view group_id) const
   return std::string("Group ")
       .append(excerpt(group_id))
       .append(is_classic ? " is not a consumer group." : " not found.");
-}
-
-void GroupMachine::load_consumer_group(const std::string& group_id, const DurableGroups::DurableGroup& durable,
-                                       GroupTime time) {
-  StoredConsumerGroup stored;
-  stored.id = group_id;
-  for (const auto& [encoded_key, record] : durable.consumer_records) {
-    const auto key = parse_consumer_key(std::as_bytes(std::span(encoded_key)));
-    protocol::check(key.has_value() && load_consumer_record(**key, record.value, stored).has_value(),
-                    "a record that was replayed can be read");
-  }
-  add_consumer_group(std::make_unique<ConsumerGroup>(std::move(stored), settings_.consumer, environment_, time.now));
 }
 
 void GroupMachine::add_consumer_group(std::unique_ptr<ConsumerGroup> group) {

@@ -70,10 +70,10 @@ void GroupMachine::downgrade_if_classic(const ConsumerGroup& group, std::int32_t
     restart_session(member, time);
   }
   classic.resume_generation(generation, time.wall);
-  GroupRecord record = classic.record();
+  const bool is_stable = state_of(group) == GroupState::kStable;
+  GroupRecord record = classic.record(!is_stable);
   if (record.size_bytes() > settings_.decision_bytes_max) return;
 
-  const bool is_stable = state_of(group) == GroupState::kStable;
   out.events.push_back(event_of("downgraded to the classic protocol", group));
   delete_consumer_group(group, out);
   out.records.push_back(std::move(record));

@@ -14,6 +14,8 @@
 
 namespace braid::broker {
 
+inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+
 /// A record of __consumer_offsets as Kafka writes it. The value of a classic group is in group_value.h.
 using GroupRecord = CoordinatorRecord;
 

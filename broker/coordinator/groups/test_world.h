@@ -77,13 +77,14 @@ class GroupWorld {
   }
 
   GroupMachine& machine() { return *machine_; }
+  GroupSettings& settings() { return settings_; }
   TestEnvironment& environment() { return environment_; }
   GroupTime time() const { return time_; }
   const std::vector<GroupRecord>& log() const { return log_; }
   void restart() {
     machine_ = std::make_unique<GroupMachine>(settings_, environment_);
     for (const GroupRecord& record : log_) replay(record);
-    machine_->finish_loading(time_);
+    settle([&](GroupOutcome& out) { machine_->finish_loading(time_, out); });
   }
   /// Timers pass one by one, each at its time.
   void advance(std::chrono::milliseconds by) {

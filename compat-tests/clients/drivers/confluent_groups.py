@@ -28,10 +28,13 @@ class Groups:
     def cannot_with_groups(old):
         return [one for one in GROUP_ADMIN if one not in ("listing of groups", "description of groups")] if old else ["deletion of offsets"]
 
-    def subscribe(self, member, group, topics, instance, cooperative):
+    def subscribe(self, member, group, topics, instance, cooperative, protocol="classic"):
         settings = {**self.base, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, "fetch.wait.max.ms": 20,
                     "session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": 500, "topic.metadata.refresh.interval.ms": 1000,
                     "partition.assignment.strategy": "cooperative-sticky" if cooperative else "range"}
+        if protocol == "consumer":
+            del settings["session.timeout.ms"], settings["heartbeat.interval.ms"], settings["partition.assignment.strategy"]
+            settings |= {"group.protocol": protocol, "group.remote.assignor": "uniform" if cooperative else "range"}
         if instance:
             settings["group.instance.id"] = instance
         self.members[member] = Member(settings, topics)

@@ -26,7 +26,9 @@
  *   leader_epoch: number, producer_id: number, crc: number}} Batch
  * @typedef {{topic: string, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   batch: Batch, record: KafkaRecord}} Trace
- * @typedef {{name: string, state: string, members: number, topics: number, lag: number}} Group
+ * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number}} Group
+ * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number}} GroupMember
+ * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[]}} Reconciliation
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: {topic: string, partition: number}[]}} Transaction
@@ -50,7 +52,7 @@
  *   records: {items: KafkaRecord[], next: {cursor: string} | null, used_index: boolean, read_bytes: number},
  *   trace: Trace,
  *   groups: Page<Group> & {loading: boolean},
- *   offsets: Page<GroupOffset> & {group: Group},
+ *   offsets: Page<GroupOffset> & {group: Group, reconciliation?: Reconciliation},
  *   transactions: Page<Transaction> & {loading: boolean},
  * }} Responses
  */

@@ -4,7 +4,7 @@ import { get } from "./api.js";
 import { badge, bar, card, form, html, link, pager, stats, table, topicLink } from "./components.js";
 import { colour, count } from "./format.js";
 
-/** @import { Query } from "./api.js" */
+/** @import { Query, Reconciliation } from "./api.js" */
 
 /** @param {Query} query */
 export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
@@ -16,6 +16,7 @@ export async function groupsPage(query) {
   return [card("Consumer groups", page.loading ? "Some groups are still loading." : "Lag is the distance from the committed offsets to the high watermarks.",
     table(page.items, [
       ["Group", (group) => link("offsets", { group: group.name }, group.name || "(empty name)")],
+      ["Protocol", (group) => group.type],
       ["State", (group) => badge(group.state)],
       ["Members", (group) => count(group.members), "number"],
       ["Topics", (group) => count(group.topics), "number"],
@@ -25,14 +26,28 @@ export async function groupsPage(query) {
     pager("groups", query, page))];
 }
 
+/** @param {Reconciliation} group */
+const membersCard = (group) => card("Members",
+  `The group is in epoch ${group.group_epoch}. The ${group.assignor} assignor computed the target partitions for epoch ${group.assignment_epoch}.`,
+  table(group.members, [
+    ["Member", (member) => member.id],
+    ["Client", (member) => member.client_id],
+    ["Protocol", (member) => member.type],
+    ["Epoch", (member) => String(member.epoch), "number"],
+    ["Assigned", (member) => count(member.assigned), "number"],
+    ["Revoking", (member) => count(member.revoking), "number"],
+    ["Target", (member) => count(member.target), "number"],
+  ], "This group has no members."));
+
 /** @param {Query} query */
 export async function offsetsPage(query) {
   const page = await get("offsets", { group: query.group, skip: query.skip });
-  const { name, state, members, lag } = page.group;
+  const { name, type, state, members, lag } = page.group;
   const largest = Math.max(...page.items.map((item) => item.lag));
   return [
     html("h1", {}, name),
-    stats({ State: state, Members: count(members), Partitions: count(page.total), Lag: count(lag) }),
+    stats({ Protocol: type, State: state, Members: count(members), Partitions: count(page.total), Lag: count(lag) }),
+    ...(page.reconciliation ? [membersCard(page.reconciliation)] : []),
     card("Committed offsets", "Select an offset to see the records that follow it.",
       table(page.items, [
         ["Topic", (item) => topicLink(item.topic)],

@@ -68,6 +68,11 @@ final class Groups implements AutoCloseable {
             "session.timeout.ms", SESSION_MS, "heartbeat.interval.ms", 500, "metadata.max.age.ms", 1000));
         String assignor = command.get("cooperative").asBoolean() ? "CooperativeStickyAssignor" : "RangeAssignor";
         settings.put("partition.assignment.strategy", "org.apache.kafka.clients.consumer." + assignor);
+        if (command.path("protocol").asText().equals("consumer")) {
+            settings.keySet().removeAll(List.of("session.timeout.ms", "heartbeat.interval.ms", "partition.assignment.strategy"));
+            settings.put("group.protocol", "consumer");
+            settings.put("group.remote.assignor", command.get("cooperative").asBoolean() ? "uniform" : "range");
+        }
         if (!command.get("instance").isNull()) settings.put("group.instance.id", command.get("instance").asText());
         Member member = new Member(settings);
         List<String> topics = new ArrayList<>();

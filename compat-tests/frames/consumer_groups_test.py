@@ -1,0 +1,121 @@
+"""Consumer groups (KIP-848) in a running broker: regular expressions, ACLs, configuration, restarts and what operators see."""
+
+import json
+import re
+import tempfile
+import unittest
+import urllib.request
+
+from braid_process import Broker, eventually, run
+from consumer_member import ConsumerMember
+from group_calls import GroupClient
+from records_on_the_wire import create_topic
+from schema_client import call
+
+SETTINGS = {"offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0}
+LOADING, UNKNOWN_MEMBER_ID, TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION = 14, 25, 29, 30, 35
+GROUP_MAX_SIZE_REACHED, UNSUPPORTED_ASSIGNOR = 81, 112
+TOPIC, GROUP = 2, 3
+
+
+def describe(port):
+    return call(port, "consumer_group_describe", 1, {"group_ids": ["g"]})["groups"][0]
+
+
+def deny(port, resource_type, name):
+    acl = {"resource_type": resource_type, "resource_name": name, "principal": "User:*", "host": "*", "operation": 2, "permission_type": 2}
+    assert call(port, "create_acls", 3, {"creations": [acl]})["results"][0]["error_code"] == 0
+
+
+class ConsumerGroups(unittest.TestCase):
+    def start(self, settings=None):
+        broker = Broker({**SETTINGS, **(settings or {})})
+        self.addCleanup(broker.kill)
+        call(broker.port, "find_coordinator", 3, {"key": "g"})
+        eventually(lambda: describe(broker.port)["error_code"] != LOADING, "the groups to load")
+        return broker
+
+    def test_a_regular_expression_follows_topics_and_acls(self):
+        port = self.start({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}).port
+        member = ConsumerMember("g", "a", subscribed_topic_regex="orders-[a-z]+")
+        for topic, partitions, expected in (("orders-eu", 1, 1), ("old-orders-eu", 2, 1), ("orders-us", 4, 5)):
+            create_topic(port, topic, partitions)
+            member.heartbeat(port)
+            self.assertEqual(member.partition_count(), expected, topic)
+
+        deny(port, TOPIC, "orders-us")
+        self.assertEqual((describe(port)["error_code"], describe(port)["members"]), (TOPIC_AUTHORIZATION_FAILED, []))
+        member.heartbeat(port)
+        self.assertEqual(member.partition_count(), 1)
+        self.assertEqual(ConsumerMember("g", "b", subscribed_topic_names=["orders-us"]).heartbeat(port)["error_code"], TOPIC_AUTHORIZATION_FAILED)
+        deny(port, GROUP, "g")
+        self.assertEqual((member.heartbeat(port)["error_code"], describe(port)["error_code"]), (GROUP_AUTHORIZATION_FAILED,) * 2)
+
+    def test_a_group_configuration_applies_to_existing_members(self):
+        port = self.start({"group.consumer.min.heartbeat.interval.ms": 1, "group.consumer.min.session.timeout.ms": 1,
+                           "group.consumer.session.timeout.ms": 600_000, "group.consumer.max.session.timeout.ms": 600_000}).port
+        member = ConsumerMember("g", "a", subscribed_topic_names=["t"])
+        self.assertEqual(member.heartbeat(port)["heartbeat_interval_ms"], 5000)
+        configs = [{"name": "consumer.heartbeat.interval.ms", "value": "10"}, {"name": "consumer.session.timeout.ms", "value": "50"}]
+        call(port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 32, "resource_name": "g", "configs": configs}]})
+        self.assertEqual(member.heartbeat(port)["heartbeat_interval_ms"], 10)
+        eventually(lambda: describe(port)["group_state"] == "Empty", "the session to time out")
+        self.assertEqual(member.heartbeat(port)["error_code"], UNKNOWN_MEMBER_ID)
+
+    def test_the_broker_configuration_limits_assignors_members_and_protocols(self):
+        port = self.start({"group.consumer.assignors": "range", "group.consumer.max.size": 1}).port
+        for name, assignor, error in (("a", "uniform", UNSUPPORTED_ASSIGNOR), ("a", None, 0), ("b", None, GROUP_MAX_SIZE_REACHED)):
+            self.assertEqual(ConsumerMember("g", name, subscribed_topic_names=[], server_assignor=assignor).heartbeat(port)["error_code"], error)
+        self.assertEqual(describe(port)["assignor_name"], "range")
+        port = self.start({"group.coordinator.rebalance.protocols": "classic"}).port
+        self.assertEqual(ConsumerMember("g", "a", subscribed_topic_names=[]).heartbeat(port)["error_code"], UNSUPPORTED_VERSION)
+
+    def test_a_group_survives_trimming_and_a_kill_in_the_middle_of_a_revocation(self):
+        directory = tempfile.TemporaryDirectory(prefix="braid-")
+        self.addCleanup(directory.cleanup)
+        broker = self.start({"log.dirs": directory.name})
+        create_topic(broker.port, "t", 4)
+        first, second = ConsumerMember("g", "a", subscribed_topic_regex="t"), ConsumerMember("g", "b", subscribed_topic_names=["t"])
+        for member in (first, second, first):
+            member.heartbeat(broker.port)
+        with GroupClient(broker.port) as client:
+            for offset in range(50):
+                client.commit("other", "t", {0: offset}, metadata="m" * 1000)
+        earliest = call(broker.port, "list_offsets", 5, {"replica_id": -1, "topics": [{"name": "__consumer_offsets", "partitions": [{"timestamp": -2}]}]})
+        self.assertGreater(earliest["topics"][0]["partitions"][0]["offset"], 30)
+        before = describe(broker.port)
+        broker.kill()
+
+        port = self.start({"log.dirs": directory.name}).port
+        self.assertEqual(describe(port), before)
+        for member, expected in ((second, 0), (first, 2), (second, 2)):
+            self.assertEqual((member.heartbeat(port)["error_code"], member.partition_count()), (0, expected))
+
+    def test_metrics_explorer_and_inspect_show_the_group(self):
+        broker = self.start({"http.listener": "127.0.0.1:0"})
+        create_topic(broker.port, "t", 4)
+        with GroupClient(broker.port) as client:
+            client.commit("g", "t", {3: 17})
+        for name in "ab":
+            ConsumerMember("g", name, subscribed_topic_names=["t"]).heartbeat(broker.port)
+
+        def get(path):
+            with urllib.request.urlopen(re.search(r"monitoring at (http://\S+:\d+)", broker.log())[1] + path) as response:
+                return response.read().decode()
+
+        for line in ('group_count{protocol="consumer"} 1', 'consumer_group_count{state="Reconciling"} 1', 'members{consumergroup="g"} 2'):
+            self.assertIn(line, get("/metrics"))
+        page = json.loads(get("/api/v1/offsets?group=g"))
+        self.assertEqual((page["group"]["type"], page["group"]["state"]), ("consumer", "Reconciling"))
+        expected = [("a", 2, 4, 2), ("b", 3, 0, 2)]
+        self.assertEqual([(each["id"], each["epoch"], each["assigned"], each["target"]) for each in page["reconciliation"]["members"]], expected)
+
+        group, *members, offset = map(json.loads, run("inspect", "groups", broker.directory.name, "--format", "json").stdout.splitlines())
+        self.assertEqual((group["group"], group["type"], group["epoch"]), ("g", "consumer", 3))
+        self.assertEqual([(each["member_id"], each["epoch"], each["assigned"], each["target"]) for each in members], expected)
+        self.assertEqual(offset, {"kind": "offset", "group": "g", "topic": "t", "partition": 3, "offset": 17})
+        self.assertIn("offset group=g topic=t partition=3 offset=17", run("inspect", "groups", broker.directory.name).stdout)
+
+
+if __name__ == "__main__":
+    unittest.main()
