@@ -159,10 +159,7 @@ class LeadershipEdit {
   }
 
   void release_for_repair(BrokerId replica) {
-    PartitionState rest = state_;
-    std::erase(rest.isr, replica);
-    rest.min_isr = 1;
-    if (state_.phase != PartitionPhase::kServing || !has_enough_replicas(rest)) return;
+    if (!can_spare_replica(state_, replica)) return;
     if (replica == state_.leader) return hand_over(best_successor());
     mark_recovering(replica);
     raise_leader_epoch();  // the leader must forget what the replica has acknowledged

@@ -83,7 +83,7 @@ struct Replicator::Parts {
       replica.damaged_at = kNoReplicaOffset;
       return false;
     }
-    return replica.term.started && (replica.state.isr.size() > 1 || replica.term.role == Role::kFollower);
+    return replica.term.started && can_spare_replica(replica.state, context.self);
   }
 
   void propose(TrackedReplica& replica, std::optional<Kind> kind) {

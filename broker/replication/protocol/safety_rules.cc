@@ -86,4 +86,10 @@ bool must_hold_tombstones(const PartitionState& state, BrokerId follower) {
   return has_broker(state.replicas, follower);
 }
 
+bool can_spare_replica(PartitionState state, BrokerId replica) {
+  std::erase(state.isr, replica);
+  state.min_isr = 1;
+  return state.phase == PartitionPhase::kServing && has_enough_replicas(state);
+}
+
 }  // namespace braid::broker

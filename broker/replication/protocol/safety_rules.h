@@ -2,12 +2,13 @@
 
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "broker/cluster/model/partition_state.h"
 #include "storage/types.h"
 
 /// The conditions that the safety of replication rests on, numbered as in docs/decisions/replication.md. Leaders,
-/// followers and elections share them. The simulation replaces each with a faulty version, which it must detect.
+/// followers and elections share them. The simulation must detect faulty versions of rules 1 to 8.
 namespace braid::broker {
 
 /// Valid until the log changes. It includes changes that are not durable yet, except that `start` may lag.
@@ -58,5 +59,8 @@ bool may_follow_log_start(const ReplicaLogView& leader, storage::Offset sent_end
 
 /// Rule 8: whether tombstones and transaction markers are kept until this follower holds them.
 bool must_hold_tombstones(const PartitionState& state, BrokerId follower);
+
+/// Rule 10: whether the rest of the ISR can serve the partition while this replica copies its log again.
+bool can_spare_replica(PartitionState state, BrokerId replica);
 
 }  // namespace braid::broker

@@ -1,0 +1,113 @@
+// The choices that users see. The replication simulation checks that all decisions are safe.
+#include "broker/cluster/controller/leadership.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <map>
+
+namespace braid::broker::leadership_test {
+
+using Kind = ReplicaProposal::Kind;
+
+/// A partition on brokers 1 to 3 of four.
+struct Fixture final : BrokerStatuses {
+  std::map<BrokerId, BrokerStatus> brokers;
+  ReplicationPolicy policy;
+  PartitionState state;
+  ElectionKind election = ElectionKind::kNone;
+
+  explicit Fixture(ReplicationMode mode) : policy{.mode = mode, .min_isr = 2} {
+    for (BrokerId id = 1; id <= 4; ++id) brokers[id] = {id, id, id, true};
+    state = initial_partition_state({1, 2, 3}, policy, *this);
+  }
+  BrokerStatus status(BrokerId id) const override { return brokers.at(id); }
+
+  void commit(const LeadershipDecision& decision) {
+    if (!decision) return;
+    state = decision->state;
+    election = decision->election;
+  }
+  void reconcile() { commit(reconcile_partition(state, policy, *this)); }
+  void set_alive(BrokerId id, bool alive) {
+    brokers[id].alive = alive;
+    reconcile();
+  }
+  void propose(Kind kind, BrokerId sender, const BrokerIds& isr = {}, ReplicaVote log_end = {}) {
+    ReplicaProposal proposal{{}, kind, {sender, brokers[sender].epoch}, state.leader_epoch, state.partition_epoch, {}, log_end};
+    for (const BrokerId id : isr) proposal.isr.push_back({id, brokers[id].epoch});
+    commit(apply_proposal(state, proposal, policy, *this));
+  }
+  void vote(BrokerId id, std::int32_t epoch, std::int64_t end) { propose(Kind::kVote, id, {}, {id, epoch, end}); }
+};
+
+TEST(Leadership, SyncElectsAReplicaThatLeftBelowTheMinimumButNoOther) {
+  Fixture cluster(ReplicationMode::kSync);
+  for (const BrokerId id : {3, 2, 1}) cluster.set_alive(id, false);
+  EXPECT_EQ(cluster.state.isr, BrokerIds{1});
+  cluster.set_alive(3, true);
+  cluster.vote(3, 0, 5);
+  EXPECT_EQ(cluster.state.leader, kNoBroker);
+  cluster.set_alive(2, true);
+  EXPECT_EQ(cluster.state.leader, 2);
+  EXPECT_EQ(cluster.election, ElectionKind::kClean);
+}
+
+TEST(Leadership, MajorityElectsTheHighestEpochOfTwoVotes) {
+  Fixture cluster(ReplicationMode::kMajority);
+  cluster.set_alive(1, false);
+  cluster.vote(2, 3, 90);
+  EXPECT_EQ(cluster.state.leader, kNoBroker);
+  cluster.vote(3, 4, 10);
+  EXPECT_EQ(cluster.state.leader, 3);
+}
+
+TEST(Leadership, AsyncStaysReadOnlyAfterTheLeaderLostItsDiskUntilAnUncleanElection) {
+  Fixture cluster(ReplicationMode::kAsync);
+  cluster.brokers[1] = {9, 9, 9, true};
+  cluster.reconcile();
+  for (const BrokerId id : {1, 2, 3}) cluster.vote(id, 0, id);
+  EXPECT_EQ(cluster.state.leader, 2);
+  EXPECT_EQ(cluster.state.phase, PartitionPhase::kElecting);
+  cluster.commit(request_unclean_election(cluster.state, cluster.policy, cluster));
+  EXPECT_EQ(cluster.state.leader, 3);
+  EXPECT_EQ(cluster.election, ElectionKind::kUnclean);
+}
+
+TEST(Leadership, AStoppingLeaderIsNeededUntilItHasDrained) {
+  Fixture cluster(ReplicationMode::kSync);
+  cluster.brokers[1].stopping = true;
+  cluster.reconcile();
+  EXPECT_TRUE(delays_shutdown(cluster.state, 1, cluster));
+  cluster.propose(Kind::kDrained, 1);
+  EXPECT_EQ(cluster.state.leader, 2);
+  EXPECT_FALSE(delays_shutdown(cluster.state, 1, cluster));
+}
+
+TEST(Leadership, AReassignmentIsCancelledAtOnceOrCompletesAfterCatchUp) {
+  for (const auto mode : {ReplicationMode::kSync, ReplicationMode::kAsync, ReplicationMode::kMajority}) {
+    Fixture cluster(mode);
+    cluster.commit(request_reassignment(cluster.state, {1, 2, 4}, cluster.policy, cluster));
+    cluster.commit(request_reassignment(cluster.state, original_replicas(cluster.state), cluster.policy, cluster));
+    EXPECT_EQ(cluster.state.replicas, (BrokerIds{1, 2, 3}));
+    cluster.commit(request_reassignment(cluster.state, {4, 2}, cluster.policy, cluster));
+    cluster.propose(Kind::kChangeIsr, 1, {1, 2, 3, 4});
+    cluster.propose(Kind::kDrained, 1);
+    EXPECT_EQ(cluster.state.replicas, (BrokerIds{4, 2}));
+    EXPECT_EQ(cluster.state.leader, 4);
+  }
+}
+
+TEST(Leadership, ARestoredStateWaitsForEveryReplicaAndPassesTheEpochOfItsLog) {
+  Fixture cluster(ReplicationMode::kMajority);
+  cluster.state = restored_partition_state(cluster.state, 100);
+  for (const BrokerId id : {1, 2, 3}) {
+    EXPECT_EQ(cluster.state.leader, kNoBroker);
+    cluster.vote(id, 500, id);
+  }
+  EXPECT_EQ(cluster.election, ElectionKind::kLastResort);
+  cluster.propose(Kind::kRaiseEpoch, 3, {}, {3, 500, 3});
+  EXPECT_EQ(cluster.state.leader_epoch, 501);
+}
+
+}  // namespace braid::broker::leadership_test

@@ -1,0 +1,174 @@
+// What the simulation does not reach: invalid messages, foreign logs, and the bounds on traffic.
+#include "broker/replication/machine/replicator.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include "broker/replication/machine/catch_up_throttle.h"
+
+namespace braid::broker::replicator_test {
+
+using namespace std::chrono_literals;
+using storage::EpochStart;
+using storage::LeaderEpoch;
+using storage::LogPosition;
+using storage::Offset;
+
+constexpr BrokerId kSelf = 1;
+constexpr BrokerId kPeer = 2;
+constexpr LeaderEpoch kEpoch{5};
+constexpr ReplicaSession kSession{{}, kEpoch.value, 1};
+
+/// One replica of [0, 10) whose changes are only counted, and durable at once.
+struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
+  std::vector<EpochStart> epochs{{kEpoch, Offset{0}}};
+  Offset end{10};
+  int changes = 0;
+  std::size_t unsent = 0;
+  std::uint64_t last_read = 0;
+  bool closed = false;
+  std::vector<StreamMessage> sent;
+  ReplicaDuty duty;
+  Offset high_watermark;
+  protocol::Instant now{1h};
+  Replicator replicator{kSelf, 1, *this, *this, *this};
+
+  void start(BrokerId leader, const BrokerIds& isr = {kSelf, kPeer}) {
+    replicator.connected(kPeer, 1);
+    replicator.update({}, {.replicas = {kSelf, kPeer}, .isr = isr, .broker_epoch = 1, .leader = leader, .leader_epoch = kEpoch.value});
+    wait(0s);
+  }
+  void wait(std::chrono::milliseconds time) { replicator.flush(now += time); }
+  void deliver(const StreamMessage& message) {
+    EXPECT_TRUE(replicator.receive(kPeer, message));
+    wait(0s);
+  }
+  void produce() {
+    ++end.value;
+    replicator.appended({}, {Offset{end.value - 1}, end}, {});
+    wait(0s);
+  }
+  std::ptrdiff_t count_sent(const StreamMessage& like) const { return std::ranges::count(sent, like.index(), &StreamMessage::index); }
+  Change change() {
+    ++changes;
+    return LogPosition{};
+  }
+
+  ReplicaLogView view(const ReplicaKey&) const override { return {Offset{0}, end, epochs}; }
+  Change append(const ReplicaKey&, const ReplicaBatch&, bool) override { return change(); }
+  Change advance(const ReplicaKey&, EpochStart) override { return change(); }
+  Change truncate(const ReplicaKey&, EpochStart) override { return change(); }
+  Change reset(const ReplicaKey&, EpochStart) override { return change(); }
+  Change trim(const ReplicaKey&, Offset) override { return change(); }
+  protocol::Bytes producer_snapshot(const ReplicaKey&) override { return {}; }
+  Change install_producers(const ReplicaKey&, protocol::ByteView) override { return change(); }
+  LogPosition sync() override { return {}; }
+  void start_read(std::uint64_t id, std::vector<CatchUpRange>, std::size_t) override { last_read = id; }
+  void send(BrokerId, const StreamMessage& message) override { sent.push_back(message); }
+  std::size_t unsent_bytes(BrokerId) const override { return unsent; }
+  void close(BrokerId, std::string_view) override { closed = true; }
+  ThrottledSides throttled(const ReplicaKey&, BrokerId) const override { return {}; }
+  void role_changed(const ReplicaKey&, const ReplicaDuty& changed) override { duty = changed; }
+  void watermarks_changed(const ReplicaKey&, const ReplicaWatermarks& changed) override { high_watermark = changed.high_watermark; }
+  BrokerStatus status(BrokerId) const override { return {.epoch = 1, .alive = true}; }
+};
+
+TEST(Replicator, AFollowerAppliesOnlyWhatFitsItsSessionAndLog) {
+  struct Case {
+    const char* name;
+    StreamMessage message;
+    int changes;
+    int reopens;
+  };
+  const ReplicaBatch next{Offset{10}, Offset{11}, kEpoch};
+  const std::vector<Case> cases{
+      {"the next batch", StreamAppend{kSession, next}, 1, 0},
+      {"an older leader epoch", StreamAppend{{{}, 4, 1}, next}, 0, 0},
+      {"a newer leader epoch", StreamAppend{{{}, 6, 1}, next}, 0, 0},
+      {"another session", StreamAppend{{{}, 5, 2}, next}, 0, 0},
+      {"an unknown partition", StreamAppend{{{{}, 7}, 5, 1}, next}, 0, 0},
+      {"a message for a leader", StreamOpened{kSession, Offset{3}}, 0, 0},
+      {"an overlapping batch", StreamAppend{kSession, {Offset{9}, Offset{11}, kEpoch}}, 0, 1},
+      {"a batch of another epoch", StreamAppend{kSession, {Offset{10}, Offset{11}, LeaderEpoch{4}}}, 0, 1},
+      {"an advance backwards", StreamAdvance{kSession, {kEpoch, Offset{9}}}, 0, 1},
+      {"a reset to a future epoch", StreamReset{kSession, {LeaderEpoch{6}, Offset{20}}}, 0, 1},
+      {"a log start beyond the end", StreamCommit{kSession, Offset{11}}, 0, 1}};
+  for (const Case& each : cases) {
+    Fixture broker;
+    broker.start(kPeer);
+    broker.deliver(StreamOpen{kSession, Offset{0}, broker.end, broker.epochs});
+    broker.sent.clear();
+    broker.deliver(each.message);
+    broker.wait(1s);
+    EXPECT_EQ(broker.changes, each.changes) << each.name;
+    EXPECT_EQ(broker.count_sent(StreamReopen{}), each.reopens) << each.name;
+  }
+}
+
+TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {
+  Fixture broker;
+  broker.start(kSelf);
+  broker.deliver(StreamOpened{kSession, broker.end});
+  broker.unsent = ReplicatorSettings{}.unsent_bytes_max;
+  broker.produce();
+  broker.produce();  // during the read
+  broker.deliver(StreamAck{kSession, Offset{0}, broker.end});
+  EXPECT_EQ(broker.count_sent(StreamAppend{}), 0);
+  EXPECT_EQ(broker.high_watermark.value, 0) << "it acknowledged what it was never sent";
+
+  broker.unsent = 0;
+  const CatchUpBatches read{{{Offset{10}, Offset{11}}}, true};
+  broker.replicator.read_finished(broker.last_read, {&read, 1});
+  broker.produce();
+  EXPECT_EQ(broker.count_sent(StreamAppend{}), 3);
+}
+
+TEST(Replicator, AFollowerThatIsAlwaysOneBatchBehindJoinsTheIsr) {
+  Fixture broker;
+  broker.start(kSelf, {kSelf});
+  broker.deliver(StreamOpened{kSession, broker.end});
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_FALSE(broker.replicator.has_proposals());
+    broker.produce();
+    broker.deliver(StreamAck{kSession, Offset{0}, Offset{broker.end.value - 1}});
+  }
+  EXPECT_EQ(broker.replicator.take_proposals(1).at(0).isr.size(), 2U);
+}
+
+TEST(Replicator, ASilentPeerIsDisconnectedAndLeavesTheIsrOfAnIdlePartition) {
+  Fixture broker;
+  broker.start(kSelf);
+  broker.deliver(StreamOpened{kSession, broker.end});
+  broker.deliver(StreamAck{kSession, Offset{0}, broker.end});
+  broker.wait(ReplicatorSettings{}.stream_timeout + 1s);
+  EXPECT_TRUE(broker.closed);
+  EXPECT_FALSE(broker.replicator.has_proposals());
+  broker.wait(ReplicatorSettings{}.lag_time_max + 1s);
+  EXPECT_EQ(broker.replicator.take_proposals(1).at(0).isr.size(), 1U);
+}
+
+TEST(Replicator, ALeaderWhoseLogHasAHigherEpochAsksForANewOne) {
+  Fixture broker;
+  broker.epochs = {{LeaderEpoch{8}, Offset{0}}};
+  broker.start(kSelf);
+  EXPECT_FALSE(broker.duty.leads);
+  const ReplicaProposal proposal = broker.replicator.take_proposals(1).at(0);
+  EXPECT_EQ(proposal.kind, ReplicaProposal::Kind::kRaiseEpoch);
+  EXPECT_EQ(proposal.vote.adopted_epoch, 8);
+}
+
+TEST(CatchUpThrottle, PausesAccordingToTheCurrentRate) {
+  const protocol::Instant now{1h};
+  CatchUpThrottle throttle;
+  throttle.charge(2100);  // a tenth of a second is free
+  EXPECT_EQ(throttle.ready_at(now, 1000), now + 2s);
+  EXPECT_EQ(throttle.ready_at(now + 1s, 1000), now + 2s);
+  EXPECT_EQ(throttle.ready_at(now + 1s, 4000), now + 1250ms);
+  EXPECT_EQ(throttle.ready_at(now + 1s, 1), now + 1s + kThrottlePauseMax);
+  EXPECT_EQ(throttle.ready_at(now + 1s, 0), now + 1s);
+}
+
+}  // namespace braid::broker::replicator_test

@@ -1,0 +1,314 @@
+#include "broker/replication/testing/simulated_broker.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstring>
+#include <span>
+#include <utility>
+
+#include "broker/replication/protocol/stream_codec.h"
+#include "protocol/base/check.h"
+#include "protocol/wire/frame.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+using Operation = LogOperation::Kind;
+
+ReplicaKey key_of(std::size_t partition) { return {.index = static_cast<std::int32_t>(partition)}; }
+std::size_t partition_of(const ReplicaKey& key) { return static_cast<std::size_t>(key.index); }
+
+ReplicaBatch borrow(const SimulatedBatch& batch) {
+  return {.base = batch.base, .end = batch.end, .bytes = std::as_bytes(std::span(&batch.content, 1))};
+}
+
+}  // namespace
+
+void SimulatedBroker::start() {
+  BrokerStatus& registration = world_.metadata.emplace_back(world_.metadata.back()).brokers[id_];
+  registration.epoch = epoch_ = std::ssize(world_.metadata);
+  if (last_exit_ != Exit::kClean) registration.crash_epoch = epoch_;
+  if (last_exit_ == Exit::kDiskLoss) registration.store_epoch = epoch_;
+  registration.alive = true;
+  registration.stopping = false;
+
+  ReplicaLogs& logs = *this;
+  ReplicatorHost& host = *this;
+  const BrokerStatuses& brokers = *this;
+  replicator_.emplace(id_, epoch_, logs, host, brokers);
+  replicator_->configure(world_.settings);
+  replicator_->progressed(disk_.written().position, disk_.synced().position);
+  apply_metadata(world_.metadata.size() - 1);
+}
+
+void SimulatedBroker::exit(Exit how) {
+  const SimulatedDisk::Version& safe = how == Exit::kKill ? disk_.written() : disk_.synced();
+  storage::LogPosition kept = disk_.current().position;
+  if (how != Exit::kClean)
+    kept.value =
+        world_.random.percent(50) ? safe.position.value : world_.random.between(safe.position.value, kept.value);
+  advance_disk(kept, kept);
+  disk_.drop_unsynced();
+  if (how == Exit::kDiskLoss) disk_ = {};
+
+  last_exit_ = how;
+  replicator_.reset();
+  replicas_ = {};
+  reads_.clear();
+  sync_requested_ = {};
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
+    if (damaged_at_[partition] >= log(partition).end) damaged_at_[partition].reset();
+  for (SimulatedLink& link : world_.links[id_].values) link.open = false;
+}
+
+void SimulatedBroker::connect(const SimulatedBroker& peer) {
+  SimulatedLink& link = world_.links[id_][peer.id_];
+  link.frames.clear();
+  link.size_bytes = 0;
+  link.open = true;
+  replicator_->connected(peer.id_, peer.epoch_);
+  flush_at_ = world_.now;
+}
+
+void SimulatedBroker::disconnect(BrokerId peer) {
+  if (std::exchange(world_.links[id_][peer].open, false)) replicator_->disconnected(peer);
+  flush_at_ = world_.now;
+}
+
+void SimulatedBroker::damage(std::size_t partition) {
+  const SimulatedLog& damaged = log(partition);
+  if (damaged.start < damaged.end && !is_damaged(partition))
+    damaged_at_[partition] = storage::Offset{world_.random.between(damaged.start.value, damaged.end.value - 1)};
+}
+
+void SimulatedBroker::step() {
+  SeededRandom& random = world_.random;
+  const std::size_t newest = world_.metadata.size() - 1;
+  if (version_ < newest && world_.now >= stalls_.metadata && random.percent(60))
+    apply_metadata(random.between(version_ + 1, newest));
+  step_disk();
+  for (BrokerId peer = 0; peer < world_.broker_count; ++peer) receive_from(peer);
+  if (!reads_.empty() && random.percent(70)) finish_read();
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+    if (!replicas_[partition].assigned) continue;
+    serve_clients(partition);
+    if (random.percent(3)) clean(partition);
+  }
+  // Only after an event or when asked to, so that a forgotten timer shows as a lack of progress.
+  if (world_.now >= flush_at_) flush_at_ = replicator_->flush(world_.now);
+  if (replicator_->has_proposals()) submit_proposals();
+}
+
+void SimulatedBroker::apply_metadata(std::size_t version) {
+  version_ = version;
+  flush_at_ = world_.now;
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+    const PartitionState& state = world_.metadata[version].partitions[partition];
+    if (has_broker(state.replicas, id_)) {
+      replicas_[partition].assigned = true;
+      replicator_->update(key_of(partition), state);
+    } else if (replicas_[partition].assigned || log(partition).end.value > 0) {
+      replicator_->remove(key_of(partition));
+      replicas_[partition] = {};
+      submit({Operation::kRemove, partition});
+    }
+  }
+}
+
+void SimulatedBroker::receive_from(BrokerId peer) {
+  SimulatedLink& link = world_.links[peer][id_];
+  if (!world_.links[id_][peer].open || world_.now < link.cut_until) return;
+  for (; !link.frames.empty() && world_.random.percent(90); link.frames.pop_front()) {
+    const auto message = decode_stream_message(std::span(link.frames.front()).subspan(protocol::kFramePrefixBytes));
+    protocol::check(message.has_value(), "every message that a broker sends is valid");
+    flush_at_ = world_.now;
+    if (!replicator_->receive(peer, *message)) return;
+    link.size_bytes -= link.frames.front().size();
+  }
+  if (!link.open && world_.random.percent(10)) disconnect(peer);
+}
+
+void SimulatedBroker::advance_disk(storage::LogPosition written, storage::LogPosition synced) {
+  while (disk_.written().position < written) {
+    const LogOperation operation = disk_.write_one();
+    world_.checkers[operation.partition].stored(id_, operation, false);
+  }
+  while (disk_.synced().position < synced) {
+    const LogOperation operation = disk_.sync_one();
+    world_.checkers[operation.partition].stored(id_, operation, true);
+  }
+}
+
+void SimulatedBroker::step_disk() {
+  const storage::LogPosition written = disk_.written().position;
+  const bool writes = written < disk_.current().position && world_.now >= stalls_.writes && world_.random.percent(70);
+  const bool syncs =
+      disk_.synced().position < sync_requested_ && world_.now >= stalls_.fsyncs && world_.random.percent(70);
+  if (!writes && !syncs) return;
+  advance_disk(writes ? disk_.current().position : written, syncs ? written : disk_.synced().position);
+  replicator_->progressed(disk_.written().position, disk_.synced().position);
+  flush_at_ = world_.now;
+}
+
+void SimulatedBroker::finish_read() {
+  const Read read = std::move(reads_.front());
+  reads_.pop_front();
+  std::vector<CatchUpBatches> results(read.ranges.size());
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const CatchUpRange& range = read.ranges[i];
+    const SimulatedLog& source = disk_.written().logs[partition_of(range.key)];
+    if (range.from < source.start || (world_.has_faults && world_.random.percent(1))) continue;
+    results[i].complete = true;
+    for (const SimulatedBatch& batch : source.from(range.from)) {
+      if (batch.base >= range.end) break;
+      results[i].complete = bytes < read.bytes_max;
+      if (!results[i].complete) break;
+      bytes += results[i].batches.emplace_back(borrow(batch)).bytes.size();
+    }
+  }
+  replicator_->read_finished(read.id, results);
+  flush_at_ = world_.now;
+}
+
+void SimulatedBroker::serve_clients(std::size_t partition) {
+  Replica& replica = replicas_[partition];
+  SafetyChecker& checker = world_.checkers[partition];
+  const storage::LogPosition durable = (replica.duty.fsync ? disk_.synced() : disk_.written()).position;
+  for (auto& waiting = replica.async_requests; !waiting.empty() && waiting.front().first <= durable;
+       waiting.pop_front())
+    checker.acknowledged_by_leader_alone(waiting.front().second, replica.duty.leader_epoch);
+  if (!replica.duty.writable || !world_.has_clients || !world_.random.percent(partition == 0 ? 50 : 5)) return;
+
+  const storage::Offset base = log(partition).end;
+  const SimulatedBatch batch{base, storage::Offset{base.value + world_.random.between(1, 3)}, checker.new_content()};
+  const storage::LogPosition position =
+      submit({Operation::kAppend, partition, {replica.duty.leader_epoch, base}, batch});
+  if (replica.duty.fsync) sync();
+  if (replica.duty.mode == ReplicationMode::kAsync) replica.async_requests.emplace_back(position, batch);
+  replicator_->appended(key_of(partition), borrow(batch), position);
+  flush_at_ = world_.now;
+}
+
+void SimulatedBroker::clean(std::size_t partition) {
+  if (!world_.has_clients) return;
+  flush_at_ = world_.now;
+  if (is_damaged(partition)) replicator_->damaged(key_of(partition), *damaged_at_[partition]);
+  const storage::Offset high_watermark = watermarks(partition).high_watermark;
+  if (!world_.has_faults || high_watermark <= log(partition).start) return;
+  storage::Offset offset{world_.random.between(log(partition).start.value + 1, high_watermark.value)};
+  if (world_.random.percent(25)) offset = high_watermark;
+  if (replicas_[partition].duty.writable && world_.random.percent(40)) {
+    world_.checkers[partition].leader_trimmed(offset, high_watermark);
+    submit({Operation::kTrim, partition, {{}, offset}});
+    replicator_->trimmed(key_of(partition));
+  } else {
+    submit({Operation::kCompact, partition, {{}, offset}});
+  }
+}
+
+void SimulatedBroker::submit_proposals() {
+  for (ReplicaProposal& proposal : replicator_->take_proposals(1)) {
+    ++world_.work_count;
+    if (world_.has_faults && world_.random.percent(3)) continue;
+    const int delay_ms_max = world_.has_faults && world_.random.percent(15) ? 2000 : 40;
+    const std::chrono::milliseconds delay{world_.random.between(0, delay_ms_max)};
+    world_.proposals.emplace(world_.now + delay, std::move(proposal));
+  }
+}
+
+storage::LogPosition SimulatedBroker::submit(const LogOperation& operation) {
+  const storage::LogPosition position = disk_.submit(operation);
+  std::optional<storage::Offset>& damaged_at = damaged_at_[operation.partition];
+  if (damaged_at < log(operation.partition).start || damaged_at >= log(operation.partition).end) damaged_at.reset();
+  return position;
+}
+
+ReplicaLogs::Change SimulatedBroker::try_submit(const LogOperation& operation) {
+  if (!world_.has_faults || !world_.random.percent(2)) return submit(operation);
+  return make_error_code(world_.random.percent(90) ? storage::StorageErrc::not_yet : storage::StorageErrc::disk_full);
+}
+
+ReplicaLogView SimulatedBroker::view(const ReplicaKey& key) const {
+  ++world_.work_count;
+  return log(partition_of(key)).view();
+}
+
+ReplicaLogs::Change SimulatedBroker::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {
+  SimulatedBatch copy{batch.base, batch.end};
+  std::memcpy(&copy.content, batch.bytes.data(), sizeof copy.content);
+  Change change = try_submit({Operation::kAppend, partition_of(key), {batch.epoch, batch.base}, copy});
+  if (fsync) sync();
+  return change;
+}
+
+ReplicaLogs::Change SimulatedBroker::advance(const ReplicaKey& key, storage::EpochStart next) {
+  return try_submit({Operation::kAdvance, partition_of(key), next});
+}
+
+ReplicaLogs::Change SimulatedBroker::truncate(const ReplicaKey& key, storage::EpochStart next) {
+  return try_submit({Operation::kTruncate, partition_of(key), next});
+}
+
+ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::EpochStart next) {
+  return try_submit({Operation::kReset, partition_of(key), next});
+}
+
+ReplicaLogs::Change SimulatedBroker::trim(const ReplicaKey& key, storage::Offset start) {
+  world_.checkers[partition_of(key)].follower_trimmed(start, log(partition_of(key)));
+  return try_submit({Operation::kTrim, partition_of(key), {{}, start}});
+}
+
+protocol::Bytes SimulatedBroker::producer_snapshot(const ReplicaKey& key) {
+  const protocol::ByteView end = std::as_bytes(std::span(&log(partition_of(key)).end, 1));
+  return {end.begin(), end.end()};
+}
+
+ReplicaLogs::Change SimulatedBroker::install_producers(const ReplicaKey& key, protocol::ByteView snapshot) {
+  world_.checkers[partition_of(key)].require(std::ranges::equal(snapshot, producer_snapshot(key)),
+                                             "a producer snapshot is not as of the follower's log end");
+  return try_submit({Operation::kInstallProducers, partition_of(key)});
+}
+
+storage::LogPosition SimulatedBroker::sync() { return sync_requested_ = disk_.current().position; }
+
+void SimulatedBroker::start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) {
+  reads_.push_back({read_id, std::move(ranges), bytes_max});
+}
+
+void SimulatedBroker::send(BrokerId peer, const StreamMessage& message) {
+  SimulatedLink& link = world_.links[id_][peer];
+  protocol::check(link.open, "messages are sent on open streams only");
+  if (!std::holds_alternative<StreamHeartbeat>(message)) ++world_.work_count;
+  encode_stream_frame(message, link.frames.emplace_back(stream_frame_bytes(message)));
+  link.size_bytes += link.frames.back().size();
+}
+
+void SimulatedBroker::close(BrokerId peer, std::string_view /*reason*/) { world_.links[id_][peer].open = false; }
+
+ThrottledSides SimulatedBroker::throttled(const ReplicaKey& key, BrokerId follower) const {
+  return {.leader = key.index == id_, .follower = key.index == follower};
+}
+
+void SimulatedBroker::role_changed(const ReplicaKey& key, const ReplicaDuty& duty) {
+  const std::size_t partition = partition_of(key);
+  Replica& replica = replicas_[partition];
+  if (duty.leader_epoch != replica.duty.leader_epoch) replica.async_requests.clear();
+  replica.duty = duty;
+  if (duty.writable) world_.checkers[partition].became_leader(log(partition), duty.leader_epoch, epoch_);
+}
+
+void SimulatedBroker::watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) {
+  const std::size_t partition = partition_of(key);
+  SafetyChecker& checker = world_.checkers[partition];
+  const storage::Offset old = std::exchange(replicas_[partition].watermarks, watermarks).high_watermark;
+  const PartitionState& state = world_.metadata[version_].partitions[partition];
+  if (replicas_[partition].duty.leads) checker.committed(log(partition), state, watermarks);
+  checker.exposed(log(partition), old, watermarks.high_watermark);
+  checker.require(
+      watermarks.high_watermark >= old || has_broker(state.recovering, id_) || log(partition).batches.empty(),
+      "a high watermark fell");
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,112 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/replication/machine/replicator.h"
+#include "broker/replication/testing/simulated_disk.h"
+#include "broker/replication/testing/simulated_world.h"
+
+namespace braid::broker {
+
+/// The real Replicator with a simulated disk, network, metadata watch, clients and cleaner.
+class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
+ public:
+  enum class Exit : std::uint8_t { kClean, kKill, kPowerLoss, kDiskLoss };
+  /// Each activity is suspended until the given time.
+  struct Stalls {
+    protocol::Instant process;
+    protocol::Instant metadata;
+    protocol::Instant writes;
+    protocol::Instant fsyncs;
+  };
+
+  SimulatedBroker(SimulatedWorld& world, BrokerId id) : world_(world), id_(id) {}
+
+  BrokerId id() const { return id_; }
+  bool is_running() const { return replicator_.has_value(); }
+  bool is_responsive() const { return is_running() && world_.now >= stalls_.process; }
+  bool is_down_with_loss() const { return !is_running() && last_exit_ >= Exit::kPowerLoss; }
+  Stalls& stalls() { return stalls_; }
+  const SimulatedDisk& disk() const { return disk_; }
+  const SimulatedLog& log(std::size_t partition) const { return disk_.current().logs[partition]; }
+  const ReplicaWatermarks& watermarks(std::size_t partition) const { return replicas_[partition].watermarks; }
+  bool is_damaged(std::size_t partition) const { return damaged_at_[partition].has_value(); }
+
+  /// Registers a new process.
+  void start();
+  void exit(Exit how);
+  void connect(const SimulatedBroker& peer);
+  void disconnect(BrokerId peer);
+  /// Marks a random batch as corrupt until the log drops it.
+  void damage(std::size_t partition);
+  /// Does a random part of the work that is pending.
+  void step();
+
+ private:
+  struct Replica {
+    bool assigned = false;
+    ReplicaDuty duty;
+    ReplicaWatermarks watermarks;
+    std::deque<std::pair<storage::LogPosition, SimulatedBatch>> async_requests;
+  };
+  struct Read {
+    std::uint64_t id = 0;
+    std::vector<CatchUpRange> ranges;
+    std::size_t bytes_max = 0;
+  };
+
+  void apply_metadata(std::size_t version);
+  void receive_from(BrokerId peer);
+  void advance_disk(storage::LogPosition written, storage::LogPosition synced);
+  void step_disk();
+  void finish_read();
+  void serve_clients(std::size_t partition);
+  void clean(std::size_t partition);
+  void submit_proposals();
+  storage::LogPosition submit(const LogOperation& operation);
+  Change try_submit(const LogOperation& operation);
+
+  ReplicaLogView view(const ReplicaKey& key) const override;
+  Change append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) override;
+  Change advance(const ReplicaKey& key, storage::EpochStart next) override;
+  Change truncate(const ReplicaKey& key, storage::EpochStart next) override;
+  Change reset(const ReplicaKey& key, storage::EpochStart next) override;
+  Change trim(const ReplicaKey& key, storage::Offset start) override;
+  protocol::Bytes producer_snapshot(const ReplicaKey& key) override;
+  Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) override;
+  storage::LogPosition sync() override;
+  void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) override;
+
+  void send(BrokerId peer, const StreamMessage& message) override;
+  std::size_t unsent_bytes(BrokerId peer) const override { return world_.links[id_][peer].size_bytes; }
+  void close(BrokerId peer, std::string_view reason) override;
+  ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
+  void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override;
+  void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
+
+  BrokerStatus status(BrokerId broker) const override { return world_.metadata[version_].status(broker); }
+
+  SimulatedWorld& world_;
+  const BrokerId id_;
+  Stalls stalls_;
+  SimulatedDisk disk_;
+  PerPartition<std::optional<storage::Offset>> damaged_at_;
+  Exit last_exit_ = Exit::kDiskLoss;
+
+  // -- the process
+  std::optional<Replicator> replicator_;
+  BrokerEpoch epoch_ = 0;
+  std::size_t version_ = 0;  // of the metadata
+  PerPartition<Replica> replicas_;
+  std::deque<Read> reads_;
+  storage::LogPosition sync_requested_;
+  protocol::Instant flush_at_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,175 @@
+#include "broker/replication/testing/simulated_cluster.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <iostream>
+
+namespace braid::broker {
+namespace {
+
+constexpr std::chrono::milliseconds kSimulationStep{20};
+
+void print_brokers(const char* name, const BrokerIds& ids) {
+  if (!ids.empty()) std::cout << ' ' << name << '=';
+  for (const BrokerId id : ids) std::cout << id;
+}
+
+}  // namespace
+
+SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace) : world{SeededRandom(seed)}, trace_(trace) {
+  world.broker_count = world.random.percent(50) ? 3 : 5;
+  world.settings = {.lag_time_max = std::chrono::milliseconds(world.random.between(400, 1200)),
+                    .stream_timeout = std::chrono::milliseconds(world.random.between(800, 3000)),
+                    .leader_bytes_per_second = 2000,
+                    .follower_bytes_per_second = 1000,
+                    .unsent_bytes_max = world.random.between<std::size_t>(600, 4000),
+                    .chunk_bytes_max = world.random.between<std::size_t>(32, 200)};
+  world.metadata.emplace_back();
+  for (BrokerId id = 0; id < world.broker_count; ++id) brokers.emplace_back(world, id).start();
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+    policies[partition] = random_policy();
+    commit(partition, LeadershipChange{initial_partition_state(random_replicas(), policies[partition], metadata())});
+  }
+}
+
+void SimulatedCluster::step() {
+  world.now += kSimulationStep;
+  reconnect();
+  for (SimulatedBroker& each : brokers)
+    if (each.is_responsive()) each.step();
+  if (world.now >= etcd_down_until) {
+    for (SimulatedBroker& each : brokers) supervise(each);
+    commit_proposals();
+    for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
+      if (world.now >= controller_down_until && world.random.percent(30))
+        commit(partition, reconcile_partition(state(partition), policies[partition], metadata()));
+  }
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) check_copies(partition);
+}
+
+void SimulatedCluster::commit(std::size_t partition, const LeadershipDecision& decision) {
+  if (!decision) return;
+  world.metadata.emplace_back(metadata()).partitions[partition] = decision->state;
+  if (decision->election != ElectionKind::kNone) ++election_count;
+  if (decision->election == ElectionKind::kUnclean && policies[partition].unclean_election)
+    world.checkers[partition].excuse_loss();
+  if (trace_) trace_state(partition);
+}
+
+void SimulatedCluster::trace(const char* event, BrokerId id) const {
+  if (trace_) std::cout << world.now.time_since_epoch() / kSimulationStep << ": " << event << ' ' << id << '\n';
+}
+
+bool SimulatedCluster::is_known(std::size_t partition, BrokerId id) {
+  return broker(id).is_running() && state(partition).broker_epoch >= metadata().brokers[id].epoch;
+}
+
+std::string_view SimulatedCluster::violation() const {
+  for (const SafetyChecker& checker : world.checkers)
+    if (!checker.violation().empty()) return checker.violation();
+  return {};
+}
+
+ReplicationPolicy SimulatedCluster::random_policy() {
+  return {.mode = static_cast<ReplicationMode>(world.random.between(0, 2)),
+          .min_isr = world.random.between(1, 3),
+          .fsync = world.random.percent(60),
+          .unclean_election = world.random.percent(5)};
+}
+
+BrokerIds SimulatedCluster::random_replicas() {
+  const int count = world.random.between(world.random.percent(80) ? 3 : 1, world.broker_count);
+  BrokerIds replicas;
+  while (std::ssize(replicas) < count) {
+    const BrokerId id = world.random.pick(brokers).id();
+    if (!has_broker(replicas, id)) replicas.push_back(id);
+  }
+  return replicas;
+}
+
+void SimulatedCluster::supervise(SimulatedBroker& each) {
+  const BrokerId id = each.id();
+  const BrokerStatus status = metadata().brokers[id];
+  const bool has_lease = each.is_responsive() && world.now >= lease_lost_until[id];
+  const auto delays = [&](const PartitionState& partition) { return delays_shutdown(partition, id, metadata()); };
+  if (!each.is_running() && world.now >= each.stalls().process) {
+    trace("start of broker", id);
+    each.start();
+  } else if (status.alive != has_lease && world.random.percent(25)) {
+    trace(has_lease ? "new lease for broker" : "lease expired for broker", id);
+    change_status(id).alive = has_lease;
+  } else if (status.stopping && has_lease && std::ranges::none_of(metadata().partitions, delays)) {
+    trace("clean exit of broker", id);
+    each.exit(SimulatedBroker::Exit::kClean);
+  }
+}
+
+void SimulatedCluster::reconnect() {
+  for (BrokerId first = 0; first < world.broker_count; ++first) {
+    for (BrokerId second = first + 1; second < world.broker_count; ++second) {
+      const SimulatedLink& out = world.links[first][second];
+      if (out.open || world.now < std::max(out.cut_until, world.links[second][first].cut_until)) continue;
+      if (!broker(first).is_responsive() || !broker(second).is_responsive() || !world.random.percent(40)) continue;
+      broker(first).connect(broker(second));
+      broker(second).connect(broker(first));
+    }
+  }
+}
+
+void SimulatedCluster::commit_proposals() {
+  for (auto& due = world.proposals; !due.empty() && due.begin()->first <= world.now; due.erase(due.begin())) {
+    const ReplicaProposal& proposal = due.begin()->second;
+    const auto partition = static_cast<std::size_t>(proposal.key.index);
+    const PartitionState& before = state(partition);
+    commit(partition, apply_proposal(before, proposal, policies[partition], metadata()));
+    for (const BrokerId id : state(partition).isr) {
+      if (has_broker(before.isr, id) || id == state(partition).leader || !is_known(partition, id)) continue;
+      // In `majority` it may have fallen behind again since the proposal.
+      world.checkers[partition].require(
+          before.mode == ReplicationMode::kMajority || !broker(id).log(partition).lacks_producers,
+          "a replica joined the ISR without producer state");
+    }
+  }
+}
+
+void SimulatedCluster::check_copies(std::size_t partition) {
+  const PartitionState& current = state(partition);
+  SafetyChecker& checker = world.checkers[partition];
+  const auto is_behind = [&](BrokerId id) {
+    return broker(id).log(partition).end < checker.committed_end() && is_known(partition, id);
+  };
+  if (current.mode != ReplicationMode::kMajority) {
+    checker.require(std::ranges::none_of(current.isr, is_behind), "an in-sync replica lacks a committed record");
+    checker.require(std::ranges::none_of(current.eligible, is_behind), "an eligible replica lacks a committed record");
+    return;
+  }
+  const auto behind = std::ranges::count_if(current.replicas, [&](BrokerId id) {
+    return is_behind(id) && !has_broker(current.adding, id) && !has_broker(current.recovering, id);
+  });
+  checker.require(2 * behind <= std::ssize(current.replicas) - std::ssize(current.adding),
+                  "a majority of voters lacks a committed record");
+}
+
+void SimulatedCluster::trace_state(std::size_t partition) {
+  constexpr std::array kModes{"sync", "async", "majority"};
+  constexpr std::array kPhases{"serving", "handing over", "reconfiguring", "electing"};
+  const PartitionState& current = state(partition);
+  std::cout << world.now.time_since_epoch() / kSimulationStep << ": partition " << partition << ' '
+            << kModes[static_cast<std::size_t>(current.mode)] << ' ' << kPhases[static_cast<std::size_t>(current.phase)]
+            << " fsync=" << current.fsync << " min_isr=" << current.min_isr << " leader=" << current.leader
+            << " epoch=" << current.leader_epoch;
+  print_brokers("isr", current.isr);
+  print_brokers("eligible", current.eligible);
+  print_brokers("recovering", current.recovering);
+  print_brokers("adding", current.adding);
+  print_brokers("removing", current.removing);
+  std::cout << " committed=" << world.checkers[partition].committed_end().value;
+  for (const BrokerId id : current.replicas) {
+    const SimulatedLog& log = broker(id).log(partition);
+    std::cout << ' ' << id << ":[" << log.start.value << ',' << log.end.value << ")@" << log.epochs.last().value;
+  }
+  std::cout << '\n';
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,89 @@
+#include "broker/replication/testing/simulated_disk.h"
+
+#include <algorithm>
+
+#include "protocol/base/check.h"
+
+namespace braid::broker {
+namespace {
+
+void apply_to(SimulatedDisk::Version& version, const LogOperation& operation) {
+  version.logs[operation.partition].apply(operation);
+  ++version.position.value;
+}
+
+}  // namespace
+
+void SimulatedLog::apply(const LogOperation& operation) {
+  const storage::Offset offset = operation.at.start;
+  switch (operation.kind) {
+    case LogOperation::Kind::kAppend:
+      protocol::check(offset >= end && operation.at.epoch == epochs.last(), "an append continues the log");
+      lacks_producers = lacks_producers || offset > end;
+      batches.push_back(operation.batch);
+      end = operation.batch.end;
+      break;
+    case LogOperation::Kind::kAdvance:
+      protocol::check(offset >= end, "an advance continues the log");
+      lacks_producers = lacks_producers || offset > end;
+      end = offset;
+      epochs.begin(operation.at.epoch, end);
+      break;
+    case LogOperation::Kind::kTruncate:
+      protocol::check(offset >= start && offset <= end, "a truncation is inside the log");
+      for (end = offset; !batches.empty() && batches.back().end > offset; batches.pop_back())
+        end = std::clamp(batches.back().base, start, end);
+      epochs.truncate(end);
+      epochs.begin(operation.at.epoch, end);
+      break;
+    case LogOperation::Kind::kReset:
+      *this = {offset, offset, {}, {}, true};
+      epochs.begin(operation.at.epoch, end);
+      break;
+    case LogOperation::Kind::kTrim:
+      protocol::check(offset >= start && offset <= end, "a new log start is inside the log");
+      start = offset;
+      epochs.trim(start);
+      std::erase_if(batches, [&](const SimulatedBatch& batch) { return batch.end <= start; });
+      break;
+    case LogOperation::Kind::kCompact:
+      std::erase_if(batches,
+                    [&](const SimulatedBatch& batch) { return batch.end <= offset && is_obsolete(batch.content); });
+      break;
+    case LogOperation::Kind::kInstallProducers:
+      lacks_producers = false;
+      break;
+    case LogOperation::Kind::kRemove:
+      *this = {};
+      break;
+  }
+}
+
+std::span<const SimulatedBatch> SimulatedLog::from(storage::Offset offset) const {
+  return {std::ranges::upper_bound(batches, offset, {}, &SimulatedBatch::end), batches.end()};
+}
+
+storage::LogPosition SimulatedDisk::submit(const LogOperation& operation) {
+  apply_to(current_, unsynced_.emplace_back(operation));
+  return current_.position;
+}
+
+LogOperation SimulatedDisk::write_one() {
+  const LogOperation operation = unsynced_[static_cast<std::size_t>(written_.position.value - synced_.position.value)];
+  apply_to(written_, operation);
+  return operation;
+}
+
+LogOperation SimulatedDisk::sync_one() {
+  const LogOperation operation = unsynced_.front();
+  unsynced_.pop_front();
+  apply_to(synced_, operation);
+  return operation;
+}
+
+void SimulatedDisk::drop_unsynced() {
+  unsynced_.clear();
+  current_ = written_ = synced_;
+}
+
+}  // namespace braid::broker

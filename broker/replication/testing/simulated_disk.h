@@ -1,0 +1,81 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <vector>
+
+#include "broker/replication/protocol/safety_rules.h"
+#include "storage/epoch_history.h"
+
+namespace braid::broker {
+
+inline constexpr std::size_t kSimulatedPartitions = 2;
+
+template <class Value>
+using PerPartition = std::array<Value, kSimulatedPartitions>;
+
+/// The content of a batch is a number that no other batch has.
+using BatchContent = std::uint32_t;
+
+/// Whether compaction may remove a batch once it is committed.
+inline bool is_obsolete(BatchContent content) { return content % 3 == 0; }
+
+struct SimulatedBatch {
+  storage::Offset base = {};
+  storage::Offset end = {};
+  BatchContent content = 0;
+  bool operator==(const SimulatedBatch&) const = default;
+};
+
+struct LogOperation {
+  enum class Kind : std::uint8_t { kAppend, kAdvance, kTruncate, kReset, kTrim, kCompact, kInstallProducers, kRemove };
+
+  Kind kind = Kind::kAppend;
+  std::size_t partition = 0;
+  storage::EpochStart at = {};
+  SimulatedBatch batch = {};
+};
+
+struct SimulatedLog {
+  storage::Offset start;
+  storage::Offset end;
+  std::vector<SimulatedBatch> batches;
+  storage::EpochHistory epochs;
+  bool lacks_producers = false;  // it skipped batches, and has had no snapshot since
+
+  void apply(const LogOperation& operation);
+  ReplicaLogView view() const { return {start, end, epochs.starts()}; }
+  /// The batches that end above `offset`.
+  std::span<const SimulatedBatch> from(storage::Offset offset) const;
+};
+
+/// A broker's logs in three versions: with all operations, with the written ones, and with the fsynced ones. The n-th
+/// operation ends at log position n.
+class SimulatedDisk {
+ public:
+  struct Version {
+    PerPartition<SimulatedLog> logs;
+    storage::LogPosition position;
+  };
+
+  const Version& current() const { return current_; }
+  const Version& written() const { return written_; }
+  const Version& synced() const { return synced_; }
+
+  storage::LogPosition submit(const LogOperation& operation);
+  /// Each handles the next operation, and returns it.
+  LogOperation write_one();
+  LogOperation sync_one();
+  void drop_unsynced();
+
+ private:
+  Version current_;
+  Version written_;
+  Version synced_;
+  std::deque<LogOperation> unsynced_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,58 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <vector>
+
+#include "broker/cluster/model/partition_state.h"
+#include "broker/replication/machine/ports.h"
+#include "broker/replication/testing/safety_checker.h"
+#include "broker/replication/testing/seeded_random.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// Simulated brokers are numbered from 0.
+template <class Value>
+struct PerBroker {
+  std::array<Value, kSimulatedBrokersMax> values = {};
+
+  Value& operator[](BrokerId broker) { return values[static_cast<std::size_t>(broker)]; }
+  const Value& operator[](BrokerId broker) const { return values[static_cast<std::size_t>(broker)]; }
+};
+
+/// One committed version of the metadata.
+struct SimulatedMetadata final : BrokerStatuses {
+  PerBroker<BrokerStatus> brokers;
+  PerPartition<PartitionState> partitions;
+
+  BrokerStatus status(BrokerId broker) const override { return brokers[broker]; }
+};
+
+/// One direction of a stream.
+struct SimulatedLink {
+  std::deque<protocol::Bytes> frames;
+  std::size_t size_bytes = 0;
+  bool open = false;  // as far as the sender knows
+  protocol::Instant cut_until;
+};
+
+/// Everything outside the brokers: time, chance, the network, etcd and the clients' expectations.
+struct SimulatedWorld {
+  SeededRandom random;
+  protocol::Instant now = {};
+  BrokerId broker_count = 0;
+  ReplicatorSettings settings = {};
+  bool has_faults = true;
+  bool has_clients = true;
+  PerBroker<PerBroker<SimulatedLink>> links = {};                    // by sender and receiver
+  std::deque<SimulatedMetadata> metadata = {};                       // every version so far
+  std::multimap<protocol::Instant, ReplicaProposal> proposals = {};  // by the time at which they reach etcd
+  PerPartition<SafetyChecker> checkers = {};
+  std::uint64_t work_count = 0;  // messages other than heartbeats, proposals and accesses to logs
+};
+
+}  // namespace braid::broker

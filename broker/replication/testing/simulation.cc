@@ -1,0 +1,124 @@
+#include "broker/replication/testing/simulation.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "broker/replication/testing/fault_injector.h"
+#include "broker/replication/testing/simulated_cluster.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr int kFaultSteps = 700;
+constexpr int kFaultDurationSteps = 130;  // no fault lasts longer
+constexpr int kRecoveryStepsMax = 3000;
+constexpr int kIdleSteps = 50;
+
+class Simulation {
+ public:
+  Simulation(std::uint64_t seed, bool trace) : cluster_(seed, trace) {}
+
+  std::string_view run(SimulationCounts& counts) {
+    FaultInjector injector(cluster_);
+    const int fault_percent = world_.random.between(2, 10);
+    for (int i = 0; i < kFaultSteps + kFaultDurationSteps && cluster_.violation().empty(); ++i) {
+      world_.has_faults = i < kFaultSteps;
+      if (world_.has_faults && world_.random.percent(fault_percent)) {
+        injector.inject();
+        ++counts.faults;
+      }
+      cluster_.step();
+    }
+    const std::string_view failure = recover();
+    counts.elections += cluster_.election_count;
+    for (const SafetyChecker& checker : world_.checkers) counts.committed_batches += checker.committed_count();
+    return cluster_.violation().empty() ? failure : cluster_.violation();
+  }
+
+ private:
+  std::string_view recover() {
+    if (!run_until([&](std::size_t partition) { return is_healthy(partition); })) return "the cluster did not recover";
+    PerPartition<storage::Offset> ends;
+    for (std::size_t partition = 0; partition < ends.size(); ++partition)
+      ends[partition] = leader(partition).log(partition).end;
+    const auto commits = [&](std::size_t partition) {
+      return is_healthy(partition) && leader(partition).watermarks(partition).high_watermark > ends[partition];
+    };
+    if (!run_until(commits)) return "no new record was committed";
+
+    world_.has_clients = false;
+    idle_steps_ = 0;
+    if (!run_until([&](std::size_t partition) { return is_healthy(partition) && idle_steps_ >= kIdleSteps; }))
+      return "the cluster did not become idle";
+    for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
+      for (const BrokerId id : cluster_.state(partition).replicas)
+        if (!equals_leader(partition, cluster_.broker(id))) return "replicas differ at the end";
+    return {};
+  }
+
+  /// Runs until the condition holds for all partitions at once.
+  bool run_until(const auto& condition) {
+    for (int i = 0; i < kRecoveryStepsMax && cluster_.violation().empty(); ++i) {
+      const std::uint64_t work_count = world_.work_count;
+      cluster_.step();
+      idle_steps_ = world_.work_count == work_count ? idle_steps_ + 1 : 0;
+      bool holds = true;
+      for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+        replace_lost_async_leader(partition);
+        holds = holds && condition(partition);
+      }
+      if (holds) return true;
+    }
+    return false;
+  }
+
+  /// The one situation that needs an operator.
+  void replace_lost_async_leader(std::size_t partition) {
+    const PartitionState& state = cluster_.state(partition);
+    if (state.mode == ReplicationMode::kAsync && state.last_leader == kNoBroker &&
+        state.votes.size() == state.replicas.size())
+      cluster_.commit(partition, request_unclean_election(state, cluster_.policies[partition], cluster_.metadata()));
+  }
+
+  bool is_healthy(std::size_t partition) {
+    const PartitionState& state = cluster_.state(partition);
+    const ReplicationPolicy& policy = cluster_.policies[partition];
+    const bool can_repair = state.replicas.size() > (state.mode == ReplicationMode::kMajority ? 2U : 1U);
+    for (const BrokerId id : state.replicas) {
+      if ((can_repair && cluster_.broker(id).is_damaged(partition)) || cluster_.metadata().brokers[id].stopping)
+        return false;
+    }
+    return state.phase == PartitionPhase::kServing && state.isr.size() == state.replicas.size() &&
+           state.adding.empty() && state.removing.empty() && state.mode == policy.mode && state.fsync == policy.fsync;
+  }
+
+  bool equals_leader(std::size_t partition, const SimulatedBroker& replica) {
+    const SimulatedLog& expected = leader(partition).log(partition);
+    const SimulatedLog& log = replica.log(partition);
+    const auto retained = [&](const SimulatedLog& each) {
+      std::vector<SimulatedBatch> batches;
+      for (const SimulatedBatch& batch : each.from(log.start))
+        if (!is_obsolete(batch.content)) batches.push_back(batch);
+      return batches;
+    };
+    world_.checkers[partition].exposed(log, log.start, log.end);
+    const ReplicaWatermarks& watermarks = replica.watermarks(partition);
+    return log.start >= expected.start && log.end == expected.end && watermarks.high_watermark == log.end &&
+           watermarks.fully_replicated == log.end && retained(log) == retained(expected);
+  }
+
+  SimulatedBroker& leader(std::size_t partition) { return cluster_.broker(cluster_.state(partition).leader); }
+
+  SimulatedCluster cluster_;
+  SimulatedWorld& world_ = cluster_.world;
+  int idle_steps_ = 0;
+};
+
+}  // namespace
+
+std::string_view simulate_cluster(std::uint64_t seed, bool trace, SimulationCounts& counts) {
+  return Simulation(seed, trace).run(counts);
+}
+
+}  // namespace braid::broker
