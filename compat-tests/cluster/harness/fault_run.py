@@ -1,0 +1,162 @@
+"""One cluster under faults, with a topic, clients and a history for each replication mode. Every fault hits all modes."""
+
+import concurrent.futures
+import contextlib
+import pathlib
+import random
+import threading
+import time
+from collections.abc import Callable, Iterable, Sequence
+
+from broker_probe import INTERVAL_SECONDS, BrokerProbe, Observations, Partition, describe, fetch
+from cluster_faults import FAULTS, Fault, repair
+from frames_calls import Connection
+from group_calls import Refused
+from local_cluster import Cluster
+from recorder import Parties, Recorder
+from schema_client import Fields, call
+from server_process import wait_until
+
+MODES = ["sync", "async", "majority"]  # and the names of the topics
+PARTITIONS = 3  # each broker is the preferred leader of one
+WRITER, READER = "confluent-writer", "confluent-reader"
+SETTINGS = {"min.insync.replicas": 2, "offsets.topic.num.partitions": 3, "commitlog.file.bytes": 1 << 22, "replica.lag.time.max.ms": 1500,
+            "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 2000, "leader.imbalance.check.interval.seconds": 2}
+FAULT_SECONDS_MAX = 2.5  # of a fault that is not held until writes resume
+
+
+class FaultRun:
+    """Leaves MODE.jsonl and clients.log in `directory`."""
+
+    def __init__(self, cluster: Cluster, directory: pathlib.Path, chance: random.Random) -> None:
+        self.cluster, self.directory, self.chance = cluster, directory, chance
+        self.port = cluster.brokers[1].port
+        self.recorders = {mode: Recorder(directory / f"{mode}.jsonl") for mode in MODES}
+        self.seen = Observations()
+        self.stopped = threading.Event()
+        self.described: dict[Partition, Fields] = {}  # as of the last look at the ISRs
+
+    def run(self, faults: Sequence[Fault]) -> None:
+        with contextlib.ExitStack() as stack:
+            for recorder in self.recorders.values():
+                stack.callback(recorder.close)
+            self._create_topics()
+            complaints = stack.enter_context(open(self.directory / "clients.log", "w", encoding="utf-8"))
+            writers, readers = ([stack.enter_context(Parties(self.recorders[mode], complaints, self.port, mode, PARTITIONS, 0, [name])) for mode in MODES]
+                                for name in (WRITER, READER))
+            self._inject_under_load(faults, writers)
+            for writer in writers:
+                writer.stop()
+            for mode in MODES:
+                for index in range(PARTITIONS):
+                    self._read_replicas(mode, index)
+            for reader in readers:
+                reader.stop()
+
+    def _create_topics(self) -> None:
+        topics = [{"name": mode, "num_partitions": PARTITIONS, "replication_factor": 3, "configs": [{"name": "replication.mode", "value": mode}]}
+                  for mode in MODES]
+        created = call(self.port, "create_topics", 5, {"topics": topics})["topics"]
+        assert not any(topic["error_code"] for topic in created), created
+        wait_until(self._is_replicated, "the topics")
+
+    def _inject_under_load(self, faults: Sequence[Fault], writers: list[Parties]) -> None:
+        probes = [BrokerProbe(broker.id, broker.port, self.recorders, self.seen) for broker in self.cluster.brokers.values()]
+        with concurrent.futures.ThreadPoolExecutor(len(probes) + 1) as pool:
+            tasks = [pool.submit(self._pace, writers), *(pool.submit(probe.run, self.stopped) for probe in probes)]
+            try:
+                wait_until(lambda: all(recorder.reached[READER, 0] for recorder in self.recorders.values()), "the clients to start")
+                for number, fault in enumerate(faults):
+                    self._cycle(number, fault, len(faults))
+            finally:
+                self.stopped.set()
+                for broker in self.cluster.brokers.values():
+                    broker.resume()
+                for task in tasks:
+                    task.result()
+
+    def _pace(self, writers: list[Parties]) -> None:
+        while not self.stopped.wait(INTERVAL_SECONDS):
+            for writer in writers:
+                writer.say(f"more {2 * PARTITIONS}")
+
+    def _cycle(self, number: int, fault: Fault, count: int) -> None:
+        began, mode = time.monotonic(), MODES[number % len(MODES)]
+        self._delete_some(mode, self.chance.randrange(PARTITIONS))
+        self._at_coordinator(mode, lambda connection: connection.commit(mode, mode, {0: number}))
+        self.recorders[mode].say(f="commit", type="ok", v=[number])
+
+        self._inject(fault, f"{number + 1}/{count}")
+        is_first_round = number < len(FAULTS)
+        if fault.stays_writable and (is_first_round or self.chance.random() < 0.5):
+            self._await_writes(["sync", "majority"], f"during {fault.name}")
+        else:
+            time.sleep(self.chance.uniform(0, FAULT_SECONDS_MAX))
+        if not is_first_round and self.chance.random() < 0.3:
+            self._inject(self.chance.choice([other for other in FAULTS if not other.needs_healthy_cluster]), "  and")
+            time.sleep(self.chance.uniform(0, FAULT_SECONDS_MAX))
+
+        repair(self.cluster)
+        self._await_writes(MODES, f"after {fault.name}")
+        wait_until(self._is_replicated, f"full ISRs after {fault.name}")
+        self._at_coordinator(mode, lambda connection: self.recorders[mode].say(f="committed", type="ok", v=[connection.committed(mode, mode, [0])[0]]))
+        print(f"  recovered after {time.monotonic() - began:.1f} s", flush=True)
+
+    def _inject(self, fault: Fault, label: str) -> None:
+        leaders = [each["leader_id"] for each in self.described.values()]
+        victim = self.cluster.brokers[self.chance.choice(leaders)]
+        print(f"{label} {fault.name} (broker {victim.id})", flush=True)
+        since = time.monotonic()
+        fault.inject(self.cluster, victim)
+        for recorder in self.recorders.values():
+            recorder.say(f="kill", type="ok", since=since, v=[fault.name, victim.id])
+
+    def _await_writes(self, modes: Iterable[str], when: str) -> None:
+        since = time.monotonic()
+        for key in [(mode, index) for mode in modes for index in range(PARTITIONS)]:
+            wait_until(lambda key=key: self.seen.acknowledged_since.get(key, 0) > since, f"a write to {key} {when}")
+
+    def _is_replicated(self) -> bool:
+        views = (describe(broker.port, [*MODES, "__consumer_offsets"]) for broker in self.cluster.brokers.values())
+        self.described = next(views)
+        complete = all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for each in self.described.values())
+        return complete and len(self.described) >= len(MODES) * PARTITIONS and all(view == self.described for view in views)
+
+    def _at_coordinator(self, group: str, request: Callable[[Connection], None]) -> None:
+        def succeeds() -> bool:
+            found = call(self.port, "find_coordinator", 2, {"key": group})
+            if found["error_code"]:
+                return False
+            with contextlib.suppress(Refused), Connection(found["port"]) as connection:
+                request(connection)
+                return True
+            return False
+
+        wait_until(succeeds, f"the coordinator of {group}")
+
+    def _leader_port(self, mode: str, index: int) -> int:
+        wait_until(self._is_replicated, "full ISRs")
+        return self.cluster.brokers[self.described[mode, index]["leader_id"]].port
+
+    def _delete_some(self, mode: str, index: int) -> None:
+        """Moves the log start, so that a replica with a new disk starts above zero and needs the leader's producer state."""
+        before = self.recorders[mode].reached[READER, index] // 4
+        self.recorders[mode].say(f="trim", type="invoke", k=index, offset=before)
+        request = {"topics": [{"name": mode, "partitions": [{"partition_index": index, "offset": before}]}], "timeout_ms": 5000}
+        wait_until(lambda: not call(self._leader_port(mode, index), "delete_records", 1, request)["topics"][0]["partitions"][0]["error_code"], "a deletion")
+
+    def _read_replicas(self, mode: str, index: int) -> None:
+        """Records each replica's whole log as a final reader, which the rules compare with all others."""
+        recorder, key, since = self.recorders[mode], (mode, index), time.monotonic()
+        start = max((trim["offset"] for trim in recorder.history.trims if trim["k"] == index), default=0)
+        acknowledged = max(send.offset or 0 for send in recorder.history.sends.values() if send.partition == index)
+        logs = {}
+
+        def have_settled() -> bool:
+            logs.update({node_id: fetch(broker.port, {key: start}).get(key) for node_id, broker in self.cluster.brokers.items()})
+            end = recorder.reached[READER, index]
+            return end > acknowledged and all(log and (log["log_start_offset"], log["high_watermark"]) == (start, end) for log in logs.values())
+
+        wait_until(have_settled, f"the replicas and the reader of {key} to reach offset {acknowledged}")
+        for node_id, log in logs.items():
+            recorder.say(proc=f"replica-{node_id}-fresh", f="poll", type="ok", k=index, v=log["records"], low=start, high=log["high_watermark"], since=since)
