@@ -52,6 +52,8 @@ if(BRAID_SANITIZE)
   target_compile_options(braid_boost PRIVATE -fsanitize=${BRAID_SANITIZE} -fno-omit-frame-pointer)
 endif()
 
+add_subdirectory(replication)  # it needs none of the headers below
+
 braid_precompile(broker DEPS braid_boost HEADERS
   boost/asio.hpp boost/asio/ssl.hpp boost/beast/core.hpp boost/beast/http.hpp
   boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
@@ -87,7 +89,7 @@ target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
 set(folders
   .
   security/acl security/quota
-  cluster/model cluster/controller replication/protocol replication/machine
+  cluster/model cluster/controller
   partition
   etcd metadata metadata/shared
   peer replication/service cluster/service
@@ -101,7 +103,7 @@ set(folders
 braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${metadata_sources}
-  DEPS braid_messages braid_records braid_storage braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core braid_broker_foundation)
+  DEPS braid_messages braid_records braid_replication braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core braid_broker_foundation)
 target_link_libraries(braid_broker PRIVATE braid_bench)
 target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
 braid_program(braid SOURCES main.cc DEPS braid_broker)

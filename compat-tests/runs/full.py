@@ -50,6 +50,12 @@ def fresh_root(name: str, *arguments: str) -> list[Outcome]:
     return [step(name, sys.executable, "-B", "compat-tests/installation/fresh_root_test.py", *arguments)]
 
 
+def cluster_faults(name: str, test: str) -> list[Outcome]:
+    path = os.pathsep.join(str(ROOT / "compat-tests" / folder) for folder in ("cluster/harness", "frames", "history"))
+    return [step(f"cluster under 100 faults, {name}", sys.executable, "-B", "compat-tests/cluster/faults_test.py", "-k", test, summary=seed_and_counts,
+                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"), PYTHONPATH=path)]
+
+
 def conformance():
     return [step(f"codec conformance, seed {seed}", sys.executable, "compat-tests/codec_conformance/run.py", "--build", "build/release", "--seed", seed)
             for seed in os.environ.get("BRAID_FULL_SEEDS", "1 2 3 4 5").split()]
@@ -92,6 +98,10 @@ PARTS = {
     "partition layout kills": lambda: script("partition layout: kill -9 of the broker", "history/history_test.py", layout="partition"),
     "partition layout ext4": lambda: script("partition layout: power cuts of ext4", "crashes/cut_test.py", layout="partition"),
     "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
+    "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
+    "cluster faults commitlog": lambda: cluster_faults("commitlog layout", "commitlog_layout"),
+    "cluster faults partition layout": lambda: cluster_faults("partition layout", "partition_layout"),
+    "cluster faults async flush": lambda: cluster_faults("flush.mode=async", "without_fsync"),
     "side by side": side_by_side,
     "suite librdkafka": lambda: suite("librdkafka"),
     "suite franz-go": lambda: suite("franz-go"),

@@ -34,7 +34,8 @@ struct Fixture final : BrokerStatuses {
     reconcile();
   }
   void propose(Kind kind, BrokerId sender, const BrokerIds& isr = {}, ReplicaVote log_end = {}) {
-    ReplicaProposal proposal{{}, kind, {sender, brokers[sender].epoch}, state.leader_epoch, state.partition_epoch, {}, log_end};
+    ReplicaProposal proposal{{}, kind,   {sender, brokers[sender].epoch}, state.leader_epoch, state.partition_epoch,
+                             {}, log_end};
     for (const BrokerId id : isr) proposal.isr.push_back({id, brokers[id].epoch});
     commit(apply_proposal(state, proposal, policy, *this));
   }

@@ -38,7 +38,9 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
 
   void start(BrokerId leader, const BrokerIds& isr = {kSelf, kPeer}) {
     replicator.connected(kPeer, 1);
-    replicator.update({}, {.replicas = {kSelf, kPeer}, .isr = isr, .broker_epoch = 1, .leader = leader, .leader_epoch = kEpoch.value});
+    replicator.update(
+        {},
+        {.replicas = {kSelf, kPeer}, .isr = isr, .broker_epoch = 1, .leader = leader, .leader_epoch = kEpoch.value});
     wait(0s);
   }
   void wait(std::chrono::milliseconds time) { replicator.flush(now += time); }
@@ -51,7 +53,9 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     replicator.appended({}, {Offset{end.value - 1}, end}, {});
     wait(0s);
   }
-  std::ptrdiff_t count_sent(const StreamMessage& like) const { return std::ranges::count(sent, like.index(), &StreamMessage::index); }
+  std::ptrdiff_t count_sent(const StreamMessage& like) const {
+    return std::ranges::count(sent, like.index(), &StreamMessage::index);
+  }
   Change change() {
     ++changes;
     return LogPosition{};
@@ -72,7 +76,9 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   void close(BrokerId, std::string_view) override { closed = true; }
   ThrottledSides throttled(const ReplicaKey&, BrokerId) const override { return {}; }
   void role_changed(const ReplicaKey&, const ReplicaDuty& changed) override { duty = changed; }
-  void watermarks_changed(const ReplicaKey&, const ReplicaWatermarks& changed) override { high_watermark = changed.high_watermark; }
+  void watermarks_changed(const ReplicaKey&, const ReplicaWatermarks& changed) override {
+    high_watermark = changed.high_watermark;
+  }
   BrokerStatus status(BrokerId) const override { return {.epoch = 1, .alive = true}; }
 };
 

@@ -18,7 +18,9 @@ using storage::Offset;
 const ReplicaSession kSession{{protocol::uuid_from_halves(1, 2), 3}, 5, 9};
 
 storage::EpochStart epoch(std::int32_t number, std::int64_t start) { return {LeaderEpoch{number}, Offset{start}}; }
-StreamOpen open_with(std::vector<storage::EpochStart> epochs) { return {kSession, Offset{16}, Offset{300}, std::move(epochs)}; }
+StreamOpen open_with(std::vector<storage::EpochStart> epochs) {
+  return {kSession, Offset{16}, Offset{300}, std::move(epochs)};
+}
 
 Bytes frame_of(const StreamMessage& message) {
   Bytes frame(stream_frame_bytes(message));
