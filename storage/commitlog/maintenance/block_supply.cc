@@ -56,7 +56,8 @@ void BlockSupply::watch_growth(protocol::Instant now) {
   const std::int64_t grown_bytes = tail_.end().value - growth_from_.value;
   // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
   const bool was_synced = progress_.sync_awaited() > growth_synced_;
-  zeros_pay_ = grown_bytes == 0 || (was_synced && grown_bytes / elapsed_ms <= kZeroedBytesPerMsMax);
+  const bool was_idle = !was_synced && grown_bytes < kBlockBytes;  // which says nothing about the workload
+  if (!was_idle) zeros_pay_ = was_synced && grown_bytes / elapsed_ms <= kZeroedBytesPerMsMax;
   growth_since_ = now;
   growth_from_ = tail_.end();
   growth_synced_ = progress_.sync_awaited();
