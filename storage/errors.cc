@@ -20,17 +20,17 @@ class StorageCategory final : public boost::system::error_category {
       case StorageErrc::corrupt:
         return "stored bytes are damaged";
       case StorageErrc::stale_read:
-        return "the partition was cut while it was read";
+        return "the partition was truncated during the read";
       case StorageErrc::not_yet:
-        return "no room yet";
+        return "no log space is available yet";
       case StorageErrc::disk_full:
         return "the disk is full";
       case StorageErrc::too_large:
-        return "larger than a file of the log";
+        return "larger than a log file";
       case StorageErrc::failed:
-        return "an earlier write or sync failed";
+        return "an earlier write or fsync failed";
       case StorageErrc::foreign:
-        return "a file of another store or of an unknown format";
+        return "a file belongs to another store or has an unknown format";
       case StorageErrc::in_use:
         return "the directory is in use";
       case StorageErrc::no_identity:

@@ -57,7 +57,7 @@ class FieldReader {
 };
 
 std::string attributes_text(const protocol::RecordBatch& batch) {
-  std::string text = batch.codec_bits() > protocol::kCodecLast ? std::string("a codec that does not exist")
+  std::string text = batch.codec_bits() > protocol::kCodecLast ? std::string("unknown codec")
                                                                : "codec " + std::string(codec_name(batch.codec()));
   text += batch.timestamp_type() == protocol::TimestampType::kLogAppendTime ? ", LogAppendTime" : ", CreateTime";
   if (batch.transactional()) text += ", transactional";

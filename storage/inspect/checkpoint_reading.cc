@@ -18,11 +18,11 @@ std::string words_for(CheckpointFault fault) {
     case CheckpointFault::kShort:
       return "shorter than a header";
     case CheckpointFault::kNoMagic:
-      return "no checkpoint: it does not begin with BRCP";
+      return "not a checkpoint: it does not begin with BRCP";
     case CheckpointFault::kHeaderCrc:
       return "the header's CRC does not match";
     case CheckpointFault::kNewer:
-      return "of a version that this program does not know";
+      return "unsupported format version";
     case CheckpointFault::kForeign:
       return "of another store";
     case CheckpointFault::kCut:
@@ -47,7 +47,7 @@ SlotReading read_once(FileSystem& files, const InspectedPlace& place, const LogS
   ReadOnlyFiles shard(files, place.shard);
   const protocol::Bytes bytes = load_checkpoint_slot(shard, slot);
   if (bytes.empty() && *size > 0) {
-    reading.fault = "can't be read as a whole";
+    reading.fault = "cannot be read completely";
     return reading;
   }
   const ReadCheckpoint read = read_checkpoint(bytes, source.store);
@@ -57,7 +57,7 @@ SlotReading read_once(FileSystem& files, const InspectedPlace& place, const LogS
   if (!state) {
     reading.fault = decode_checkpoint(bytes, source.geometry)
                         ? "a slice map (checkpoint/slices-*) is missing or damaged"
-                        : "the payload makes no sense, though its CRC matches";
+                        : "the payload is malformed, although its CRC matches";
     return reading;
   }
   reading.checkpoint.emplace(CheckpointReading{.slot = slot, .header = read.header, .state = *std::move(state)});

@@ -56,7 +56,7 @@ std::string snapshot_words(const LogScan::Found& found) {
   const bool last = found.header.count == 1;
   const auto piece = decode_snapshot_piece(payload_in(found), last);
   std::string words = "piece " + number(found.header.base.value) + (last ? " and last" : "") + " of a state snapshot";
-  if (!piece) return words + " that can't be read";
+  if (!piece) return words + " that cannot be read";
   words += ": " + std::to_string(piece->partitions.size()) + " partitions";
   return last ? words + ", " + std::to_string(piece->files.size()) + " log files kept" : words;
 }
@@ -68,7 +68,7 @@ std::string control_words(const LogScan::Found& found) {
     case EntryType::kBatch:
       return batch_words(header);
     case EntryType::kFiller:
-      return "nothing up to the file's end";
+      return "padding up to the end of the file";
     case EntryType::kCreated:
       return created_words(found);
     case EntryType::kRemoved:
@@ -81,7 +81,7 @@ std::string control_words(const LogScan::Found& found) {
     case EntryType::kEpochStarted:
       return "leader epoch " + number(header.epoch.value) + " started at offset " + number(header.base.value);
     case EntryType::kIncarnation:
-      return header.epoch.value == 1 ? "the store was opened after a cut: all leader epochs raised by one"
+      return header.epoch.value == 1 ? "the store was opened after a torn write: all leader epochs raised by one"
                                      : "the store was opened";
     case EntryType::kSyncMark:
       return "the log was synced up to here";
@@ -184,7 +184,7 @@ std::string_view name_of(EntryType type) {
 
 std::string payload_fault(const LogScan::Found& found) {
   const EntryHeader& header = found.header;
-  if (static_cast<std::int64_t>(found.entry.size()) < header.size_bytes) return "the entry is cut off";
+  if (static_cast<std::int64_t>(found.entry.size()) < header.size_bytes) return "the entry is truncated";
   const ByteView payload = payload_of(header, found.entry);
   if (header.type != EntryType::kBatch)
     return protocol::crc32c(payload) == header.payload_crc ? "the padding is not zero"
@@ -194,7 +194,7 @@ std::string payload_fault(const LogScan::Found& found) {
   if (batch.computed_crc() != header.payload_crc) return "the batch's CRC does not match";
   const bool is_padded =
       std::ranges::any_of(found.entry.last(header.padding_bytes), [](std::byte byte) { return byte != std::byte{0}; });
-  return is_padded ? "the padding is not zero" : "the batch does not say what the entry's header says";
+  return is_padded ? "the padding is not zero" : "the batch does not match the entry's header";
 }
 
 std::string meaning_of(const LogScan::Found& found, const TopicNames& names) {

@@ -71,7 +71,7 @@ void CheckpointTeller::slot(int number_of_slot, const std::string& path, const S
   line += "sequence " + std::to_string(header.sequence) + ", all below position " + number(header.position.value) +
           ", incarnation " + std::to_string(header.incarnation) + ", appended until " + time_text(header.append_time) +
           ", " + number(reading.bytes) + " bytes";
-  out_.row(counts ? line + "; this one counts" : line);
+  out_.row(counts ? line + "; in use" : line);
 }
 
 void CheckpointTeller::partitions(const ShardState& state) {
@@ -127,7 +127,7 @@ void CheckpointTeller::files(const ShardState& state) {
       row.number("partitions", slices.size());
       out_.row(row.line());
     } else if (slices.empty()) {
-      out_.row(log_file_path(file).substr(10) + "        0             0  nothing of a partition");
+      out_.row(log_file_path(file).substr(10) + "        0             0  no partition data");
     }
     for (const auto& [identity, one] : slices) slice(file, *identity, *one);
   }
@@ -164,7 +164,7 @@ void CheckpointTeller::removals(const ShardState& state) {
       row.flag("topic_gone", removal.topic_gone);
       out_.row(row.line());
     } else {
-      out_.row("removed, its queue perhaps still there: " + protocol::printable(removal.name) + "-" +
+      out_.row("deleted, queue files may remain: " + protocol::printable(removal.name) + "-" +
                number(removal.queue.value));
     }
   }
@@ -201,7 +201,7 @@ InspectSummary inspect_checkpoint(FileSystem& files, std::string_view path, Insp
   CheckpointTeller teller(*source, out);
   for (int i = 0; i < 2; ++i) teller.slot(i, slot_path(*place, i), slots[static_cast<std::size_t>(i)], i == counting);
   if (counting < 0) {
-    out.note("no checkpoint counts: the next start builds the queues from the log");
+    out.note("no usable checkpoint: the next start builds the queues from the log");
     return out.summary();
   }
   const ShardState& state = slots[static_cast<std::size_t>(counting)].checkpoint->state;

@@ -29,7 +29,7 @@ TEST_F(InspectCheckpoint, ShowsBothSlotsAndAllThatTheOneSaysThatCounts) {
   const std::vector<std::string> expected = {
       "slot 0: sequence 3, all below position 276080, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 391 "
       "bytes; "
-      "this one counts",
+      "; in use",
       "slot 1: sequence 2, all below position 204704, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 375 "
       "bytes",
       "",
@@ -72,7 +72,7 @@ TEST_F(InspectCheckpoint, SaysWhatIsWrongWithASlot) {
     const char* words;
   };
   const Case cases[] = {
-      {"magic", 0, "00", "no checkpoint: it does not begin with BRCP"},
+      {"magic", 0, "00", "not a checkpoint: it does not begin with BRCP"},
       {"header", 20, "ffff", "the header's CRC does not match"},
       {"payload", 100, "ff", "the payload's CRC does not match"},
   };
@@ -83,7 +83,7 @@ TEST_F(InspectCheckpoint, SaysWhatIsWrongWithASlot) {
     InspectLines lines;
     EXPECT_EQ(inspect_checkpoint(store.files(), "", InspectFormat::kText, lines).findings, 1U) << given.name;
     EXPECT_EQ(lines.findings.front(), std::string("! checkpoint/0: ") + given.words) << given.name;
-    EXPECT_NE(line_with(lines.rows, "slot 1: sequence 2").find("this one counts"), std::string::npos) << given.name;
+    EXPECT_NE(line_with(lines.rows, "slot 1: sequence 2").find("; in use"), std::string::npos) << given.name;
     EXPECT_NE(line_with(lines.rows, "orders-0 "), "") << given.name;
   }
 }
@@ -101,7 +101,7 @@ TEST_F(InspectCheckpoint, SaysThatASlotIsCutOrGone) {
   EXPECT_EQ(inspect().findings, 0U);
   EXPECT_EQ(lines_.rows, (std::vector<std::string>{"slot 0: there is none", "slot 1: there is none"}));
   EXPECT_EQ(lines_.notes,
-            std::vector<std::string>{"no checkpoint counts: the next start builds the queues from the log"});
+            std::vector<std::string>{"no usable checkpoint: the next start builds the queues from the log"});
 }
 
 TEST_F(InspectCheckpoint, ReadsASlotAgainThatWasBeingWritten) {
@@ -122,7 +122,7 @@ TEST_F(InspectCheckpoint, SaysThatASlotSpeaksOfMoreThanTheLogHolds) {
   store_.remove("commitlog/00000000000000262144");
   EXPECT_EQ(inspect().findings, 1U);
   EXPECT_EQ(lines_.findings.front(), "! checkpoint/0: position 276080 lies beyond the end of the log: not used");
-  EXPECT_NE(line_with(lines_.rows, "slot 1: ").find("this one counts"), std::string::npos);
+  EXPECT_NE(line_with(lines_.rows, "slot 1: ").find("; in use"), std::string::npos);
 }
 
 TEST_F(InspectCheckpoint, TellsAnotherStoresSlot) {

@@ -93,10 +93,11 @@ TEST_F(InspectCommitLog, SaysInWordsWhatControlEntriesMean) {
   store_.settle(200'000);
   EXPECT_EQ(inspect().findings, 0U) << lines_.findings.front();
   lines_.rows.insert(lines_.rows.end(), before.begin(), before.end());
-  for (const char* const words : {"orders-0 leader epoch 7 started at offset 4", "orders-0 log start moved to offset 1",
-                                  "orders-0 truncated to end at offset 2", "bills-0 partition removed",
-                                  "nothing up to the file's end", "the log was synced up to here", "log file 0 freed",
-                                  "piece 0 and last of a state snapshot: 1 partitions, 1 log files kept"})
+  for (const char* const words :
+       {"orders-0 leader epoch 7 started at offset 4", "orders-0 log start moved to offset 1",
+        "orders-0 truncated to end at offset 2", "bills-0 partition removed", "padding up to the end of the file",
+        "the log was synced up to here", "log file 0 freed",
+        "piece 0 and last of a state snapshot: 1 partitions, 1 log files kept"})
     EXPECT_NE(line_with(lines_.rows, words), "") << words;
 }
 
@@ -109,7 +110,7 @@ TEST_F(InspectCommitLog, SaysThatAnOpenFollowedACut) {
                   .has_value());
   ASSERT_TRUE(store_.reopen_after({.variant = CutVariant::kKeepAll}));
   inspect();
-  EXPECT_NE(line_with(lines_.rows, "the store was opened after a cut: all leader epochs raised by one"), "");
+  EXPECT_NE(line_with(lines_.rows, "the store was opened after a torn write: all leader epochs raised by one"), "");
 }
 
 TEST_F(InspectCommitLog, ShowsARange) {
@@ -163,8 +164,7 @@ TEST_F(InspectCommitLog, TellsPaddingAndFieldsApartFromTheCrc) {
   store_.damage(kFirstLogFile, 5048 + 88 + 12, "01020304");
   inspect();
   EXPECT_NE(line_with(lines_.findings, "at 4392, position 4392: the padding is not zero"), "");
-  EXPECT_NE(line_with(lines_.findings, "at 5048, position 5048: the batch does not say what the entry's header says"),
-            "");
+  EXPECT_NE(line_with(lines_.findings, "at 5048, position 5048: the batch does not match the entry's header"), "");
 }
 
 TEST_F(InspectCommitLog, TellsATornEndByANoteOnly) {
@@ -208,7 +208,7 @@ TEST_F(InspectCommitLog, TakesEntriesOfAnEarlierLifeForNone) {
       store_.files().damage(kFirstLogFile, static_cast<std::uint64_t>(end), encode(left, 0x01020304)).has_value());
   EXPECT_EQ(inspect().rows, whole);
   EXPECT_EQ(lines_.findings, std::vector<std::string>());
-  EXPECT_NE(line_with(lines_.notes, "bytes lie behind it"), "");
+  EXPECT_NE(line_with(lines_.notes, "bytes follow it"), "");
   left.incarnation = 2;
   ASSERT_TRUE(
       store_.files().damage(kFirstLogFile, static_cast<std::uint64_t>(end), encode(left, 0x01020304)).has_value());
@@ -237,7 +237,7 @@ TEST_F(InspectCommitLog, NotesAMissingFileAndGoesOn) {
   store_.fill(700);
   store_.remove(kSecondLogFile);
   EXPECT_EQ(inspect().findings, 0U);
-  EXPECT_EQ(lines_.notes.front(), "no files from position 131072 to 262143: freed, or lost (`verify` knows)");
+  EXPECT_EQ(lines_.notes.front(), "no files from position 131072 to 262143: freed, or lost (run `verify` to find out)");
   EXPECT_NE(line_with(lines_.rows, "        266240  batch"), "");
 }
 
@@ -254,7 +254,8 @@ TEST_F(InspectCommitLog, ReadsWithoutAnIdentity) {
   const std::uint64_t whole = inspect().rows;
   store_.damage("identity", 0, "00");
   EXPECT_EQ(inspect().rows, whole);
-  EXPECT_EQ(lines_.findings, std::vector<std::string>{"! identity at 0: damaged slot of the identity (4096 bytes)"});
+  EXPECT_EQ(lines_.findings,
+            std::vector<std::string>{"! identity at 0: damaged slot in the identity file (4096 bytes)"});
   store_.remove("identity");
   EXPECT_EQ(inspect().rows, whole);
   EXPECT_EQ(lines_.findings, std::vector<std::string>{"! identity: No such file or directory"});
@@ -284,7 +285,7 @@ TEST_F(InspectCommitLog, ReadsAFolderAndASingleFileWhereverTheyLie) {
   EXPECT_EQ(inspect("copies/elsewhere").rows, 0U);
   EXPECT_EQ(lines_.findings,
             std::vector<std::string>{
-                "! copies/elsewhere: neither an identity nor a whole superblock says how this log is read"});
+                "! copies/elsewhere: the log cannot be read without an identity file or an intact superblock"});
 }
 
 TEST_F(InspectCommitLog, AnswersForWhatIsNoLog) {
@@ -292,7 +293,7 @@ TEST_F(InspectCommitLog, AnswersForWhatIsNoLog) {
   EXPECT_EQ(lines_.findings.front(), "! gone: No such file or directory");
   ASSERT_TRUE(store_.files().make_directory("empty").has_value());
   EXPECT_EQ(inspect("empty").findings, 1U);
-  EXPECT_TRUE(lines_.findings.front().starts_with("! empty: nothing of a store here")) << lines_.findings.front();
+  EXPECT_TRUE(lines_.findings.front().starts_with("! empty: not a Braid data directory")) << lines_.findings.front();
   ASSERT_TRUE(store_.files().make_directory("data").has_value());
   ASSERT_TRUE(store_.files().make_directory("data/shard-0").has_value());
   EXPECT_GT(inspect("data").findings, 0U) << "a shard without anything";
@@ -304,8 +305,8 @@ TEST_F(InspectCommitLog, NamesWhatLiesBesideTheLogFiles) {
   copy(kFirstLogFile, "commitlog/00000000000000000007");
   inspect();
   EXPECT_EQ(lines_.findings.size(), 2U);
-  EXPECT_NE(line_with(lines_.findings, "commitlog/notes.txt: no file of a log"), "");
-  EXPECT_NE(line_with(lines_.findings, "commitlog/00000000000000000007: no file of this log"), "");
+  EXPECT_NE(line_with(lines_.findings, "commitlog/notes.txt: not a log file"), "");
+  EXPECT_NE(line_with(lines_.findings, "commitlog/00000000000000000007: not a file of this log"), "");
 }
 
 TEST_F(InspectCommitLog, NamesAnotherStoresSuperblock) {

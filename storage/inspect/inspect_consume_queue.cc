@@ -101,13 +101,14 @@ class UnitTeller {
         gap_end_ = index + 1;
         return;
       case UnitKind::kDamaged:
-        out_.finding(at(part_, index, index + 1, "no such unit is ever written"));
+        out_.finding(at(part_, index, index + 1, "invalid unit"));
         break;
       case UnitKind::kReclustered:
         break;
       case UnitKind::kEntry:
         if (unit.position < last_position_)
-          out_.note("index " + std::to_string(index) + ": the position goes back; perhaps left from before a cut");
+          out_.note("index " + std::to_string(index) +
+                    ": the position goes back; possibly left over from a truncation");
         last_position_ = unit.position;
         break;
     }
@@ -135,9 +136,9 @@ class UnitTeller {
     if (gap_kind_ == UnitKind::kNone) {
       out_.finding(gap("zeros; nothing was written there, or the records are lost"));
     } else if (out_.summary().rows > 0) {
-      out_.finding(gap("filler behind entries"));
+      out_.finding(gap("filler after entries"));
     } else {
-      out_.note(range_text(gap_begin_.index, gap_end_) + ": filler, the queue begins behind it");
+      out_.note(range_text(gap_begin_.index, gap_end_) + ": filler, the queue begins after it");
     }
     gap_kind_.reset();
   }
@@ -163,12 +164,12 @@ void tell_size(InspectOutput& out, const std::string& path, std::uint64_t size) 
   const std::uint64_t rest = size % kQueueUnitBytes;
   const auto bytes = static_cast<std::int64_t>(size);
   if (size > kQueueFileBytes) {
-    out.finding({.what = "longer than a queue file gets; the rest is not shown",
+    out.finding({.what = "too long for a queue file; the rest is not shown",
                  .path = path,
                  .at = static_cast<std::int64_t>(kQueueFileBytes),
                  .bytes = bytes - static_cast<std::int64_t>(kQueueFileBytes)});
   } else if (rest != 0) {
-    out.finding({.what = "the end is no whole unit",
+    out.finding({.what = "the file ends with a partial unit",
                  .path = path,
                  .at = bytes - static_cast<std::int64_t>(rest),
                  .bytes = static_cast<std::int64_t>(rest)});
@@ -224,14 +225,14 @@ Result<std::vector<Part>> parts_of(FileSystem& files, std::string_view directory
                  .path = std::string(directory)});
     return parts;
   }
-  for (const std::string& path : strange) out.finding({.what = "no file of a queue", .path = path});
+  for (const std::string& path : strange) out.finding({.what = "not a queue file", .path = path});
   return parts;
 }
 
 Part part_of(std::string_view path, InspectOutput& out) {
   const std::string_view name = path.substr(path.find_last_of('/') + 1);
   const std::optional<std::int64_t> number = queue_file_number(name);
-  if (!number) out.note(std::string(name) + " is no queue file's name; the index counts from 0");
+  if (!number) out.note(std::string(name) + " is not the name of a queue file; the index counts from 0");
   return {.path = std::string(path), .first_index = number.value_or(0) * kQueueFileUnits};
 }
 

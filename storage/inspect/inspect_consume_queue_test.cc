@@ -105,7 +105,7 @@ TEST_F(InspectConsumeQueue, CountsOnAcrossFiles) {
   const std::vector<std::string> rows = {R"({"index":299999,"position":4096,"size":160,"tag_hash":0})",
                                          R"({"index":300000,"position":4256,"size":160,"tag_hash":0})"};
   EXPECT_EQ(lines_.rows, rows);
-  EXPECT_EQ(lines_.notes, std::vector<std::string>{"index 0 to 299998: filler, the queue begins behind it"});
+  EXPECT_EQ(lines_.notes, std::vector<std::string>{"index 0 to 299998: filler, the queue begins after it"});
 
   EXPECT_EQ(inspect(kSecondFile).rows, 1U);
   EXPECT_EQ(lines_.rows.front(), rows[1]) << "a file's name says where it counts from";
@@ -139,13 +139,14 @@ TEST_F(InspectConsumeQueue, ShowsADamagedUnitAndGoesOn) {
   EXPECT_EQ(lines_.rows[1], R"({"index":1,"position":4256,"size":-3,"tag_hash":9})");
   EXPECT_EQ(lines_.rows[4], R"({"index":6,"position":-9223372036854775800,"size":160,"tag_hash":0})");
   const std::vector<std::string> findings = {
-      "! 00000000000000000000 at 140: the end is no whole unit (7 bytes)",
-      "! 00000000000000000000 at 20: index 1: no such unit is ever written (20 bytes)",
+      "! 00000000000000000000 at 140: the file ends with a partial unit (7 bytes)",
+      "! 00000000000000000000 at 20: index 1: invalid unit (20 bytes)",
       "! 00000000000000000000 at 40: index 2: zeros; nothing was written there, or the records are lost (20 bytes)",
-      "! 00000000000000000000 at 100: index 5: filler behind entries (20 bytes)",
+      "! 00000000000000000000 at 100: index 5: filler after entries (20 bytes)",
   };
   EXPECT_EQ(lines_.findings, findings);
-  EXPECT_EQ(lines_.notes, std::vector<std::string>{"index 4: the position goes back; perhaps left from before a cut"});
+  EXPECT_EQ(lines_.notes,
+            std::vector<std::string>{"index 4: the position goes back; possibly left over from a truncation"});
 }
 
 TEST_F(InspectConsumeQueue, SaysWhichUnitsAreMissingAndWhatElseLiesThere) {
@@ -154,7 +155,7 @@ TEST_F(InspectConsumeQueue, SaysWhichUnitsAreMissingAndWhatElseLiesThere) {
   put("notes.txt", protocol::as_bytes("x"));
   EXPECT_EQ(inspect("").findings, 2U);
   EXPECT_EQ(lines_.rows.size(), 2U);
-  EXPECT_EQ(lines_.findings[0], "! notes.txt: no file of a queue");
+  EXPECT_EQ(lines_.findings[0], "! notes.txt: not a queue file");
   EXPECT_EQ(lines_.findings[1], "! 00000000000018000000: index 1 to 899999: not in the files");
 }
 
@@ -170,7 +171,8 @@ TEST_F(InspectConsumeQueue, GoesOnBehindWhatCantBeRead) {
 TEST_F(InspectConsumeQueue, ReadsAFileByAnyName) {
   put_unit("copy.bin", 0, {4096, 160, 0});
   EXPECT_EQ(inspect("copy.bin").rows, 1U);
-  EXPECT_EQ(lines_.notes, std::vector<std::string>{"copy.bin is no queue file's name; the index counts from 0"});
+  EXPECT_EQ(lines_.notes,
+            std::vector<std::string>{"copy.bin is not the name of a queue file; the index counts from 0"});
 }
 
 TEST_F(InspectConsumeQueue, ShowsNoMoreThanAQueueFileHolds) {

@@ -60,7 +60,7 @@ void OffsetTrail::follow() {
   const auto sought =
       search_partition(files_, source_, checkpoint,
                        {.topic = options_.topic, .queue = options_.partition, .offset = options_.offset}, out_);
-  if (!sought) return fault("neither checkpoint nor log know a partition " + who());
+  if (!sought) return fault("neither the checkpoint nor the log has partition " + who());
   tell_partition(*sought);
   if (options_.offset < sought->start)
     return fault("offset " + std::to_string(options_.offset.value) + " is below the log start");
@@ -107,13 +107,13 @@ std::optional<QueueUnit> OffsetTrail::settle_unit(const SoughtOffset& sought) {
     out_.finding({.what = what, .path = in_file.path, .at = in_file.at, .bytes = kQueueUnitBytes});
   };
   if (!sought.unit && !in_file.unit) {
-    bad_file("the unit is in no file, and neither checkpoint nor log say where the record lies");
+    bad_file("no queue file, checkpoint or log entry locates the record");
     return std::nullopt;
   }
   const QueueUnit unit = sought.unit ? *sought.unit : *in_file.unit;
   tell_unit(unit, sought.unit ? sought.said_by : "the queue's file", in_file);
   if (kind_of(unit) == UnitKind::kEntry) return unit;
-  bad_file(unit == QueueUnit{} ? "the record is lost: nothing says where it lies" : "no unit that locates an entry");
+  bad_file(unit == QueueUnit{} ? "the record is lost: its position is unknown" : "the unit does not point to an entry");
   return std::nullopt;
 }
 
@@ -152,7 +152,7 @@ void OffsetTrail::follow_unit(const SoughtOffset& sought, const QueueUnit& unit)
   const ByteView bytes = has_header ? found.entry : scan.bytes(position, static_cast<std::size_t>(kEntryHeaderBytes));
   const EntryPlace place{.entry = bytes, .path = source_.path_of(position), .at = at};
   if (bytes.size() < static_cast<std::size_t>(kEntryHeaderBytes)) {
-    out_.finding(source_.finding("the log has no such place", position));
+    out_.finding(source_.finding("the position is outside the log", position));
     return;
   }
   tell_entry_header(place, out_);
@@ -173,7 +173,7 @@ void OffsetTrail::judge_entry(const SoughtOffset& sought, const QueueUnit& unit,
   if (header.type != EntryType::kBatch || header.topic != sought.topic || header.queue != options_.partition ||
       !is_covered)
     return bad("the entry is not the one that holds this offset");
-  if (header.size_bytes != unit.size_bytes) bad("the unit says another size than the entry");
+  if (header.size_bytes != unit.size_bytes) bad("the sizes of the unit and the entry differ");
 }
 
 }  // namespace

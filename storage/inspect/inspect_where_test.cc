@@ -97,7 +97,7 @@ TEST_F(InspectWhere, UnpacksACompressedBatch) {
   append_records(store_.create("orders"), protocol::Codec::kZstd);
   EXPECT_EQ(where(1).findings, 0U);
   EXPECT_EQ(line_with(lines_.rows, "record: "),
-            "record: commitlog/00000000000000000000, byte 15 of the batch's content, unpacked, 9 bytes");
+            "record: commitlog/00000000000000000000, byte 15 of the decompressed batch, 9 bytes");
   EXPECT_NE(line_with(lines_.rows, "\"k1\""), "");
   EXPECT_NE(line_with(lines_.rows, "codec zstd, CreateTime"), "");
 }
@@ -146,9 +146,9 @@ TEST_F(InspectWhere, SaysWhyThereIsNothing) {
   const Case cases[] = {
       {9, "orders", "! offset 9 is below the log start"},
       {532, "orders", "! offset 532 is not written yet: the next one is 532"},
-      {0, "nothing", "! neither checkpoint nor log know a partition nothing-0"},
-      {0, "bills", "! neither checkpoint nor log know a partition bills-0"},
-      {0, "../orders", "! neither checkpoint nor log know a partition ../orders-0"},
+      {0, "nothing", "! neither the checkpoint nor the log has partition nothing-0"},
+      {0, "bills", "! neither the checkpoint nor the log has partition bills-0"},
+      {0, "../orders", "! neither the checkpoint nor the log has partition ../orders-0"},
       {-1, "orders", "! no queue has an offset -1"},
       {INT64_MAX, "orders", "! no queue has an offset 9223372036854775807"},
   };
@@ -198,7 +198,7 @@ TEST_F(InspectWhere, ShowsWhatStandsWhereTheTrailBreaks) {
   EXPECT_NE(line_with(lines_.findings, "the record is lost"), "");
   store_.damage("consumequeue/orders/0/00000000000000000000", 20 * 20, "0000000000001048fffffffe0000000000000000");
   where(20);
-  EXPECT_NE(line_with(lines_.findings, "no unit that locates an entry"), "");
+  EXPECT_NE(line_with(lines_.findings, "the unit does not point to an entry"), "");
 }
 
 }  // namespace

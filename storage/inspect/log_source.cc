@@ -59,7 +59,7 @@ std::optional<Identity> find_identity(FileSystem& files, const InspectedPlace& p
     const std::optional<StoredIdentity>& slot = (*slots)[i];
     const auto at = static_cast<std::int64_t>(i) * kIdentitySlotBytes;
     if (!slot || !is_possible(slot->identity.file_bytes))
-      out.finding({.what = "damaged slot of the identity", .path = path, .at = at, .bytes = kIdentitySlotBytes});
+      out.finding({.what = "damaged slot in the identity file", .path = path, .at = at, .bytes = kIdentitySlotBytes});
     else if (!newest || slot->sequence > newest->sequence)
       newest = slot;
   }
@@ -83,7 +83,7 @@ FoundFiles find_files(FileSystem& files, const InspectedPlace& place, InspectOut
     if (is_pooled_file(entry.name)) continue;  // freed: what it holds is of no log
     const auto position = log_file_position(entry.name);
     if (!position || entry.kind != FileKind::kFile) {
-      out.finding({.what = "no file of a log", .path = path_in(place.folder, entry.name)});
+      out.finding({.what = "not a log file", .path = path_in(place.folder, entry.name)});
       continue;
     }
     const std::string path = path_in(place.folder, entry.name);
@@ -130,7 +130,7 @@ std::optional<InspectedPlace> find_place(FileSystem& files, std::string_view pat
   const bool has_log = std::ranges::any_of(
       *entries, [](const DirectoryEntry& entry) { return log_file_position(entry.name).has_value(); });
   if (has_log) return InspectedPlace{.shard = parent_of(path), .folder = std::string(path)};
-  out.finding({.what = "nothing of a store here: a data directory holds shard-0, and that identity and commitlog",
+  out.finding({.what = "not a Braid data directory: expected shard-0 with identity and commitlog in it",
                .path = std::string(path)});
   return std::nullopt;
 }
@@ -168,7 +168,7 @@ std::optional<LogSource> open_log(FileSystem& files, const InspectedPlace& place
     source.seed = superblock->seed;
     source.store = superblock->superblock.store;
   } else {
-    out.finding({.what = "neither an identity nor a whole superblock says how this log is read",
+    out.finding({.what = "the log cannot be read without an identity file or an intact superblock",
                  .path = place.file.empty() ? place.folder : place.file});
     return std::nullopt;
   }
@@ -176,9 +176,9 @@ std::optional<LogSource> open_log(FileSystem& files, const InspectedPlace& place
     if (source.geometry.place_in_file(position) == 0) {
       source.paths.emplace(position, std::move(path));
     } else {
-      out.finding(
-          {.what = "no file of this log: its files begin at multiples of " + std::to_string(source.geometry.file_bytes),
-           .path = path});
+      out.finding({.what = "not a file of this log: its files begin at multiples of " +
+                           std::to_string(source.geometry.file_bytes),
+                   .path = path});
     }
   }
   return source;
@@ -196,7 +196,7 @@ void check_superblock(FileSystem& files, const LogSource& source, LogPosition fi
       const bool is_blank = std::ranges::all_of(block, [](std::byte byte) { return byte == std::byte{0}; });
       const auto first = source.scan(files).at(LogPosition{file.value + kSuperblockBytes}).verdict;
       const bool has_entries = first == LogScan::Verdict::kEntry || first == LogScan::Verdict::kBadPayload;
-      if (is_blank && !has_entries) return out.note(source.path_of(file) + " holds nothing yet: it was only just made");
+      if (is_blank && !has_entries) return out.note(source.path_of(file) + " is empty: it was just created");
       return out.finding(source.finding("damaged superblock", file, kSuperblockBytes));
     }
     case SuperblockState::kForeign:

@@ -26,7 +26,7 @@ void LogWalk::run(const Range& range, const Visit& visit) {
     if (file >= range.to || stopped_ || reached_end_ || out_.enough()) break;
     if (expected && *expected < file)
       out_.note("no files from position " + std::to_string(expected->value) + " to " + std::to_string(file.value - 1) +
-                ": freed, or lost (`verify` knows)");
+                ": freed, or lost (run `verify` to find out)");
     expected = file_end;
     check_superblock(files_, source_, file, out_);
     out_.progress(path);
@@ -76,7 +76,7 @@ std::optional<LogPosition> LogWalk::skip(LogPosition bad, const LogScan::Found& 
   if (found.verdict != Verdict::kMissing) {
     const auto still_there = files_.open(source_.path_of(bad), {.mode = OpenMode::kRead});
     if (still_there.has_error() && is_missing(still_there.error())) {
-      out_.note(source_.path_of(bad) + " went away meanwhile");
+      out_.note(source_.path_of(bad) + " was deleted during the scan");
       return std::nullopt;
     }
   }
@@ -127,7 +127,7 @@ void LogWalk::tell_end(LogPosition at) {
   std::string line = "the log ends at position " + std::to_string(at.value);
   if (torn_end)
     line += "; " + std::to_string(torn_end->value - at.value) +
-            " bytes lie behind it: a write under way, or a torn one that the next start keeps aside";
+            " bytes follow it: a write in progress, or a torn write that the next startup moves aside";
   out_.note(line);
 }
 
@@ -139,10 +139,10 @@ void LogWalk::tell_lost_end(const Range& range) {
 }
 
 std::string LogWalk::words_for(LogPosition bad, Verdict verdict) {
-  if (verdict == Verdict::kNewer) return "an entry of a type that this program does not know: a newer one wrote it";
-  if (verdict == Verdict::kMissing) return "the file can't be opened";
+  if (verdict == Verdict::kNewer) return "unknown entry type: a newer version wrote it";
+  if (verdict == Verdict::kMissing) return "the file cannot be opened";
   if (verdict == Verdict::kEntry || verdict == Verdict::kBadPayload)
-    return "an entry of an earlier incarnation, left from before a cut";
+    return "an entry of an earlier incarnation, left over from a torn write";
   const auto file = files_.open(source_.path_of(bad), {.mode = OpenMode::kRead});
   if (file.has_error()) return file.error().message();
   EntryHeaderBytes bytes;

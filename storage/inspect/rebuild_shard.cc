@@ -88,7 +88,7 @@ Result<void> Rebuild::settle_log(protocol::WallTime now) {
     if (finding.kind == Kind::kLostEnd)
       tell(finding);
     else if (finding.kind != Kind::kBadEntry && finding.kind != Kind::kMissingFile)  // build() sees all of them
-      out_.note(finding.path + ": " + name_of(finding.kind) + ", mended");
+      out_.note(finding.path + ": " + name_of(finding.kind) + ", repaired");
   }
   TRY_DO(store->close());
   end_ = store->progress().synced;
@@ -113,7 +113,7 @@ Result<Rebuilding> Rebuild::refuse_unknown_tags(const Identity& identity) {
     if (partition.indexing == 0) continue;
     out_.finding({.what = protocol::printable(partition.identity->name) + "-" +
                           std::to_string(partition.identity->queue.value) +
-                          " has tags, which can't be derived here: nothing is rebuilt"});
+                          " has tags, which cannot be derived here: nothing is rebuilt"});
     return Rebuilding::kRefused;
   }
   return Rebuilding::kGoesOn;
@@ -216,7 +216,7 @@ void Rebuild::tell() {
 std::string words_for(const boost::system::error_code& error) {
   if (error == make_error_code(StorageErrc::in_use)) return "in use: stop the broker first; nothing was changed";
   if (error == make_error_code(StorageErrc::no_identity))
-    return "there is no whole identity: this is no store, or one that can't be opened any more";
+    return "no intact identity file: this is not a store, or it can no longer be opened";
   return error.message();
 }
 

@@ -211,7 +211,7 @@ TEST(RebuildShard, RefusesWhereTagsCantBeDerived) {
   CommitLogOptions options = small_store_options();
   options.tags = {};
   EXPECT_EQ(rebuild(*files, options).findings,
-            std::vector<std::string>{"! orders-0 has tags, which can't be derived here: nothing is rebuilt"});
+            std::vector<std::string>{"! orders-0 has tags, which cannot be derived here: nothing is rebuilt"});
   EXPECT_EQ(files->changes(), changes + 1) << "the lock";
   EXPECT_EQ(difference_after_open(*files, store.model()), "");
 }
@@ -222,7 +222,7 @@ TEST(RebuildShard, RefusesWithoutAnIdentity) {
   const auto files = store.files().after_cut({.variant = CutVariant::kKeepAll});
   ASSERT_TRUE(files->remove_file("identity").has_value());
   const std::vector<std::string> said = {
-      "! there is no whole identity: this is no store, or one that can't be opened any more"};
+      "! no intact identity file: this is not a store, or it can no longer be opened"};
   EXPECT_EQ(rebuild(*files).findings, said);
   EXPECT_TRUE(files->open("checkpoint/0", {.mode = OpenMode::kRead}).has_value()) << "nothing is touched";
   MemoryFileSystem empty;

@@ -91,7 +91,7 @@ void tell_json(const FoundRecord& found, const EntryPlace& place, std::optional<
 
 void tell_text(const FoundRecord& found, const EntryPlace& place, std::optional<std::int64_t> at, InspectOutput& out) {
   const std::string where =
-      at ? " at " + std::to_string(*at) : ", byte " + std::to_string(found.at) + " of the batch's content, unpacked";
+      at ? " at " + std::to_string(*at) : ", byte " + std::to_string(found.at) + " of the decompressed batch";
   out.row("record: " + place.path + where + ", " + std::to_string(found.bytes) + " bytes");
   out.row("    offset     " + std::to_string(found.record.offset));
   out.row("    timestamp  " + std::to_string(found.record.timestamp) + "   " + time_text(found.record.timestamp));
@@ -148,7 +148,7 @@ void tell_record(const EntryPlace& place, ByteView payload, Offset offset, Inspe
   protocol::Decompressor decompressor;
   protocol::Bytes buffer;
   const auto body = record_body(batch, kContentBytesMax, decompressor, buffer);
-  if (body.has_error()) return fault("the batch's records can't be unpacked: " + body.error().message());
+  if (body.has_error()) return fault("the batch's records cannot be decompressed: " + body.error().message());
   const auto found = find_record(batch, *body, offset);
   if (!found) return fault("the batch holds no record with offset " + std::to_string(offset.value));
   const bool is_plain = body->data() == batch.body().data();

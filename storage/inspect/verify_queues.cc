@@ -150,8 +150,8 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
     if (there == count) continue;
     end_run(at);
     const Offset missing_end{at.value + count - there};
-    findings.push_back({.what = queue_text(identity) + ", " + range_text(at, missing_end) +
-                                ": the units are not there" + (read.has_error() ? ": " + read.error().message() : ""),
+    findings.push_back({.what = queue_text(identity) + ", " + range_text(at, missing_end) + ": the units are missing" +
+                                (read.has_error() ? ": " + read.error().message() : ""),
                         .path = path,
                         .at = static_cast<std::int64_t>(place_of(at.value).at_bytes)});
     at = run_begin = missing_end;
@@ -180,7 +180,7 @@ void QueueVerification::check_times(const ShardPartition& partition, Findings& f
       const Offset begin{page * kQueuePageUnits};
       ++counts_.times;
       if (is_blank || decode_time(begin, slot) != kUnknownTimestamp) continue;
-      findings.push_back({.what = queue_text(*partition.identity) + ": the check of the time of the page at offset " +
+      findings.push_back({.what = queue_text(*partition.identity) + ": the time index checksum at offset " +
                                   number(begin.value) + " does not match",
                           .path = path,
                           .at = static_cast<std::int64_t>(index * kQueueTimeBytes),
@@ -207,7 +207,7 @@ void QueueVerification::check_memory(const ShardPartition& partition, Findings& 
 std::string QueueVerification::entry_fault(const PartitionIdentity& identity, Offset begin, Offset end,
                                            const QueueUnit& unit) {
   if (unit.position == 0 && unit.size_bytes == 0) return "the records are lost";
-  if (kind_of(unit) != UnitKind::kEntry) return "no unit that locates an entry";
+  if (kind_of(unit) != UnitKind::kEntry) return "the unit does not point to an entry";
   const LogPosition position{unit.position};
   const std::string place = source_.path_of(position) + " at " + number(source_.geometry.place_in_file(position));
   const auto file = log_files_.open_to_read(source_.path_of(position));
@@ -242,7 +242,7 @@ void QueueVerification::note_stale_directories(const ShardState& state) {
           return entry.second.identity->topic == **owner && entry.second.identity->name == name;
         });
     if (!is_living)
-      out_.note(queues_ + "/" + protocol::printable(name) + " belongs to no topic that exists: it is never read");
+      out_.note(queues_ + "/" + protocol::printable(name) + " belongs to no existing topic: it is never read");
   }
 }
 

@@ -92,7 +92,7 @@ bool ShardVerification::check_slots() {
     checkpoint_ = std::max(checkpoint_, position);
     counts = true;
   }
-  if (!counts) out_.note("no checkpoint counts: the next start builds the queues from the log; they are not checked");
+  if (!counts) out_.note("no usable checkpoint: the next start builds the queues from the log; they are not checked");
   return counts;
 }
 
@@ -108,7 +108,7 @@ std::unique_ptr<ShardReading> ShardVerification::read(RecoveryReport& report) {
   if (existing.has_error()) return nullptr;  // open_log said so
   auto reading = read_shard(shard_, options, *existing, report);
   if (reading.has_value()) return std::make_unique<ShardReading>(*std::move(reading));
-  out_.finding({.what = "the log can't be followed to its end: " + reading.error().message(), .path = place_.folder});
+  out_.finding({.what = "the log cannot be read to its end: " + reading.error().message(), .path = place_.folder});
   return nullptr;
 }
 
@@ -116,7 +116,7 @@ std::unique_ptr<ShardReading> ShardVerification::read(RecoveryReport& report) {
 void ShardVerification::tell(const RecoveryReport& report) {
   for (const RecoveryFinding& finding : report.findings) {
     if (finding.kind == Kind::kMissingFile)
-      out_.finding({.what = "log files are missing, and nothing says that they were freed",
+      out_.finding({.what = "log files are missing, and the log does not record their deletion",
                     .path = path_in(place_.shard, finding.path),
                     .position = finding.position,
                     .bytes = finding.bytes});
@@ -133,7 +133,7 @@ void ShardVerification::check_files(const ShardReading& reading) {
   const auto now = read(ignored);
   if (now) missing = missing_files(*now);
   for (const LogPosition file : missing)
-    out_.finding(source_.finding("the log file is missing, and nothing says that it was freed", file));
+    out_.finding(source_.finding("the log file is missing, and the log does not record its deletion", file));
 }
 
 std::set<LogPosition> ShardVerification::missing_files(const ShardReading& reading) const {
@@ -165,9 +165,9 @@ void ShardVerification::check_log(const ShardReading* reading) {
   const LogPosition last = source_.geometry.next_file(source_.paths.rbegin()->first);
   LogScan scan = source_.scan(files_);
   if (const auto torn_end = find_torn_tail(scan, reading->end, last).end)
-    out_.note("behind the log's end at position " + std::to_string(reading->end.value) + " lie " +
+    out_.note("after the log's end at position " + std::to_string(reading->end.value) + " are " +
               std::to_string(torn_end->value - reading->end.value) +
-              " bytes: written meanwhile, or torn; the next start keeps what is torn aside");
+              " bytes: written during the scan, or torn; the next startup moves torn bytes aside");
 }
 
 void ShardVerification::tell_counts(const QueueCounts& queues) {

@@ -110,7 +110,7 @@ INSTANTIATE_TEST_SUITE_P(
     Each, VerifyDamage,
     testing::Values(
         Damage{"identity_slot", [](auto& s) { s.damage("identity", 4096 + 20, "ff"); },
-               "! identity at 4096: damaged slot of the identity (4096 bytes)"},
+               "! identity at 4096: damaged slot in the identity file (4096 bytes)"},
         Damage{"identity_gone", [](auto& s) { s.remove("identity"); }, "! identity: No such file or directory"},
         Damage{"superblock", [](auto& s) { s.damage(kSecondLogFile, 9, "ff"); },
                "! commitlog/00000000000000131072 at 0, position 131072: damaged superblock (4096 bytes)"},
@@ -129,11 +129,11 @@ INSTANTIATE_TEST_SUITE_P(
         Damage{
             "log_file_in_the_middle", [](auto& s) { s.remove(kSecondLogFile); },
             "! commitlog/00000000000000131072 at 0, position 131072: the log file is missing, and nothing says that it "
-            "was freed"},
+            "its deletion"},
         Damage{"last_log_file", [](auto& s) { s.remove("commitlog/00000000000000262144"); },
                "! checkpoint/0: position 276080 lies beyond the end of the log: not used"},
         Damage{"log_file_cut", [](auto& s) { s.cut(kFirstLogFile, 7000); },
-               "! commitlog/00000000000000000000 at 6360, position 6360: the entry is cut off (656 bytes)"},
+               "! commitlog/00000000000000000000 at 6360, position 6360: the entry is truncated (656 bytes)"},
         Damage{"checkpoint", [](auto& s) { s.damage("checkpoint/1", 70, "ffff"); },
                "! checkpoint/1: the payload's CRC does not match"},
         Damage{
@@ -148,14 +148,14 @@ INSTANTIATE_TEST_SUITE_P(
         Damage{"unit_of_zeros", [](auto& s) { s.damage(kOrdersQueue, 200, std::string(40, '0')); },
                "orders-0, offset 10: the records are lost"},
         Damage{"unit_of_nonsense", [](auto& s) { s.damage(kOrdersQueue, 208, "fffffffe"); },
-               "orders-0, offset 10: no unit that locates an entry"},
+               "orders-0, offset 10: the unit does not point to an entry"},
         Damage{"unit_beyond_the_log", [](auto& s) { s.damage(kOrdersQueue, 200, "0000000100001048"); },
                "orders-0, offset 10: commitlog/00000000004294967296 at 4168: No such file or directory"},
         Damage{"queue_cut", [](auto& s) { s.cut(kOrdersQueue, 1010); },
                "! consumequeue/orders/0/00000000000000000000 at 1000: orders-0, offset 50 to 531: the units are not "
                "there"},
         Damage{"queue_gone", [](auto& s) { s.remove(kOrdersQueue); },
-               "orders-0, offset 0 to 531: the units are not there: No such"},
+               "orders-0, offset 0 to 531: the units are missing: No such"},
         Damage{"topic_id", [](auto& s) { s.damage("consumequeue/orders/topic-id", 0, "66"); },
                "! consumequeue/orders/topic-id: orders-0: not the directory of topic id AAAAAAAAAAEAAAAAAAAAAQ"},
         Damage{
@@ -173,7 +173,7 @@ TEST(VerifyShard, TakesATornEndForNoDamage) {
   const InspectLines lines = verify(store);
   EXPECT_EQ(lines.findings, std::vector<std::string>());
   EXPECT_NE(line_with(lines.notes, "the log ends at position " + std::to_string(last.position.value)) +
-                line_with(lines.notes, "behind the log's end at position " + std::to_string(last.position.value)),
+                line_with(lines.notes, "after the log's end at position " + std::to_string(last.position.value)),
             "");
 }
 
@@ -208,7 +208,7 @@ TEST(VerifyShard, NamesDirectoriesOfTopicsThatAreGone) {
   ASSERT_TRUE(store.files().make_directory("consumequeue/ghost").has_value());
   const InspectLines lines = verify(store);
   EXPECT_EQ(lines.findings, std::vector<std::string>());
-  EXPECT_NE(line_with(lines.notes, "consumequeue/ghost belongs to no topic that exists"), "");
+  EXPECT_NE(line_with(lines.notes, "consumequeue/ghost belongs to no existing topic"), "");
 }
 
 TEST(VerifyShard, TellsHowFarItIs) {
