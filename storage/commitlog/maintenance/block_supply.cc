@@ -56,7 +56,7 @@ void BlockSupply::watch_growth(protocol::Instant now) {
   const std::int64_t grown_bytes = tail_.end().value - growth_from_.value;
   // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
   const bool was_synced = progress_.sync_awaited() > growth_synced_;
-  const bool was_idle = !was_synced && grown_bytes < kBlockBytes;  // which says nothing about the workload
+  const bool was_idle = !was_synced && grown_bytes <= kEntryHeaderBytes;  // a sync mark at most
   if (!was_idle) zeros_pay_ = was_synced && grown_bytes / elapsed_ms <= kZeroedBytesPerMsMax;
   growth_since_ = now;
   growth_from_ = tail_.end();
