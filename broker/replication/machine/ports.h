@@ -54,6 +54,7 @@ class ReplicaLogs {
   /// A crash must leave either the old or the new epoch at that offset. Producer state is rebuilt.
   virtual Change truncate(const ReplicaKey& key, storage::EpochStart next) = 0;
   /// Drops all records, epochs and producer state. The log starts and ends at `next`, which may be below its start.
+  /// If `next.start` is within the log, a crash must not leave a lower end.
   virtual Change reset(const ReplicaKey& key, storage::EpochStart next) = 0;
   virtual Change trim(const ReplicaKey& key, storage::Offset start) = 0;
   /// Producer and transaction state as of the log end; empty if there is none.

@@ -252,7 +252,10 @@ ReplicaLogs::Change SimulatedBroker::truncate(const ReplicaKey& key, storage::Ep
 }
 
 ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::EpochStart next) {
-  return try_submit({Operation::kReset, partition_of(key), next});
+  const SimulatedLog& old = log(partition_of(key));
+  const bool is_inside = next.start >= old.start && next.start <= old.end;
+  TRY_DO(try_submit({is_inside ? Operation::kTrim : Operation::kRemove, partition_of(key), next}));
+  return submit({Operation::kReset, partition_of(key), next});  // a crash may separate the two
 }
 
 ReplicaLogs::Change SimulatedBroker::trim(const ReplicaKey& key, storage::Offset start) {

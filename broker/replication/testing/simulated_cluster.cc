@@ -54,6 +54,9 @@ void SimulatedCluster::commit(std::size_t partition, const LeadershipDecision& d
   if (decision->election != ElectionKind::kNone) ++election_count;
   if (decision->election == ElectionKind::kUnclean && policies[partition].unclean_election)
     world.checkers[partition].excuse_loss();
+  // The real controller does not look at a partition again merely because its state changed.
+  world.checkers[partition].require(!reconcile_partition(state(partition), policies[partition], metadata()),
+                                    "a decision left work for the controller");
   if (trace_) trace_state(partition);
 }
 
