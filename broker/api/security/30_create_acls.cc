@@ -1,0 +1,77 @@
+// CreateAcls, key 30, versions 1-3: adds ACLs.
+//
+// - Requires Alter on the cluster. SECURITY_DISABLED without an authorizer.
+// - An invalid ACL gets INVALID_REQUEST, and the valid ones are committed together. Adding an existing ACL succeeds.
+// - When the response is sent, the ACLs are durable and in force on this broker.
+// - Version 2 is flexible, and 3 adds the resource type User.
+#include "broker/api/handlers.h"
+
+#include <memory>
+#include <string_view>
+
+#include "broker/api/later.h"
+#include "broker/api/mapped.h"
+#include "broker/api/security/security_request.h"
+#include "broker/security/acl/host_pattern.h"
+#include "protocol/messages/30_create_acls.h"
+
+namespace braid::broker {
+namespace {
+namespace create_acls_api {
+
+using Request = protocol::CreateAclsRequest;
+using Response = protocol::CreateAclsResponse;
+
+Acl to_acl(const Request::AclCreation& creation) {
+  return {ResourceType{creation.resource_type},
+          PatternType{creation.resource_pattern_type},
+          creation.resource_name,
+          creation.principal,
+          creation.host,
+          AclOperation{creation.operation},
+          AclPermission{creation.permission_type}};
+}
+
+/// Empty if the ACL is valid.
+std::string_view validation_error(const Acl& acl) {
+  if (!acl.has_concrete_values())
+    return "An ACL needs a specific resource type, pattern type, operation and permission.";
+  if (acl.resource_name.empty()) return "The resource name must not be empty.";
+  if (acl.resource_type == ResourceType::kCluster && acl.resource_name != kClusterResource.name)
+    return "The name of the cluster resource must be kafka-cluster.";
+  if (acl.principal.find(':') == std::string_view::npos) return "The principal must have a type, as in User:alice.";
+  if (acl.host.empty() || (acl.host.find('/') != std::string_view::npos && !is_cidr_block(acl.host)))
+    return "The host must be *, an IP address or a CIDR block such as 10.0.0.0/8.";
+  return {};
+}
+
+boost::asio::awaitable<void> create(Node& node, std::unique_ptr<KeptRequest<Request>> request) {
+  const auto creations = request->message.creations;
+  const DecideMetadata decide = [&] {
+    const auto existing = node.metadata.state().image()->security->acls;
+    MetadataDecision records;
+    for (const auto& creation : creations) {
+      const Acl acl = to_acl(creation);
+      if (validation_error(acl).empty() && !existing->contains(acl)) records.push_back(record_of_acl(acl));
+    }
+    return records;
+  };
+  SecurityStatus status = admit_acl_request(node, request->client, AclOperation::kAlter, creations.size());
+  if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
+  Response response;
+  response.results = mapped(request->arena, creations, [&](const auto& creation) -> Response::AclCreationResult {
+    if (!status.ok()) return {status.error, status.message};
+    const std::string_view error = validation_error(to_acl(creation));
+    return {error.empty() ? protocol::ErrorCode::kNone : protocol::ErrorCode::kInvalidRequest, error};
+  });
+  request->reply(response);
+}
+
+}  // namespace create_acls_api
+}  // namespace
+
+protocol::Result<Answer> answer_create_acls(RequestContext& context) {
+  return answer_later<protocol::CreateAclsRequest>(context, create_acls_api::create);
+}
+
+}  // namespace braid::broker

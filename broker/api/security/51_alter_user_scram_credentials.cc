@@ -1,0 +1,100 @@
+// AlterUserScramCredentials, key 51, version 0: sets and deletes SCRAM credentials.
+//
+// - Requires Alter on the cluster. There is one result per user, and the valid changes are committed together.
+// - DUPLICATE_RESOURCE for two changes to one user, UNSUPPORTED_SASL_MECHANISM, UNACCEPTABLE_CREDENTIAL for an empty
+//   name or an iteration count out of range, and RESOURCE_NOT_FOUND for deleting what does not exist.
+// - The salted password would be enough to log in, so only the keys derived from it are stored.
+// - Connections that are already authenticated stay open until they must re-authenticate.
+#include "broker/api/handlers.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "broker/api/later.h"
+#include "broker/api/security/security_request.h"
+#include "protocol/messages/51_alter_user_scram_credentials.h"
+
+namespace braid::broker {
+namespace {
+namespace alter_scram_api {
+
+using Request = protocol::AlterUserScramCredentialsRequest;
+using Response = protocol::AlterUserScramCredentialsResponse;
+
+struct UserChange {
+  ScramMechanism mechanism = ScramMechanism::kSha256;
+  const Request::ScramCredentialUpsertion* upsertion = nullptr;  // null for a deletion
+  bool repeated = false;
+  SecurityStatus status = {};
+};
+
+std::map<std::string_view, UserChange> changes_by_user(const Request& request) {
+  std::map<std::string_view, UserChange> changes;
+  const auto add = [&](std::string_view user, const UserChange& change) {
+    const auto [place, is_new] = changes.emplace(user, change);
+    place->second.repeated = !is_new;
+  };
+  for (const auto& deletion : request.deletions) add(deletion.name, {ScramMechanism{deletion.mechanism}});
+  for (const auto& upsertion : request.upsertions)
+    add(upsertion.name, {ScramMechanism{upsertion.mechanism}, &upsertion});
+  return changes;
+}
+
+SecurityStatus validate(const SecurityImage& security, std::string_view user, const UserChange& change) {
+  using enum protocol::ErrorCode;
+  if (user.empty()) return {kUnacceptableCredential, "The user name must not be empty."};
+  if (change.mechanism != ScramMechanism::kSha256 && change.mechanism != ScramMechanism::kSha512)
+    return {kUnsupportedSaslMechanism, "The mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512."};
+  if (change.upsertion == nullptr) {
+    if (security.find_scram(user, change.mechanism) == nullptr)
+      return {kResourceNotFound, "The user has no credential for this mechanism."};
+  } else if (change.upsertion->iterations < kScramIterationsMin || change.upsertion->iterations > kScramIterationsMax) {
+    return {kUnacceptableCredential, "The iteration count must be from 4096 to 16384."};
+  } else if (change.upsertion->salted_password.empty()) {
+    return {kUnacceptableCredential, "The salted password must not be empty."};
+  }
+  if (change.repeated) return {kDuplicateResource, "A request can make only one change to each user."};
+  return {};
+}
+
+MetadataRecord to_record(std::string_view user, const UserChange& change) {
+  if (change.upsertion == nullptr) return record_of_scram_credential(user, change.mechanism, nullptr);
+  const ScramCredential credential = scram_credential_from_salted(change.mechanism, change.upsertion->salted_password,
+                                                                  change.upsertion->salt, change.upsertion->iterations);
+  return record_of_scram_credential(user, change.mechanism, &credential);
+}
+
+boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Request>> request) {
+  auto changes = changes_by_user(request->message);
+  const DecideMetadata decide = [&] {
+    const auto security = node.metadata.state().image()->security;
+    MetadataDecision records;
+    for (auto& [user, change] : changes) {
+      change.status = validate(*security, user, change);
+      if (change.status.ok()) records.push_back(to_record(user, change));
+    }
+    return records;
+  };
+  SecurityStatus status = admit_security_request(request->client, AclOperation::kAlter, changes.size());
+  if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
+  std::vector<Response::AlterUserScramCredentialsResult> results;
+  for (const auto& [user, change] : changes) {
+    results.emplace_back().user = user;
+    (status.ok() ? change.status : status).write_to(results.back());
+  }
+  Response response;
+  response.results = results;
+  request->reply(response);
+}
+
+}  // namespace alter_scram_api
+}  // namespace
+
+protocol::Result<Answer> answer_alter_user_scram_credentials(RequestContext& context) {
+  return answer_later<protocol::AlterUserScramCredentialsRequest>(context, alter_scram_api::alter);
+}
+
+}  // namespace braid::broker
