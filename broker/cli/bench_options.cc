@@ -157,7 +157,7 @@ std::string finish_compare(const CLI::App& command, bench::CompareOptions& optio
 CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
   bench::BenchOptions& options = command.options;
   CLI::App& parser = *app.add_subcommand("bench", "measure any Kafka-compatible broker");
-  parser.add_option("-b,--bootstrap-server", "PLAINTEXT listeners, separated by commas")
+  parser.add_option("-b,--bootstrap-server", "listeners, separated by commas")
       ->type_name("HOST:PORT")
       ->required()
       ->delimiter(',')
@@ -168,6 +168,10 @@ CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
         options.bootstrap_servers.push_back(*address);
         return {};
       });
+  parser
+      .add_option("--command-config", options.command_config,
+                  "client properties with security.protocol, ssl.* and sasl.*")
+      ->type_name("FILE");
   add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "of the topic");
   add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "of the topic");
   add_settings(parser, "--topic-config", options.topic.configs, "set a key of the topic");

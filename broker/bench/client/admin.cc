@@ -9,6 +9,7 @@
 #include "broker/bench/client/load.h"
 #include "protocol/messages/02_list_offsets.h"
 #include "protocol/messages/03_metadata.h"
+#include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/18_api_versions.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/20_delete_topics.h"
@@ -33,10 +34,11 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kListOffsets, 1, 7},      {ApiKey::kMetadata, 4, 9},
     {ApiKey::kCreateTopics, 2, 7},     {ApiKey::kDeleteTopics, 1, 5},
     {ApiKey::kCreatePartitions, 0, 3}, {ApiKey::kIncrementalAlterConfigs, 0, 1},
+    {ApiKey::kFindCoordinator, 1, 3},  {ApiKey::kEndTxn, 1, 5},
 };
 
-Address address_of(const protocol::MetadataResponseBroker& broker) {
-  return {std::string(broker.host), static_cast<std::uint16_t>(broker.port)};
+Address address_of(const protocol::MetadataResponseBroker& broker, const Address& listed_by) {
+  return {std::string(broker.host), static_cast<std::uint16_t>(broker.port), listed_by.security};
 }
 
 std::int32_t timeout_ms_of(const Deadline& deadline) {
@@ -79,14 +81,62 @@ Outcome<> Admin::connect(const Address& bootstrap, const Deadline& deadline) {
           theirs.min_version <= ours.last)
         versions_[ours.key] = std::min(ours.last, theirs.max_version);
 
-  TRY(const auto cluster, call<protocol::MetadataResponse>(bootstrap, protocol::MetadataRequest{}, deadline));
-  if (cluster.brokers.empty()) return Failure{"the cluster has no live broker"};
-  controller_ = bootstrap;
-  for (const auto& broker : cluster.brokers)
-    if (broker.node_id == cluster.controller_id) controller_ = address_of(broker);
+  TRY_DO(find_brokers(bootstrap, deadline));
   if (const auto socket = connect_to(controller_, deadline); socket.has_error())
     return Failure{socket.error().message + " (the address is from the broker's advertised.listeners)"};
   return {};
+}
+
+Outcome<> Admin::find_brokers(const Address& address, const Deadline& deadline) {
+  const auto cluster = call<protocol::MetadataResponse>(address, protocol::MetadataRequest{}, deadline);
+  if (cluster.has_error()) {
+    const bool may_need_login = cluster.error().retriable && address.security.sasl == nullptr;
+    return Failure{cluster.error().message + (may_need_login ? "; a SASL listener needs --command-config" : "")};
+  }
+  if (cluster->brokers.empty()) return Failure{"the cluster has no live broker"};
+  controller_ = address;
+  for (const auto& broker : cluster->brokers) {
+    brokers_[broker.node_id.value] = address_of(broker, address);
+    if (broker.node_id == cluster->controller_id) controller_ = address_of(broker, address);
+  }
+  return {};
+}
+
+Outcome<> Admin::find_live_broker(const Deadline& deadline) {
+  if (!is_cluster()) return {};
+  const auto responds = [this](const Address& address) {
+    return call<protocol::MetadataResponse>(address, protocol::MetadataRequest{},
+                                            Deadline(kMetadataSecondsMax).uninterruptible())
+        .has_value();
+  };
+  if (responds(controller_)) return {};
+  for (const auto& [id, address] : brokers_) {
+    TRY_DO(deadline.check("a live broker"));
+    if (address.text() == controller_.text() || !responds(address)) continue;
+    controller_ = address;  // any broker accepts administrative requests
+    return {};
+  }
+  return Failure{"no broker of the cluster responds"};
+}
+
+Outcome<> Admin::refresh_leaders(Topic& topic, const Deadline& deadline) {
+  return deadline.poll("partition leaders", [&]() -> Outcome<bool> {
+    TRY_DO(find_live_broker(deadline));
+    Outcome<bool> found = find_leaders(topic, deadline);
+    if (found.has_error() && found.error().retriable && is_cluster()) return false;
+    return found;
+  });
+}
+
+Outcome<> Admin::await_transaction_log(const Deadline& deadline) {
+  constexpr std::int8_t kTransactionKey = 1;
+  const protocol::FindCoordinatorRequest request{.key = "braid-bench", .key_type = kTransactionKey};
+  return deadline.poll("the transaction coordinator", [&]() -> Outcome<bool> {
+    TRY(const auto response, call<protocol::FindCoordinatorResponse>(controller_, request, deadline));
+    if (is_retriable(response.error_code)) return false;
+    TRY_DO(require_no_error("find the transaction coordinator", response.error_code, response.error_message));
+    return true;
+  });
 }
 
 Outcome<Topic> Admin::create_topic(const NewTopic& wanted, const Deadline& deadline) {
@@ -107,7 +157,7 @@ Outcome<Topic> Admin::await_topic(const NewTopic& wanted, const Deadline& deadli
   Topic topic{.name = wanted.name, .partition_count = wanted.partitions};
   TRY(topic.produce_version, version_of(ApiKey::kProduce));
   TRY(topic.fetch_version, version_of(ApiKey::kFetch));
-  TRY_DO(deadline.poll("partition leaders", [&] { return find_leaders(topic, deadline); }));
+  TRY_DO(refresh_leaders(topic, deadline));
   TRY_DO(offsets(topic, Position::kLatest, deadline));
   return topic;
 }
@@ -147,7 +197,7 @@ Outcome<bool> Admin::find_leaders(Topic& topic, const Deadline& deadline) {
   topic.leaders.clear();
   std::size_t led = 0;
   for (const auto& broker : response.brokers) {
-    Leader leader{.address = address_of(broker)};
+    Leader leader{.address = address_of(broker, controller_)};
     for (const auto& partition : response.topics[0].partitions)
       if (partition.leader_id == broker.node_id && topic.has_partition(partition.partition_index))
         leader.partitions.push_back(partition.partition_index);
@@ -173,6 +223,7 @@ Outcome<> Admin::set_configs(const Topic& topic, const Settings& configs, const 
 
 Outcome<> Admin::delete_own_topic(const std::string& name, const Deadline& deadline) {
   if (own_topics_.erase(name) == 0) return {};
+  TRY_DO(find_live_broker(deadline));
   const std::string_view names[] = {name};
   const protocol::DeleteTopicsRequest request{.topic_names = names, .timeout_ms = timeout_ms_of(deadline)};
   TRY(const auto response, call<protocol::DeleteTopicsResponse>(controller_, request, deadline));
@@ -182,10 +233,19 @@ Outcome<> Admin::delete_own_topic(const std::string& name, const Deadline& deadl
 
 Outcome<Offsets> Admin::offsets(const Topic& topic, Position position, const Deadline& deadline) {
   Offsets found(static_cast<std::size_t>(topic.partition_count));
-  for (const Leader& leader : topic.leaders) {
-    TRY_DO(deadline.poll("all partitions to be served",
-                         [&] { return list_offsets(topic, leader, position, found, deadline); }));
-  }
+  Topic current = topic;
+  const auto list_all = [&]() -> Outcome<bool> {
+    if (is_cluster()) {
+      TRY_DO(refresh_leaders(current, deadline));
+    }
+    for (const Leader& leader : current.leaders) {
+      Outcome<bool> listed = list_offsets(current, leader, position, found, deadline);
+      if (listed.has_error() && listed.error().retriable && is_cluster()) return false;
+      if (listed.has_error() || !*listed) return listed;
+    }
+    return true;
+  };
+  TRY_DO(deadline.poll("all partitions to be served", list_all));
   return found;
 }
 

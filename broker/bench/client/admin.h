@@ -43,11 +43,23 @@ class Admin {
   /// Waits until all partitions are served, and returns their offsets.
   Outcome<Offsets> offsets(const Topic& topic, Position position, const Deadline& deadline);
 
+  /// Waits until every partition has a leader, and updates the topic. The leaders may already be out of date again.
+  Outcome<> refresh_leaders(Topic& topic, const Deadline& deadline);
+  /// Makes the cluster create its transaction log, and waits for that.
+  Outcome<> await_transaction_log(const Deadline& deadline);
+
+  /// Whether there are several brokers, so that leaders can change.
+  bool is_cluster() const { return brokers_.size() > 1; }
+  Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+
  private:
   /// The response is valid until the next call.
   template <class Response, class Request>
   Outcome<Response> call(const Address& address, const Request& request, const Deadline& deadline);
-  Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+  /// Gets the brokers and the controller from `address`.
+  Outcome<> find_brokers(const Address& address, const Deadline& deadline);
+  /// In a cluster, replaces the controller if it does not respond.
+  Outcome<> find_live_broker(const Deadline& deadline);
   Outcome<> send_create_topics(const NewTopic& wanted, const Deadline& deadline);
   Outcome<> grow_topic(const std::string& name, std::int32_t partitions, const Deadline& deadline);
   // These two return false while a partition is not served yet.
@@ -56,6 +68,7 @@ class Admin {
                              const Deadline& deadline);
 
   Address controller_;
+  std::map<std::int32_t, Address> brokers_;  // all that were ever listed
   std::map<protocol::ApiKey, std::int16_t> versions_;
   std::set<std::string> own_topics_;
   protocol::Bytes frame_;

@@ -22,12 +22,13 @@ class Consumers::Consumer final : public Dialogue {
     wanted_.clear();
     for (const std::int32_t partition : session_id_ == 0 ? partitions_ : advanced_)
       wanted_.push_back({.partition = partition,
-                         .fetch_offset = group_.read_.end_offset(partition),
+                         .fetch_offset = group_.positions_[static_cast<std::size_t>(partition)],
                          .partition_max_bytes = kPartitionFetchBytes});
     const protocol::FetchRequest::FetchTopic topic{.topic = group_.topic_.name, .partitions = wanted_};
     protocol::FetchRequest request{.max_wait_ms = wait_ms,
                                    .min_bytes = 1,
                                    .max_bytes = kFetchBytes,
+                                   .isolation_level = static_cast<std::int8_t>(group_.shape_.committed_only),
                                    .session_id = session_id_,
                                    .session_epoch = session_epoch_};
     if (!wanted_.empty()) request.topics = {&topic, 1};
@@ -59,6 +60,8 @@ class Consumers::Consumer final : public Dialogue {
     for (const auto& topic : response.responses) {
       for (const auto& partition : topic.partitions) {
         TRY_DO(require_no_error("fetch", partition.error_code));
+        if (partition.aborted_transactions && !partition.aborted_transactions->empty())
+          return Failure{"verification failed: a committed transaction is reported as aborted"};
         if (!partition.records || partition.records->empty()) continue;
         TRY_DO(group_.take_batches(partition.partition_index, *partition.records, now));
         advanced_.push_back(partition.partition_index);
@@ -80,12 +83,18 @@ class Consumers::Consumer final : public Dialogue {
 };
 
 Consumers::Consumers(const Topic& topic, const ConsumeShape& shape, const Ledger& written, EndToEnd* end_to_end)
-    : topic_(topic), shape_(shape), written_(written), end_to_end_(end_to_end), read_(written.begin_offsets()) {}
+    : topic_(topic),
+      shape_(shape),
+      written_(written),
+      end_to_end_(end_to_end),
+      read_(written.begin_offsets()),
+      positions_(written.begin_offsets()) {}
 
 Consumers::~Consumers() = default;
 
 Outcome<> Consumers::connect(Load& load, std::uint64_t expected_bytes, const Deadline& deadline) {
   constexpr std::size_t kPartitionHeaderBytes = 64;
+  consumers_.clear();
   for (const Leader& leader : topic_.leaders) {
     for (std::size_t first = 0; first < shape_.connections; ++first) {
       std::vector<std::int32_t> share;
@@ -103,7 +112,12 @@ Outcome<> Consumers::connect(Load& load, std::uint64_t expected_bytes, const Dea
 }
 
 bool Consumers::caught_up() const {
-  return read_.records() >= (shape_.only_partition ? written_.records(*shape_.only_partition) : written_.records());
+  if (written_.unacknowledged() == 0)
+    return records_seen_ >= (shape_.only_partition ? written_.records(*shape_.only_partition) : written_.records());
+  for (std::int32_t partition = 0; partition < topic_.partition_count; ++partition)
+    if (reads(partition) && positions_[static_cast<std::size_t>(partition)] < written_.end_offset(partition))
+      return false;
+  return true;
 }
 
 void Consumers::reset_transfer() {
@@ -112,6 +126,8 @@ void Consumers::reset_transfer() {
 }
 
 Outcome<> Consumers::verify() const {
+  if (shape_.verify && unacknowledged_seen_ > written_.unacknowledged())
+    return Failure{"verification failed: the topic has more batches than were sent"};
   for (std::int32_t partition = 0; shape_.verify && partition < topic_.partition_count; ++partition) {
     if (!reads(partition)) continue;
     TRY_DO(written_.verify(read_, partition));
@@ -121,6 +137,7 @@ Outcome<> Consumers::verify() const {
 
 Outcome<> Consumers::take_batches(std::int32_t partition, ByteView records, double now) {
   if (!reads(partition)) return Failure{"a Fetch response has a partition that was not requested"};
+  std::int64_t& position = positions_[static_cast<std::size_t>(partition)];
   protocol::RecordBatchIterator batches(records);
   while (true) {
     const auto next = batches.next();
@@ -128,14 +145,21 @@ Outcome<> Consumers::take_batches(std::int32_t partition, ByteView records, doub
       return Failure{fmt::format("verification failed in partition {}: malformed record batch", partition)};
     if (next.has_error() || !next->has_value()) return {};  // Kafka cuts the last batch at the size limit
     const protocol::RecordBatch& batch = **next;
-    if (batch.base_offset() != read_.end_offset(partition))
+    if (batch.base_offset() != position)
       return Failure{fmt::format("verification failed in partition {}: expected offset {}, received {}", partition,
-                                 read_.end_offset(partition), batch.base_offset())};
+                                 position, batch.base_offset())};
+    position = batch.next_offset();
+    if (batch.control()) continue;
     const Fingerprint fingerprint = shape_.verify
                                         ? fingerprint_of(batch)
                                         : Fingerprint{.records = static_cast<std::uint32_t>(batch.record_count()),
                                                       .size_bytes = static_cast<std::uint32_t>(batch.bytes().size())};
-    read_.add(partition, batch.base_offset(), fingerprint);
+    if (written_.unacknowledged() == 0 || written_.covers(partition, batch.base_offset())) {
+      read_.add(partition, batch.base_offset(), fingerprint);
+    } else {
+      ++unacknowledged_seen_;
+    }
+    records_seen_ += fingerprint.records;
     transfer_.records += fingerprint.records;
     transfer_.bytes += fingerprint.size_bytes;
     if (end_to_end_ == nullptr) continue;

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "protocol/messages/header_request.h"
@@ -54,7 +55,11 @@ Outcome<> require_no_error(std::string_view action, protocol::ErrorCode code, st
   std::string text = name(code).empty() ? fmt::format("cannot {}: error {}", action, static_cast<int>(code))
                                         : fmt::format("cannot {}: {}", action, name(code));
   if (message && !message->empty()) text += fmt::format(" ({})", *message);
-  return Failure{text};
+  using enum protocol::ErrorCode;
+  constexpr std::array kDuringFailover = {kNotLeaderOrFollower,          kLeaderNotAvailable, kUnknownTopicOrPartition,
+                                          kReplicaNotAvailable,          kOffsetNotAvailable, kNotEnoughReplicas,
+                                          kNotEnoughReplicasAfterAppend, kRequestTimedOut};
+  return Failure{text, std::ranges::count(kDuringFailover, code) > 0};
 }
 
 }  // namespace braid::bench

@@ -1,8 +1,6 @@
 #include "broker/bench/client/inbox.h"
 
-#include <sys/socket.h>
-
-#include <cerrno>
+#include <boost/asio/error.hpp>
 #include <cstring>
 #include <variant>
 
@@ -10,20 +8,24 @@
 
 namespace braid::bench {
 
+Failure connection_failure(const boost::system::error_code& error) {
+  if (error == boost::asio::error::eof) return {"connection closed by the broker", true};
+  return {std::string("connection lost: ").append(error.message()), true};
+}
+
 void Inbox::reserve(std::size_t bytes) {
   if (bytes > memory_.size()) memory_.resize(bytes);
 }
 
-Outcome<> Inbox::receive(int socket, const Take& take) {
+Outcome<> Inbox::receive(broker::SocketChannel& channel, const Take& take) {
   while (true) {
     const std::size_t space = memory_.size() - used_bytes_;
-    const ssize_t count = ::recv(socket, memory_.data() + used_bytes_, space, MSG_DONTWAIT);
-    if (count < 0 && errno == EAGAIN) return {};
-    if (count < 0) return system_failure("connection lost");
-    if (count == 0) return Failure{"connection closed by the broker"};
-    used_bytes_ += static_cast<std::size_t>(count);
+    const auto count = channel.try_read(protocol::MutableBytes(memory_).last(space));
+    if (count.has_error()) return connection_failure(count.error());
+    if (*count == 0) return {};
+    used_bytes_ += *count;
     TRY_DO(take_frames(take));
-    if (static_cast<std::size_t>(count) < space) return {};  // later bytes raise a new event
+    if (*count < space && !encrypted_) return {};  // later bytes raise a new event
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cmath>
 
 #include "broker/bench/client/limits.h"
@@ -23,7 +24,27 @@ void Ledger::add(std::int32_t partition, std::int64_t base_offset, const Fingerp
   sums.placement += storage::SplitMix(hash ^ static_cast<std::uint64_t>(base_offset)).next();
   records_ += batch.records;
   bytes_ += batch.size_bytes;
-  if (base_offset == kUnknownOffset) offsets_known_ = false;
+  if (base_offset == kUnknownOffset) {
+    offsets_known_ = false;
+  } else {
+    cover(sums, base_offset, protocol::add_delta(base_offset, std::int64_t{batch.records}));
+  }
+}
+
+void Ledger::cover(Sums& sums, std::int64_t begin, std::int64_t end) {
+  if (begin > sums.end) sums.gaps.emplace(begin, sums.end);
+  sums.end = std::max(sums.end, end);
+  const auto gap = sums.gaps.upper_bound(begin);
+  if (gap == sums.gaps.end() || gap->second > begin) return;
+  if (gap->second < begin) sums.gaps.emplace(begin, gap->second);
+  gap->second = end;
+  if (gap->second >= gap->first) sums.gaps.erase(gap);
+}
+
+bool Ledger::covers(std::int32_t partition, std::int64_t offset) const {
+  const Sums& sums = sums_[static_cast<std::size_t>(partition)];
+  const auto gap = sums.gaps.upper_bound(offset);
+  return offset < sums.end && (gap == sums.gaps.end() || offset < gap->second);
 }
 
 Outcome<> Ledger::verify(const Ledger& read, std::int32_t partition) const {
@@ -41,8 +62,9 @@ Outcome<> Ledger::verify(const Ledger& read, std::int32_t partition) const {
 }
 
 std::int64_t Ledger::end_offset(std::int32_t partition) const {
-  return protocol::add_delta(begin_[static_cast<std::size_t>(partition)],
-                             static_cast<std::int64_t>(records(partition)));
+  const auto index = static_cast<std::size_t>(partition);
+  if (offsets_known_) return std::max(begin_[index], sums_[index].end);
+  return protocol::add_delta(begin_[index], static_cast<std::int64_t>(records(partition)));
 }
 
 Outcome<> EndToEnd::report(std::int32_t partition, std::int64_t base_offset, double time) {

@@ -19,8 +19,8 @@ struct Fingerprint {
 };
 Fingerprint fingerprint_of(const protocol::RecordBatch& batch);
 
-/// Summarises the batches that were written to a topic, or read from it, in constant memory per partition. Two ledgers
-/// agree if the same content is at the same offsets, in whatever order it was added.
+/// Summarises the batches that were written to a topic, or read from it, as sums per partition. Two ledgers agree
+/// if the same content is at the same offsets, in whatever order it was added.
 class Ledger {
  public:
   /// Stands for the offset of a batch that was sent with acks=0. Such a ledger is compared by content alone.
@@ -33,6 +33,12 @@ class Ledger {
   /// Fails unless `read` has the same records in this partition.
   Outcome<> verify(const Ledger& read, std::int32_t partition) const;
 
+  /// Notes a batch that was sent but not acknowledged. The log may or may not have it.
+  void add_unacknowledged() { ++unacknowledged_; }
+  std::uint64_t unacknowledged() const { return unacknowledged_; }
+  /// Whether a batch that was added with its offset holds this offset.
+  bool covers(std::int32_t partition, std::int64_t offset) const;
+
   const Offsets& begin_offsets() const { return begin_; }
   std::int64_t end_offset(std::int32_t partition) const;
   std::uint64_t records(std::int32_t partition) const { return sums_[static_cast<std::size_t>(partition)].records; }
@@ -44,12 +50,17 @@ class Ledger {
     std::uint64_t records = 0;
     std::uint64_t content = 0;
     std::uint64_t placement = 0;
+    std::int64_t end = 0;                            // of the last batch
+    std::map<std::int64_t, std::int64_t> gaps = {};  // begin by end, of the ranges below `end` that no batch holds
   };
+
+  static void cover(Sums& sums, std::int64_t begin, std::int64_t end);
 
   Offsets begin_;
   std::vector<Sums> sums_;
   std::uint64_t records_ = 0;
   std::uint64_t bytes_ = 0;
+  std::uint64_t unacknowledged_ = 0;
   bool offsets_known_ = true;
 };
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <initializer_list>
+#include <string>
 
 namespace braid::bench::ledger_test {
 
@@ -33,6 +34,14 @@ TEST(Ledger, ComparesOnlyContentWithoutAcknowledgements) {
   const Ledger written = ledger_of({{Ledger::kUnknownOffset, kFirst}});
   EXPECT_TRUE(written.verify(ledger_of({{10, kFirst}}), 0).has_value());
   EXPECT_TRUE(written.verify(ledger_of({{10, kSecond}}), 0).has_error());
+}
+
+TEST(Ledger, KnowsWhichOffsetsWereAcknowledged) {
+  const Ledger written = ledger_of({{20, kFirst}, {14, kFirst}, {10, kFirst}, {18, kFirst}});
+  std::string covered;
+  for (std::int64_t offset = 10; offset < 24; ++offset) covered += written.covers(0, offset) ? 'x' : '.';
+  EXPECT_EQ(covered, "xx..xx..xxxx..");
+  EXPECT_EQ(written.end_offset(0), 22);
 }
 
 TEST(EndToEnd, MatchesABatchThatArrivesBeforeItsAcknowledgement) {

@@ -14,6 +14,11 @@ inline constexpr std::int32_t kPartitionFetchBytes = 1 * kMiB;
 inline constexpr std::int32_t kFetchBytes = 50 * kMiB;
 inline constexpr std::int32_t kRequestTimeoutMs = 30'000;
 
+/// The TLS handshake and the SASL login together. Ctrl-C does not interrupt them.
+inline constexpr std::int32_t kLoginTimeoutMs = 10'000;
+/// In a cluster, a broker that takes longer to return metadata is passed over for the next one.
+inline constexpr double kMetadataSecondsMax = 5;
+
 /// A larger frame is a protocol error. The first bytes of TLS and HTTP both read as a length above this.
 inline constexpr std::int32_t kResponseBytesMax = 256 * kMiB;
 /// The initial size of a receive buffer, which grows to the largest frame.

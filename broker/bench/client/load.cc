@@ -2,14 +2,14 @@
 
 #include <poll.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <deque>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "broker/bench/client/inbox.h"
@@ -39,12 +39,24 @@ class SingleRequest final : public Dialogue {
 
 class Load::Connection {
  public:
-  Connection(std::string peer, Descriptor socket, Dialogue& dialogue, const ConnectionOptions& options)
-      : peer_(std::move(peer)), socket_(std::move(socket)), dialogue_(dialogue), options_(options) {
+  Connection(const Address& peer, Descriptor socket, broker::SocketChannel channel, Dialogue& dialogue,
+             const ConnectionOptions& options)
+      : peer_(peer.text()),
+        socket_(std::move(socket)),
+        channel_(std::move(channel)),
+        dialogue_(dialogue),
+        options_(options),
+        inbox_(peer.security.tls != nullptr) {
     inbox_.reserve(options.inbox_bytes);
   }
 
   double due() const { return started_ - completed_ < options_.in_flight_max ? dialogue_.due() : kNever; }
+
+  Outcome<> check_responsive(double now, double silence_seconds_max) {
+    if (completed_ == started_ || std::exchange(completed_at_check_, completed_) != completed_) responsive_at_ = now;
+    if (now - responsive_at_ <= silence_seconds_max) return {};
+    return with_peer(Failure{"the broker has stopped responding", true});
+  }
 
   Outcome<> send_due_requests(double now) {
     if (due() > now) return {};
@@ -55,16 +67,16 @@ class Load::Connection {
 
   Outcome<> handle(std::uint32_t events) {
     if ((events & EPOLLIN) != 0) {
-      TRY_DO(with_peer(inbox_.receive(socket_.number(), [this](ByteView frame) { return take(frame); })));
+      TRY_DO(with_peer(inbox_.receive(channel_, [this](ByteView frame) { return take(frame); })));
     }
     if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0)
-      return with_peer(Failure{"connection closed by the broker"});
+      return with_peer(Failure{"connection closed by the broker", true});
     return with_peer(flush());
   }
 
  private:
   Outcome<> with_peer(const Outcome<>& outcome) const {
-    if (outcome.has_error()) return Failure{peer_ + ": " + outcome.error().message};
+    if (outcome.has_error()) return Failure{peer_ + ": " + outcome.error().message, outcome.error().retriable};
     return {};
   }
 
@@ -77,10 +89,10 @@ class Load::Connection {
 
   Outcome<> flush() {
     while (!unsent_.empty()) {
-      const ssize_t count = send_some();
-      if (count < 0 && errno == EAGAIN) return {};
-      if (count < 0) return system_failure("connection lost");
-      sent_bytes_ += static_cast<std::size_t>(count);
+      const auto count = send_some();
+      if (count.has_error()) return connection_failure(count.error());
+      if (*count == 0) return {};
+      sent_bytes_ += *count;
       while (!unsent_.empty() && sent_bytes_ >= unsent_.front().size_bytes()) {
         sent_bytes_ -= unsent_.front().size_bytes();
         unsent_.pop_front();
@@ -92,42 +104,45 @@ class Load::Connection {
     return {};
   }
 
-  ssize_t send_some() {
+  protocol::Result<std::size_t> send_some() {
     pieces_.clear();
     std::size_t skip = sent_bytes_;
     for (const PreparedRequest& request : unsent_) {
       if (pieces_.size() >= kPiecesMax) break;
       request.add_pieces(std::exchange(skip, 0), pieces_);
     }
-    std::array<iovec, kPiecesMax> vectors;
-    msghdr message{};
-    message.msg_iov = vectors.data();
-    message.msg_iovlen = std::min(pieces_.size(), kPiecesMax);
-    for (std::size_t i = 0; i < message.msg_iovlen; ++i)
-      vectors[i] = {const_cast<std::byte*>(pieces_[i].data()), pieces_[i].size()};  // sendmsg only reads them
-    return ::sendmsg(socket_.number(), &message, MSG_NOSIGNAL);
+    return channel_.try_write(std::span(pieces_).first(std::min(pieces_.size(), kPiecesMax)));
   }
 
   const std::string peer_;
   const Descriptor socket_;
+  broker::SocketChannel channel_;
   Dialogue& dialogue_;
   const ConnectionOptions options_;
   std::uint32_t started_ = 0;  // request counts, which are also the correlation ids and may wrap
   std::uint32_t completed_ = 0;
+  std::uint32_t completed_at_check_ = 0;
+  double responsive_at_ = 0;
   std::deque<PreparedRequest> unsent_;
   std::size_t sent_bytes_ = 0;  // of the first unsent request
   std::vector<ByteView> pieces_;
   Inbox inbox_;
 };
 
-Load::Load() : epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
+Load::Load(double silence_seconds_max)
+    : silence_seconds_max_(silence_seconds_max), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
 Load::~Load() = default;
 
 Outcome<> Load::connect(const Address& address, Dialogue& dialogue, const ConnectionOptions& options,
                         const Deadline& deadline) {
-  TRY(Descriptor socket, connect_to(address, deadline));
-  const int number = socket.number();
-  connections_.push_back(std::make_unique<Connection>(address.text(), std::move(socket), dialogue, options));
+  Outcome<Descriptor> socket = connect_to(address, deadline);
+  if (socket.has_error()) return Failure{socket.error().message, true};
+  const int number = socket->number();
+  auto channel =
+      broker::secure_socket(address.security, number, address.host, std::chrono::milliseconds(kLoginTimeoutMs));
+  if (channel.has_error()) return Failure{address.text() + ": " + channel.error().text, true};
+  connections_.push_back(
+      std::make_unique<Connection>(address, *std::move(socket), *std::move(channel), dialogue, options));
   epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {.ptr = connections_.back().get()}};
   if (::epoll_ctl(epoll_.number(), EPOLL_CTL_ADD, number, &event) != 0) return system_failure("epoll_ctl");
   return {};
@@ -138,6 +153,7 @@ Outcome<> Load::run_until(const std::function<bool()>& done, const Deadline& dea
     TRY_DO(deadline.check("the broker to respond"));
     const double now = seconds_now();
     for (const auto& connection : connections_) {
+      TRY_DO(connection->check_responsive(now, silence_seconds_max_));
       TRY_DO(connection->send_due_requests(now));
     }
     if (done()) break;  // with acks=0, sending completes a request

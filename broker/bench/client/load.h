@@ -32,7 +32,8 @@ struct ConnectionOptions {
 /// uses edge-triggered epoll, copies no record batches, and handles responses in the receive buffer.
 class Load {
  public:
-  Load();
+  /// A connection fails if it waits longer than `silence_seconds_max` for its next response.
+  explicit Load(double silence_seconds_max = kNever);
   ~Load();
   Load(const Load&) = delete;
   Load& operator=(const Load&) = delete;
@@ -48,6 +49,7 @@ class Load {
 
   Outcome<> handle_events();
 
+  const double silence_seconds_max_;
   const Descriptor epoll_;
   std::vector<std::unique_ptr<Connection>> connections_;
 };

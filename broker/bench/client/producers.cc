@@ -49,16 +49,18 @@ class Producers::Producer final : public Dialogue {
 
   Outcome<> complete(ByteView frame) override {
     const double now = seconds_now();
-    Pending pending = std::move(pending_.front());
-    pending_.pop_front();
     if (group_.shape_.acks != 0) {
-      TRY_DO(read_offsets(frame, pending.batches));
+      TRY_DO(read_offsets(frame, pending_.front().batches));
     }
+    const Pending pending = std::move(pending_.front());
+    pending_.pop_front();
     Transfer& total = group_.transfer_;
     total.seconds = std::max(now, group_.next_due_) - group_.begin_;
     total.latencies.add(now - pending.due);
     ++total.requests;
     for (const SentBatch& batch : pending.batches) {
+      const double previous = std::exchange(group_.acknowledged_at_[static_cast<std::size_t>(batch.partition)], now);
+      total.longest_pause_seconds = std::max(total.longest_pause_seconds, now - previous);
       total.records += batch.fingerprint.records;
       total.bytes += batch.fingerprint.size_bytes;
       group_.ledger_.add(batch.partition, batch.base_offset, batch.fingerprint);
@@ -66,6 +68,19 @@ class Producers::Producer final : public Dialogue {
       TRY_DO(group_.end_to_end_->report(batch.partition, batch.base_offset, pending.due));
     }
     return {};
+  }
+
+  /// Gives up the requests in flight, so that their share of the quota and of the schedule is sent again.
+  void abandon() {
+    for (const Pending& pending : pending_) {
+      --group_.requests_sent_;
+      group_.out_of_time_ = false;
+      for (const SentBatch& batch : pending.batches) {
+        group_.ledger_.add_unacknowledged();
+        ++group_.batches_left_;
+        if (group_.paced()) group_.next_due_ -= batch.fingerprint.records / group_.shape_.records_per_second;
+      }
+    }
   }
 
  private:
@@ -104,16 +119,14 @@ class Producers::Producer final : public Dialogue {
 };
 
 Producers::Producers(const Topic& topic, const ProduceShape& shape, Ledger& ledger, EndToEnd* end_to_end)
-    : topic_(topic),
-      shape_(shape),
-      ledger_(ledger),
-      end_to_end_(end_to_end),
-      pool_(shape.batch),
-      cursors_(topic.leaders.size()) {}
+    : topic_(topic), shape_(shape), ledger_(ledger), end_to_end_(end_to_end), pool_(shape.batch) {}
 
 Producers::~Producers() = default;
 
 Outcome<> Producers::connect(Load& load, const Deadline& deadline) {
+  for (const auto& producer : producers_) producer->abandon();
+  producers_.clear();
+  cursors_.resize(topic_.leaders.size());
   const ConnectionOptions options{.in_flight_max = shape_.in_flight, .has_responses = shape_.acks != 0};
   for (std::size_t i = 0; i < shape_.connections * topic_.leaders.size(); ++i) {
     const std::size_t leader = i % topic_.leaders.size();
@@ -127,6 +140,7 @@ void Producers::start(const Quota& quota) {
   protocol::check(finished(), "the previous run has finished");
   begin_ = next_due_ = seconds_now();
   end_ = begin_ + quota.seconds;
+  acknowledged_at_.assign(static_cast<std::size_t>(topic_.partition_count), begin_);
   out_of_time_ = false;
   batches_left_ = std::max<std::uint64_t>(quota.batches_min, quota.bytes / pool_.uncompressed_bytes());
   requests_sent_ = 0;

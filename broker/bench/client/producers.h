@@ -33,8 +33,9 @@ struct Transfer {
   double seconds = 0;
   std::uint64_t requests = 0;
   std::uint64_t records = 0;
-  std::uint64_t bytes = 0;   // of record batches, as they are sent and stored
-  Latencies latencies = {};  // of requests
+  std::uint64_t bytes = 0;           // of record batches, as they are sent and stored
+  Latencies latencies = {};          // of requests
+  double longest_pause_seconds = 0;  // between two acknowledgements of one partition
 
   double mib_per_second() const { return to_mib(bytes) / seconds; }
   double records_per_second() const { return static_cast<double>(records) / seconds; }
@@ -52,6 +53,8 @@ class Producers {
   Producers(const Producers&) = delete;
   Producers& operator=(const Producers&) = delete;
 
+  /// Calling it again continues the run with the topic's current leaders. Unacknowledged batches are replaced by new
+  /// ones.
   Outcome<> connect(Load& load, const Deadline& deadline);
   /// Begins a run, which the Load then drives. May be called again once finished() is true.
   void start(const Quota& quota);
@@ -71,7 +74,8 @@ class Producers {
   BatchPool pool_;
   protocol::Arena arena_;
   std::vector<std::unique_ptr<Producer>> producers_;
-  std::vector<std::size_t> cursors_;  // per leader: counts through its partitions
+  std::vector<std::size_t> cursors_;     // per leader: counts through its partitions
+  std::vector<double> acknowledged_at_;  // per partition
 
   // The current run.
   double begin_ = 0;

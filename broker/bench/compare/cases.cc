@@ -5,6 +5,7 @@
 
 #include "broker/bench/compare/lifecycle_cases.h"
 #include "broker/bench/compare/throughput_cases.h"
+#include "broker/bench/compare/transaction_case.h"
 
 namespace braid::bench {
 namespace {
@@ -38,6 +39,11 @@ constexpr Case kCases[] = {
      .prepare = [](Trial& trial) { return trial.use_topic(false); },
      .measure = measure_restart,
      .writes_each_round = true},
+    {.name = "transactions",
+     .prepare = prepare_transactions,
+     .measure = measure_transactions,
+     .stage = Stage::Kind::kTransactions,
+     .writes_each_round = true},
     {.name = "retention", .measure = measure_retention, .stage = kLifecycle, .repeats = false},
     {.name = "relocated", .prepare = prepare_relocated, .measure = measure_relocated, .stage = kLifecycle},
     {.name = "index", .measure = measure_indexes, .stage = kLifecycle, .repeats = false, .stops_broker = true},
@@ -65,6 +71,7 @@ std::vector<Stage> stages_of(const CompareOptions& options) {
   std::set<std::pair<std::int32_t, Stage::Kind>> ordered;
   for (const std::int32_t count : options.partitions) ordered.emplace(count, Stage::Kind::kThroughput);
   for (const std::int32_t count : options.lifecycle_partitions) ordered.emplace(count, kLifecycle);
+  ordered.emplace(kTransactionPartitions, Stage::Kind::kTransactions);
   std::vector<Stage> stages;
   for (const auto& [count, kind] : ordered)
     if (!cases_of(options, kind).empty()) stages.push_back({kind, count});

@@ -36,8 +36,9 @@ Outcome<BrokerDescription> describe_broker(const CompareOptions& options, std::s
   description.settings.insert(base.notes.begin(), base.notes.end());
   for (const Stage& stage : stages_of(options)) {  // a setting that only some stages have says where it first applies
     TRY(const Launch launch, plan_launch(options, column, stage, ports));
+    const char* const cases = stage.kind == Stage::Kind::kLifecycle ? "lifecycle cases" : "transactions";
     const std::string where =
-        stage.kind == Stage::Kind::kLifecycle ? "lifecycle cases" : "from " + partitions_text(stage.partitions);
+        stage.kind == Stage::Kind::kThroughput ? fmt::format("from {}", partitions_text(stage.partitions)) : cases;
     for (const auto& [key, value] : launch.tuning)
       description.settings.try_emplace(key, fmt::format("{} ({})", value, where));
   }

@@ -64,6 +64,10 @@ Settings kafka_tuning(const Stage& stage) {
   // Read-ahead fills Kafka's sparse 10 MiB index files with zeros on first use, which dominates with many partitions.
   constexpr std::int32_t kSmallIndexFromPartitions = 48;
   if (stage.partitions >= kSmallIndexFromPartitions) tuning["log.index.size.max.bytes"] = "65536";
+  if (stage.kind == Stage::Kind::kTransactions)
+    tuning.insert({{"transaction.state.log.replication.factor", "1"},
+                   {"transaction.state.log.min.isr", "1"},
+                   {"add.partitions.to.txn.retry.backoff.ms", "5"}});  // the default delays each transaction by 20 ms
   return tuning;
 }
 

@@ -39,7 +39,8 @@ struct CompareOptions {
 struct Stage {
   enum class Kind {
     kThroughput,
-    kLifecycle,  // small CommitLog files and frequent retention checks, so that cleaning happens within seconds
+    kLifecycle,     // small CommitLog files and frequent retention checks, so that cleaning happens within seconds
+    kTransactions,  // one partition count, and internal topics that the other cases should not pay for
   };
 
   Kind kind = Kind::kThroughput;

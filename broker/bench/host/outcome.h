@@ -14,10 +14,11 @@ namespace braid::bench {
 /// Why an operation failed, in words for the user.
 struct Failure {
   std::string message;
+  bool retriable = false;  // a broker is gone or a leader has moved, so the operation may succeed elsewhere
 };
 
 /// A value or a Failure. Works with TRY and TRY_DO. Unlike protocol::Result it carries text, because a benchmark
-/// reports the errors of other programs and never branches on them.
+/// reports the errors of other programs.
 template <class T = void>
 class [[nodiscard]] Outcome : public boost::system::result<T, Failure> {
  public:

@@ -6,12 +6,14 @@
 
 #include "broker/bench/host/deadline.h"
 #include "broker/bench/host/files.h"
+#include "broker/security/sasl/client_security.h"
 
 namespace braid::bench {
 
 struct Address {
   std::string host = "127.0.0.1";
   std::uint16_t port = 0;
+  broker::ClientSecurity security = {};  // of Kafka connections to this address
 
   std::string text() const;
 };

@@ -50,6 +50,10 @@ std::string benchmark_text(const BenchOptions& options, const WorkloadResult& re
       fmt::format("Workload: --partitions {} {}\n\n", options.topic.partitions, workload_options(options.workload));
   if (result.produced) text += transfer_text("Produced", *result.produced);
   if (result.consumed) text += transfer_text("Consumed", *result.consumed);
+  if (result.reconnects > 0) text += fmt::format("Reconnected {} time(s) to follow the leaders\n", result.reconnects);
+  if (result.reconnects > 0 && result.produced)
+    text += fmt::format("The longest pause in the writes to a partition was {} s\n",
+                        number_text(result.produced->longest_pause_seconds));
   text += fmt::format("\n{:<14}", "Latency in ms");
   for (const auto& [name, percent] : kPercentiles) text += fmt::format("{:>10}", name);
   text += '\n';
@@ -64,9 +68,12 @@ std::string benchmark_text(const BenchOptions& options, const WorkloadResult& re
 std::string benchmark_json(const BenchOptions& options, const WorkloadResult& result) {
   boost::json::object document{{"mode", kModeNames[static_cast<std::size_t>(options.workload.mode)]},
                                {"partitions", options.topic.partitions},
+                               {"replication_factor", options.topic.replication_factor},
+                               {"reconnects", result.reconnects},
                                {"workload", workload_options(options.workload)},
                                {"verified", options.workload.consume.verify}};
   if (result.produced) document["produced"] = transfer_json(*result.produced);
+  if (result.produced) document["longest_pause_seconds"] = result.produced->longest_pause_seconds;
   if (result.consumed) document["consumed"] = transfer_json(*result.consumed);
   if (result.end_to_end) document["end_to_end_ms"] = latencies_json(*result.end_to_end);
   return boost::json::serialize(document) + "\n";

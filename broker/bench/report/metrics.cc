@@ -14,6 +14,12 @@ constexpr Metric kMetrics[] = {
      "acknowledged."},
     {"durable_p99", "durable", kResult, "Durable write latency, p99", "ms", kLower,
      "The time from request to acknowledgement in the durable write case. One request in a hundred takes longer."},
+    {"transaction_rate", "transactions", kResult, "Durable transactions", "commits/s", kHigher,
+     "16 producers each write one 1 KiB record to each of 16 partitions and commit. Records, markers and the "
+     "transaction log are all fsynced."},
+    {"transaction_p99", "transactions", kResult, "Durable transaction latency, p99", "ms", kLower,
+     "The time from a transaction's first request to the acknowledgement of its commit. It includes any wait for the "
+     "markers of the previous transaction."},
     {"bulk_rate", "bulk", kResult, "Bulk writes", "MiB/s", kHigher,
      "Four connections pipeline 16 KiB batches with acks=1. Acknowledgements do not wait for an fsync."},
     {"tail_rate", "tail", kResult, "Tail reads", "MiB/s", kHigher,
@@ -49,6 +55,9 @@ constexpr Metric kMetrics[] = {
     {"fsyncs_per_ack", "durable", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
      "One fsync of the shared log covers every waiting write, whatever its partition. Separate logs need one fsync for "
      "each partition with a waiting write."},
+    {"fsyncs_per_commit", "transactions", kCause, "fsyncs per transaction", "fsyncs", kLower,
+     "On the shared log, the records of a transaction share one fsync, and so do its markers. Separate logs fsync "
+     "every partition for both."},
     {"durable_write_amplification", "durable", kCause, "Bytes written per byte, durable", "bytes/byte", kLower,
      "An fsync writes whole pages, so a small record that is alone in its file costs at least one page. The shared log "
      "packs the records of all partitions into the same pages."},

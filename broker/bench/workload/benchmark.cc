@@ -11,7 +11,11 @@ namespace {
 Outcome<> connect_to_any(Admin& admin, const BenchOptions& options) {
   constexpr double kConnectSecondsMax = 10;
   std::string reasons;
-  for (const Address& address : options.bootstrap_servers) {
+  broker::OrProblem<broker::ClientSecurity> security;
+  if (!options.command_config.empty()) security = broker::load_client_security(options.command_config);
+  if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().text)};
+  for (Address address : options.bootstrap_servers) {
+    address.security = *security;
     const Outcome<> connected = admin.connect(address, Deadline(std::min(options.timeout_seconds, kConnectSecondsMax)));
     if (connected.has_value()) return {};
     reasons.append(reasons.empty() ? "" : "; ").append(connected.error().message);

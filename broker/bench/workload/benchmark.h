@@ -12,6 +12,7 @@ namespace braid::bench {
 /// The options of `braid bench`.
 struct BenchOptions {
   std::vector<Address> bootstrap_servers = {};
+  std::string command_config = {};      // a client properties file with TLS and SASL settings; empty for plaintext
   NewTopic topic = {.partitions = 16};  // the name is generated
   Workload workload = {};
   Quota quota = {.seconds = 10, .bytes = 2048 * kMiB};

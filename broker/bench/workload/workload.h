@@ -41,21 +41,22 @@ struct WorkloadResult {
   std::optional<Transfer> produced = {};
   std::optional<Transfer> consumed = {};
   std::optional<Latencies> end_to_end = {};
+  std::uint64_t reconnects = 0;  // after a leader moved or a broker failed
 };
 
 /// One run of writes to a topic, and any number of reads of those records. Nothing else may write to the topic
-/// meanwhile.
+/// meanwhile. In a cluster it follows leader changes, except with acks=0, where it could not tell what was lost.
 class Traffic {
  public:
   /// Called frequently with the activity ("produced" or "consumed") and its totals so far.
   using Progress = std::function<void(std::string_view, const Transfer&)>;
 
-  /// Begins at the current end of the topic.
+  /// Begins at the current end of the topic. `admin` must outlive the result.
   static Outcome<Traffic> begin(Admin& admin, const Topic& topic, const Deadline& deadline, Progress progress = {});
 
   Outcome<Transfer> produce(const ProduceShape& shape, const Quota& quota, const Deadline& deadline);
   /// Reads and verifies everything that was produced.
-  Outcome<Transfer> consume(const ConsumeShape& shape, const Deadline& deadline) const;
+  Outcome<Transfer> consume(const ConsumeShape& shape, const Deadline& deadline);
   /// Runs a whole workload, including its verification.
   Outcome<WorkloadResult> run(const Workload& workload, const Quota& quota, const Deadline& deadline);
 
@@ -63,12 +64,16 @@ class Traffic {
   Ledger& ledger() { return ledger_; }
 
  private:
-  Traffic(Topic topic, Offsets offsets, Progress progress);
+  Traffic(Admin& admin, Topic topic, Offsets offsets, Progress progress);
+  /// Calls `session` with a new Load and the current leaders until it succeeds or fails for good.
+  Outcome<> follow_leaders(bool may_retry, const Deadline& deadline, const std::function<Outcome<>(Load&)>& session);
   Outcome<WorkloadResult> tail(const Workload& workload, const Quota& quota, const Deadline& deadline);
 
+  Admin* admin_;
   Topic topic_;
   Ledger ledger_;
   Progress progress_;
+  std::uint64_t reconnects_ = 0;
 };
 
 }  // namespace braid::bench
