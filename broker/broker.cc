@@ -167,6 +167,7 @@ void Broker::Wiring::log_banner() const {
 
 int Broker::Wiring::run() {
   log_banner();
+  apply_quotas();
   for (const auto& listener : listeners) listener->start();
   for (const auto& server : http) server->start();
   std::vector<std::jthread> threads;

@@ -37,7 +37,8 @@ std::string Broker::Wiring::open_listeners() {
             asio::post(loop, [&set = set_of(loop), moved = std::move(socket), from = std::move(peer)]() mutable {
               set.add(std::move(moved), std::move(from));
             });
-          }};
+          },
+      .quotas = parts->quotas};
   for (const ListenerSettings& listener : settings.listeners) {
     auto bound = listen(loops.front()->context(), listener, settings.listen_backlog);
     if (auto* problem = std::get_if<std::string>(&bound)) return std::move(*problem);
@@ -87,6 +88,8 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->layout = settings.storage_layout;
   snapshot->tail_bytes_max = settings.storage.tail_bytes;
   snapshot->authentication = &authentication;
+  snapshot->authorizer = &parts->authorizer;
+  snapshot->quotas = &parts->quotas;
   snapshot->running = !stopping;
   snapshot->footprint = data->footprint();
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();

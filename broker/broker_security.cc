@@ -23,6 +23,12 @@ std::string Broker::Wiring::open_authentication() {
   return {};
 }
 
+void Broker::Wiring::apply_quotas() {
+  ClientQuotas& quotas = parts->quotas;
+  quotas.update(parts->metadata.image()->security->quotas);
+  parts->metadata.listen([&quotas](const MetadataChange& change) { quotas.update(change.after.security->quotas); });
+}
+
 /// Acts only while no SCRAM credential exists, so that a restart does not undo a password change or a deletion.
 std::string Broker::Wiring::create_bootstrap_users() {
   if (authentication.bootstrap_users().empty()) return {};

@@ -42,6 +42,8 @@ struct Broker::Wiring final : StatusSource {
   void take_altered(const Config& altered);
   std::string open_authentication();
   std::string create_bootstrap_users();
+  /// Puts the stored quotas in force, and every later change to them.
+  void apply_quotas();
   void open_sets();
   std::string open_listeners();
   std::string open_http();

@@ -1,10 +1,13 @@
 #include "broker/api/dispatch.h"
 
+#include <optional>
 #include <utility>
 
 #include "broker/api/node.h"
+#include "broker/api/throttling.h"
 #include "broker/metadata/security_image.h"
 #include "broker/security/acl/authorizer.h"
+#include "broker/security/quota/client_quotas.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/wire/reader.h"
 
@@ -74,10 +77,13 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
     node_.authorizer.refresh(client.permissions, node_.metadata.image()->security->acls, client.principal, client.host,
                              served.api->name);
   }
+  std::optional<RequestThrottle> throttle;
+  if (node_.quotas.any() && RequestThrottle::applies_to(served, version, caller.client))
+    throttle.emplace(node_, caller.client, header.client_id.value_or(""), key, frame.size());
   RequestContext context{broker_,
                          caller.client,
                          apis_,
-                         {served.api, version, header.correlation_id},
+                         {served.api, version, header.correlation_id, throttle ? throttle->delay_ms() : 0},
                          header.client_id.value_or(""),
                          frame.last(in.remaining()),
                          arena_,

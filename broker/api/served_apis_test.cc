@@ -26,6 +26,9 @@
 #include "protocol/messages/21_delete_records.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/23_offset_for_leader_epoch.h"
+#include "protocol/messages/29_describe_acls.h"
+#include "protocol/messages/30_create_acls.h"
+#include "protocol/messages/31_delete_acls.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/33_alter_configs.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
@@ -38,6 +41,10 @@
 #include "protocol/messages/45_alter_partition_reassignments.h"
 #include "protocol/messages/46_list_partition_reassignments.h"
 #include "protocol/messages/47_offset_delete.h"
+#include "protocol/messages/48_describe_client_quotas.h"
+#include "protocol/messages/49_alter_client_quotas.h"
+#include "protocol/messages/50_describe_user_scram_credentials.h"
+#include "protocol/messages/51_alter_user_scram_credentials.h"
 #include "protocol/messages/55_describe_quorum.h"
 #include "protocol/messages/57_update_features.h"
 #include "protocol/messages/60_describe_cluster.h"
@@ -88,6 +95,9 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<DeleteRecordsRequest, DeleteRecordsResponse>(node, asked);
   ask_each_version<InitProducerIdRequest, InitProducerIdResponse>(node, asked);
   ask_each_version<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(node, asked);
+  ask_each_version<DescribeAclsRequest, DescribeAclsResponse>(node, asked);
+  ask_each_version<CreateAclsRequest, CreateAclsResponse>(node, asked);
+  ask_each_version<DeleteAclsRequest, DeleteAclsResponse>(node, asked);
   ask_each_version<DescribeConfigsRequest, DescribeConfigsResponse>(node, asked);
   ask_each_version<AlterConfigsRequest, AlterConfigsResponse>(node, asked);
   ask_each_version<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse>(node, asked);
@@ -100,6 +110,10 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>(node, asked);
   ask_each_version<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(node, asked);
   ask_each_version<OffsetDeleteRequest, OffsetDeleteResponse>(node, asked);
+  ask_each_version<DescribeClientQuotasRequest, DescribeClientQuotasResponse>(node, asked);
+  ask_each_version<AlterClientQuotasRequest, AlterClientQuotasResponse>(node, asked);
+  ask_each_version<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>(node, asked);
+  ask_each_version<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(node, asked);
   ask_each_version<DescribeQuorumRequest, DescribeQuorumResponse>(node, asked);
   ask_each_version<UpdateFeaturesRequest, UpdateFeaturesResponse>(node, asked);
   ask_each_version<DescribeClusterRequest, DescribeClusterResponse>(node, asked);

@@ -1,4 +1,4 @@
-# `braid bench` and `braid compare`. They are clients of a broker, and use none of its code.
+# `braid bench` and `braid compare`. They are clients of a broker, and share only its TLS and SASL client code.
 find_package(fmt REQUIRED)
 find_file(BRAID_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED DOC "Chart.js 3 (Debian: libjs-chart.js)")
 

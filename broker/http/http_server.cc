@@ -18,6 +18,7 @@
 
 #include "broker/config/endpoint.h"
 #include "broker/limits.h"
+#include "broker/net/addresses.h"
 
 namespace braid::broker {
 namespace {
@@ -40,6 +41,8 @@ Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
   made.set(http::field::cache_control, "no-store");
   made.set("X-Content-Type-Options", "nosniff");
   made.set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
+  if (made.result() == http::status::unauthorized)
+    made.set(http::field::www_authenticate, R"(Basic realm="Braid", charset="UTF-8")");
   made.body() = std::move(reply.body);
   made.keep_alive(keep_alive);
   made.prepare_payload();
@@ -57,6 +60,13 @@ std::optional<HttpReply> refusal(const Parser& parser, const error_code& error) 
   if (method != http::verb::get && method != http::verb::head)
     return HttpReply{.status = 405, .body = "only GET and HEAD are supported\n"};
   return std::nullopt;
+}
+
+HttpRequest request_of(const Parser& parser, const tcp::socket& socket) {
+  error_code error;
+  const tcp::endpoint remote = socket.remote_endpoint(error);
+  return {std::string(parser.get().target()), std::string(parser.get()[http::field::host]),
+          std::string(parser.get()[http::field::authorization]), error ? "" : address_text(remote.address())};
 }
 
 /// The client is gone, or too slow: nothing can be said to it.
@@ -109,7 +119,7 @@ asio::awaitable<void> HttpServer::serve(tcp::socket socket) {
     std::optional<HttpReply> reply = refusal(parser, read_error);
     keep_alive = !reply && parser.keep_alive();
     if (!reply) {
-      const HttpRequest request{std::string(parser.get().target()), std::string(parser.get()[http::field::host])};
+      const HttpRequest request = request_of(parser, stream.socket());
       stream.expires_never();  // our own time; the answer's has a bound again
       auto answering = handler_(request);
       reply = co_await std::move(answering);

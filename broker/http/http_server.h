@@ -13,8 +13,10 @@
 namespace braid::broker {
 
 struct HttpRequest {
-  std::string target;  // path and query, not decoded
-  std::string host;    // the Host header; empty if there is none
+  std::string target;              // path and query, not decoded
+  std::string host;                // the Host header; empty if there is none
+  std::string authorization = {};  // likewise
+  std::string address = {};        // of the client
 };
 
 /// What is answered to one HTTP request.

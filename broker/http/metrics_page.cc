@@ -26,6 +26,7 @@ std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& 
   add_idle_shares(snapshot, before, page);
   add_connections(snapshot, page);
   add_authentication(snapshot, page);
+  add_authorization(snapshot, page);
   add_topics(snapshot, page);
   if (snapshot.detail == MetricsDetail::kPartitions) add_partitions(snapshot, page);
   add_groups(snapshot, page);

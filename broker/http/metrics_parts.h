@@ -10,6 +10,7 @@ namespace braid::broker {
 
 void add_requests(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_connections(const MetricsSnapshot& snapshot, MetricFamilies& page);
+void add_authorization(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_authentication(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_topics(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_partitions(const MetricsSnapshot& snapshot, MetricFamilies& page);

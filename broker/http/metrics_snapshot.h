@@ -23,6 +23,8 @@
 namespace braid::broker {
 
 class Authentication;
+class Authorizer;
+class ClientQuotas;
 
 struct TopicFigures {
   std::string name;
@@ -94,6 +96,8 @@ struct MetricsSnapshot {
   std::map<std::int16_t, RequestSum> requests;
   std::vector<ConnectionFigures> loops;
   const Authentication* authentication = nullptr;  // its counters are read when the page is rendered
+  const Authorizer* authorizer = nullptr;          // likewise
+  const ClientQuotas* quotas = nullptr;            // likewise
   // Of the lane.
   TopicCounters all_topics;
   std::size_t topic_count = 0;

@@ -15,6 +15,7 @@
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
 #include "broker/net/limits.h"
+#include "broker/security/quota/client_quotas.h"
 
 namespace braid::broker {
 namespace {
@@ -155,11 +156,23 @@ asio::awaitable<void> Listener::pause_for(std::chrono::nanoseconds length) {
   static_cast<void>(co_await pause_.async_wait(kAcceptToken));  // cancelled only by a stop
 }
 
+bool Listener::is_within_rate_quota(const std::string& address) {
+  const protocol::Instant now = clock_.now();
+  if (target_.quotas.record(QuotaKind::kConnection, {.ip = address}, 1, now).count() == 0) return true;
+  target_.quotas.record(QuotaKind::kConnection, {.ip = address}, -1, now);  // retrying must not prolong the refusal
+  if (const auto left_out = refusal_rate_.admit(now)) {
+    log(LogLevel::kWarning, "net", "refused a connection: its address has exceeded its connection_creation_rate quota",
+        {{"listener", name_}, {"address", address}, {"lines_left_out", std::to_string(*left_out)}});
+  }
+  return false;
+}
+
 void Listener::take(asio::io_context& loop, tcp::socket socket) {
   error_code error;
   const tcp::endpoint remote = socket.remote_endpoint(error);
   if (error) return;  // gone already
   Peer peer{name_, address_text(remote.address()), remote.port()};
+  if (!is_within_rate_quota(peer.address)) return;
   if (admission_.admit(peer.address)) {
     target_.hand_over(loop, std::move(socket), std::move(peer));
     return;

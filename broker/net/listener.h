@@ -19,6 +19,8 @@
 
 namespace braid::broker {
 
+class ClientQuotas;
+
 /// Listening sockets that share one port; at least one.
 using Acceptors = std::vector<boost::asio::ip::tcp::acceptor>;
 
@@ -41,6 +43,8 @@ class Listener {
     std::function<boost::asio::io_context&()> next_loop;
     /// Takes a connection whose socket belongs to that loop; called on the accepting loop.
     std::function<void(boost::asio::io_context&, boost::asio::ip::tcp::socket, Peer)> hand_over;
+    /// For connection_creation_rate. It must outlive the listener.
+    ClientQuotas& quotas;
   };
 
   /// `acceptor` comes from listen(), on the loop that accepts.
@@ -63,6 +67,7 @@ class Listener {
   boost::asio::awaitable<void> wait_for_room();
   boost::asio::awaitable<void> pause(const boost::system::error_code& error);
   boost::asio::awaitable<void> pause_for(std::chrono::nanoseconds length);
+  bool is_within_rate_quota(const std::string& address);
   void take(boost::asio::io_context& loop, boost::asio::ip::tcp::socket socket);
 
   const std::string name_;

@@ -3,7 +3,8 @@
 from collections.abc import Iterable
 from typing import Any
 
-from schema_client import Message, SchemaClient, password_of
+from schema_client import Fields
+from user_client import UserClient, password_of
 
 OPERATIONS = "Unknown Any All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs AlterConfigs IdempotentWrite".split()
 RESOURCE_TYPES = "Unknown Any Topic Group Cluster TransactionalId".split()
@@ -27,34 +28,34 @@ def secured(users: Iterable[str]) -> dict[str, str]:
     }
 
 
-def acl(user: str, right: str, name: str = "kafka-cluster", **overrides: Any) -> Message:
+def acl(user: str, right: str, name: str = "kafka-cluster", **overrides: Any) -> Fields:
     """`right` is an operation and a resource type, such as "Read Topic"."""
     operation, resource_type = right.split()
     return {"resource_type": RESOURCE_TYPES.index(resource_type), "resource_name": name, "resource_pattern_type": LITERAL, "principal": f"User:{user}",
             "host": "*", "operation": OPERATIONS.index(operation), "permission_type": ALLOW, **overrides}
 
 
-def acl_filter(**overrides: Any) -> Message:
+def acl_filter(**overrides: Any) -> Fields:
     return {"resource_type_filter": ANY, "resource_name_filter": None, "pattern_type_filter": ANY, "principal_filter": None, "host_filter": None,
             "operation": ANY, "permission_type": ANY, **overrides}
 
 
-def quota(entity: dict[str, str | None], **limits: float | None) -> Message:
+def quota(entity: dict[str, str | None], **limits: float | None) -> Fields:
     """A limit of None removes the quota."""
     return {"entity": [{"entity_type": kind, "entity_name": name} for kind, name in entity.items()],
             "ops": [{"key": key, "value": value or 0, "remove": value is None} for key, value in limits.items()]}
 
 
-def new_topic(name: str, configs: dict[str, str] | None = None, partitions: int = 1) -> Message:
+def new_topic(name: str, configs: dict[str, str] | None = None, partitions: int = 1) -> Fields:
     return {"name": name, "num_partitions": partitions, "replication_factor": 1,
             "configs": [{"name": key, "value": value} for key, value in (configs or {}).items()]}
 
 
-def produce_body(topic: str, records: bytes, topic_id: bytes = b"") -> Message:
+def produce_body(topic: str, records: bytes, topic_id: bytes = b"") -> Fields:
     return {"acks": -1, "timeout_ms": 30_000, "topic_data": [{"name": topic, "topic_id": topic_id, "partition_data": [{"records": records}]}]}
 
 
-def fetch_body(topic: str, topic_id: bytes = b"", offset: int = 0) -> Message:
+def fetch_body(topic: str, topic_id: bytes = b"", offset: int = 0) -> Fields:
     return {"topics": [{"topic": topic, "topic_id": topic_id, "partitions": [{"fetch_offset": offset, "partition_max_bytes": 1 << 20}]}]}
 
 
@@ -65,7 +66,7 @@ def errors_in(value: Any) -> set[int]:
     return {code for item in value for code in errors_in(item)} if isinstance(value, list) else set()
 
 
-def require(client: SchemaClient, api: str, version: int, /, **fields: Any) -> Message:
+def require(client: UserClient, api: str, version: int, /, **fields: Any) -> Fields:
     response = client.call(api, version, **fields)
     if errors_in(response):
         raise AssertionError(f"{api} failed: {response}")

@@ -3,24 +3,24 @@
 from typing import Any
 
 from access_calls import DENY, LITERAL, MATCH, PREFIXED, acl, acl_filter, quota
-from schema_client import Message
+from schema_client import Fields
 
 EXACT, DEFAULT, ANY_NAME = 0, 1, 2
 
 
-def of_ann(**fields: Any) -> Message:
+def of_ann(**fields: Any) -> Fields:
     return acl_filter(principal_filter="User:ann", **fields)
 
 
-def components(*parts: tuple[str, int, str | None], strict: bool = False) -> Message:
+def components(*parts: tuple[str, int, str | None], strict: bool = False) -> Fields:
     return {"components": [{"entity_type": kind, "match_type": how, "match": name} for kind, how, name in parts], "strict": strict}
 
 
-def credential(name: str, mechanism: int = 1, iterations: int = 4096) -> Message:
+def credential(name: str, mechanism: int = 1, iterations: int = 4096) -> Fields:
     return {"name": name, "mechanism": mechanism, "iterations": iterations, "salt": b"salt", "salted_password": b"p" * 32}
 
 
-INVALID_ACLS: dict[str, Message] = {
+INVALID_ACLS: dict[str, Fields] = {
     "empty name": {"resource_name": ""}, "other cluster": {"resource_type": 4}, "principal without type": {"principal": "ann"},
     "empty host": {"host": ""}, "invalid block": {"host": "10.0.0.0/33"},
 }
@@ -41,7 +41,7 @@ QUOTA_FILTERS = {
     "repeated": components(("user", DEFAULT, None), ("user", DEFAULT, None)), "ip with user": components(("ip", DEFAULT, None), ("user", DEFAULT, None)),
 }
 
-STEPS: list[tuple[str, str, Message]] = [
+STEPS: list[tuple[str, str, Fields]] = [
     ("create_acls", "valid", {"creations": [
         acl("ann", "Read Topic", "orders"), acl("ann", "Read Topic", "orders"), acl("ann", "Write Topic", "orders", host="10.0.0.0/8"),
         acl("ann", "All Topic", "ord", resource_pattern_type=PREFIXED, permission_type=DENY), acl("ann", "Describe Topic", "*"),

@@ -7,25 +7,26 @@ import contextlib
 import itertools
 import pathlib
 import re
+import subprocess
+import sys
 import tempfile
 import uuid
 from collections.abc import Iterator
 from typing import Any
 
-import kafka
-import servers
 from access_calls import acl, acl_filter, errors_in, new_topic, require, secured
 from administration_steps import STEPS
 from braid_process import eventually
 from matrix_cases import CASES, Case, Fixture, commit
-from schema_client import Message, SchemaClient, schema_of
+from schema_client import Fields, api_named
+from user_client import UserClient
 
 RECORDED = pathlib.Path(__file__).with_name("kafka_4_4.tsv")
 COORDINATOR_BUSY = {14, 15, 16, 51}
 # The matrix compares error codes, and the fields that could disclose something.
 COMPARED = re.compile(r".*error_code|.*authorized_operations|name|topic|topic_id|group_id|transactional_id|resource_name|"
-                      r"high_watermark|offset|base_offset|committed_offset|low_watermark|num_partitions|node_id")
-BROKER_SPECIFIC = {"configs", "brokers", "nodes", "api_keys", "assignment"}
+                      r"last_stable_offset|offset|base_offset|committed_offset|low_watermark|num_partitions|node_id")
+BROKER_SPECIFIC = {"configs", "brokers", "nodes", "api_keys", "supported_features", "finalized_features"}
 OTHER_FIXTURE = re.compile(r"case\d+|__consumer_offsets|__transaction_state")
 
 
@@ -60,12 +61,12 @@ def describe(value: Any, fixture: Fixture | None) -> str:
 
 
 class Matrix:
-    def __init__(self, port: int, admin: SchemaClient) -> None:
+    def __init__(self, port: int, admin: UserClient) -> None:
         self.port, self.admin = port, admin
         self.served = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in admin.call("api_versions", 0)["api_keys"]}
 
     def versions(self, api: str) -> list[int]:
-        return [version for version in self.served.get(schema_of(api).key, ()) if version in schema_of(api).messages[0].versions]
+        return [version for version in self.served.get(api_named(api).key, ()) if version in api_named(api).messages[0].versions]
 
     def settle(self) -> None:
         """Kafka's broker applies a change after the response. Once it shows the second later change, it has acted on all before."""
@@ -74,8 +75,8 @@ class Matrix:
             eventually(lambda name=marker: self.admin.call("describe_acls", 3, **acl_filter(resource_name_filter=name))["resources"], "a new ACL")
 
     @staticmethod
-    def call(client: SchemaClient, api: str, version: int, body: Message) -> Message:
-        response: Message = eventually(lambda: not errors_in(result := client.call(api, version, **body)) & COORDINATOR_BUSY and result, api)
+    def call(client: UserClient, api: str, version: int, body: Fields) -> Fields:
+        response: Fields = eventually(lambda: not errors_in(result := client.call(api, version, **body)) & COORDINATOR_BUSY and result, api)
         return response
 
     def create_fixtures(self) -> list[Fixture]:
@@ -100,7 +101,7 @@ class Matrix:
             self.call(self.admin, api, version, body(fixture))
 
     def outcome(self, case: Case, fixture: Fixture, user: str | None, version: int) -> str:
-        with SchemaClient(self.port, user) as client:
+        with UserClient(self.port, user) as client:
             try:
                 return describe(self.call(client, case.api, version, case.body(fixture)), fixture)
             except ConnectionError:
@@ -132,17 +133,19 @@ class Matrix:
 
 
 def transcript(port: int) -> list[str]:
-    with SchemaClient(port, "admin") as admin:
+    with UserClient(port, "admin") as admin:
         return list(Matrix(port, admin).lines())
 
 
 @contextlib.contextmanager
 def apache_kafka() -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="braid-kafka-") as directory:
+        control = [sys.executable, "-B", str(RECORDED.resolve().parents[1] / "control/kafka.py")]
+        address = subprocess.check_output([*control, "start", directory, "1", "0", *(f"{key}={value}" for key, value in settings().items())], text=True)
         try:
-            yield servers.start(kafka.Kafka, directory, 1, 0, settings())[0]
+            yield int(address.rpartition(":")[2])
         finally:
-            servers.stop(directory)
+            subprocess.run([*control, "stop", directory], check=True)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from access_calls import acl, acl_filter, fetch_body, new_topic, produce_body, quota
 from odd_batches import batch
-from schema_client import Message
+from schema_client import Fields
 
 TRANSACTIONAL = 0x10
 CONFIG_TOPIC, CONFIG_BROKER, CONFIG_LOGGER, CONFIG_METRICS, CONFIG_GROUP = 2, 4, 8, 16, 32
@@ -17,22 +17,22 @@ class Fixture:
 
     name: str
     topic_id: bytes = b"no-such-topic-id"
-    producer: Message = dataclasses.field(default_factory=dict)
+    producer: Fields = dataclasses.field(default_factory=dict)
 
-    def topic(self, **fields: object) -> list[Message]:
+    def topic(self, **fields: object) -> list[Fields]:
         return [{"name": self.name, **fields}]
 
-    def transaction(self, **fields: object) -> Message:
+    def transaction(self, **fields: object) -> Fields:
         return {"transactional_id": self.name, **self.producer, **fields}
 
 
-Body = Callable[[Fixture], Message]
+Body = Callable[[Fixture], Fields]
 
 
 @dataclasses.dataclass(frozen=True)
 class Case:
     api: str
-    rights: str  # separated by commas; the first right of an API's first case is the one that the API table declares
+    rights: str  # separated by commas; the API table declares the first right of the case without a variant
     body: Body
     variant: str = ""
     versions: range = range(100)
@@ -40,39 +40,39 @@ class Case:
     setup: tuple[str, int, Body] | None = None  # a request that the administrator sends first
 
 
-def transactional_produce(f: Fixture) -> Message:
+def transactional_produce(f: Fixture) -> Fields:
     records = batch(attributes=TRANSACTIONAL, producer=f.producer["producer_id"], epoch=f.producer["producer_epoch"], sequence=0)
     return produce_body(f.name, records, f.topic_id) | {"transactional_id": f.name}
 
 
-def commit(f: Fixture) -> Message:
+def commit(f: Fixture) -> Fields:
     return {"group_id": f.name, "topics": f.topic(topic_id=f.topic_id, partitions=[{"committed_offset": 7}])}
 
 
-def fetch_offsets(f: Fixture) -> Message:
+def fetch_offsets(f: Fixture) -> Fields:
     return {"group_id": f.name, "topics": f.topic(partition_indexes=[0]),
             "groups": [{"group_id": f.name, "topics": f.topic(topic_id=f.topic_id, partition_indexes=[0])}]}
 
 
-def add_partitions(f: Fixture) -> Message:
+def add_partitions(f: Fixture) -> Fields:
     fields = f.transaction(topics=f.topic(partitions=[0]))
     return {"transactions": [fields]} | {f"v3_and_below_{key}": value for key, value in fields.items()}
 
 
-def join_consumer_group(f: Fixture) -> Message:
+def join_consumer_group(f: Fixture) -> Fields:
     return {"group_id": f.name, "member_id": "member", "rebalance_timeout_ms": 60_000, "subscribed_topic_names": [f.name], "topic_partitions": []}
 
 
-def markers(f: Fixture) -> Message:
+def markers(f: Fixture) -> Fields:
     return {"markers": [{**f.producer, "topics": f.topic(partition_indexes=[0])}]}
 
 
-def epoch_end(f: Fixture) -> Message:
+def epoch_end(f: Fixture) -> Fields:
     return {"topics": [{"topic": f.name, "partitions": [{"leader_epoch": -1}]}]}
 
 
 def config_cases(variant: str, resource_type: int, acl_type: str, name: str | None = None) -> list[Case]:
-    def body(f: Fixture) -> Message:
+    def body(f: Fixture) -> Fields:
         return {"resources": [{"resource_type": resource_type, "resource_name": name or f.name}]}
 
     return [Case("describe_configs", f"DescribeConfigs {acl_type}", body, variant),

@@ -61,13 +61,15 @@ class Runs(CompareTest):
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "2", "--rounds", "1")
         self.assertTrue(results["complete"])
-        self.assertEqual(len(results["metrics"]), 25)
+        self.assertEqual(len(results["metrics"]), 28)
         for metric in results["metrics"]:
             self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             self.assertIn(metric["title"], ended.stdout)
         self.assertIn("Verdict: commitlog against partition", ended.stdout)
-        self.assertIn("[12/12", ended.stderr)
+        self.assertIn("[13/13", ended.stderr)
 
+        fsyncs = medians(results, "fsyncs_per_commit", 16)
+        self.assertLess(fsyncs["commitlog"], fsyncs["partition"])
         self.assertGreater(medians(results, "files", 70)["partition"], 3 * 70)
         self.assertGreater(medians(results, "fsyncs_per_ack", 70)["partition"], 0.5)
         self.assertAlmostEqual(medians(results, "index_size", 2)["commitlog"], 100 * 20 / 1024, delta=0.3)

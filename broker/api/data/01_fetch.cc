@@ -31,6 +31,7 @@
 
 #include "broker/api/data/fetch_run.h"
 #include "broker/api/node.h"
+#include "broker/security/quota/quota_set.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
 
@@ -105,13 +106,24 @@ ChosenSession choose_session(const FetchRequest& request, const FetchClient& cli
   return {ErrorCode::kNone, std::move(session), true};
 }
 
-FetchLimits limits_of(const FetchRequest& request, const Config& config) {
+FetchLimits limits_of(const FetchRequest& request, const Config& config, const QuotaMeter& quota) {
   FetchLimits limits;
   limits.wait_ms_max = request.max_wait_ms;
   limits.bytes_max = std::clamp<std::int64_t>(request.max_bytes, 0, config.integer("fetch.max.bytes"));
+  limits.bytes_max = quota.limit_to_window(limits.bytes_max);
   limits.bytes_min = std::min<std::int64_t>(request.min_bytes, limits.bytes_max);
   limits.committed_only = request.isolation_level == kReadCommitted;
   return limits;
+}
+
+/// A client that is over its quota gets no records and no new session. An existing session keeps its changes.
+Reply throttled_response(FetchSessions& sessions, const ReplyHead& head, const ChosenSession& chosen,
+                         std::int32_t delay_ms) {
+  if (chosen.complete) sessions.remove(chosen.session->id());
+  Reply reply = make_reply(head, FetchResponse{.throttle_time_ms = delay_ms,
+                                               .session_id = chosen.complete ? kNoSession : chosen.session->id()});
+  reply.throttle_ms = delay_ms;
+  return reply;
 }
 
 /// On the lane; keeps nothing of the request.
@@ -128,8 +140,11 @@ void fetch(Node& node, FetchClient client, const FetchRequest& request) {
   }
   chosen.session->used_at = now;
   take_partitions(request, chosen.complete, *chosen.session);
+  if (const std::int32_t delay_ms = client.quota.delay_ms(); delay_ms > 0)
+    return client.promise.complete(throttled_response(node.fetch_sessions, client.head, chosen, delay_ms));
+  const FetchLimits limits = limits_of(request, node.config, client.quota);
   std::allocate_shared<FetchRun>(protocol::RecyclingAllocator<FetchRun>(), node, std::move(client),
-                                 std::move(chosen.session), chosen.complete, limits_of(request, node.config))
+                                 std::move(chosen.session), chosen.complete, limits)
       ->start();
 }
 
@@ -143,14 +158,17 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     TRY_DO(protocol::decode(in, context.version(), context.arena, request));
     fetch(node,
           {context.head, context.promise(), node.facts.address_for(context.client.listener), context.client,
-           context.client_id},
+           QuotaMeter(node, QuotaKind::kFetch, context.client, context.client_id)},
           request);
     return Answer(Later{});
   }
   TRY(std::shared_ptr<KeptRequest<FetchRequest>> kept, keep<FetchRequest>(context));
   node.shard.lane().run([&node, kept] {
     const AdvertisedAddress& address = node.facts.address_for(kept->client.listener);
-    fetch(node, {kept->head, std::move(kept->promise), address, kept->client, kept->client_id}, kept->message);
+    fetch(node,
+          {kept->head, std::move(kept->promise), address, kept->client,
+           QuotaMeter(node, QuotaKind::kFetch, kept->client, kept->client_id)},
+          kept->message);
   });
   return Answer(Later{});
 }

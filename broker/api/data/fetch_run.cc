@@ -46,6 +46,7 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       promise_(std::move(client.promise)),
       address_(client.address),
       permissions_(client.facts.permissions),
+      quota_(std::move(client.quota)),
       is_replica_(client.is_replica),
       rack_(client.rack),
       session_(std::move(session)),
@@ -385,7 +386,9 @@ void FetchRun::answer() {
   }
   response.responses = topics;
   response.node_endpoints = hints.endpoints();
+  response.throttle_time_ms = quota_.record(static_cast<double>(reader_.read_bytes()));
   Reply reply = make_reply(head_, response);
+  reply.throttle_ms = response.throttle_time_ms;
   for (Found& found : found_) {
     count(found);
     settle(found);

@@ -11,6 +11,7 @@
 
 #include "broker/api/node.h"
 #include "broker/api/request.h"
+#include "broker/api/throttling.h"
 #include "broker/partition/fetch_reader.h"
 #include "broker/partition/fetch_session.h"
 #include "protocol/base/recycled_memory.h"
@@ -32,7 +33,7 @@ struct FetchClient {
   ReplyPromise promise;
   const AdvertisedAddress& address;  // by which it reaches this broker
   const ClientFacts& facts;          // borrowed until the FetchRun is constructed
-  std::string_view client_id;        // likewise
+  QuotaMeter quota;
   bool is_replica = false;
   std::string_view rack = {};
 };
@@ -105,6 +106,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   ReplyPromise promise_;
   const AdvertisedAddress& address_;
   const Permissions permissions_;
+  const QuotaMeter quota_;
   const bool is_replica_;
   const std::string rack_;
   const std::shared_ptr<FetchSession> session_;

@@ -23,6 +23,7 @@
 #include "broker/api/later.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
+#include "broker/api/throttling.h"
 #include "broker/api/topics/partition_describer.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/topics.h"
@@ -214,10 +215,13 @@ std::vector<std::string> names_to_make(const Node& node, const Permissions& perm
 }
 
 /// Whatever becomes of it shows in the answer: another request may have made it first.
-boost::asio::awaitable<void> make(Node& node, const std::string& name) {
+boost::asio::awaitable<void> make(Node& node, const MutationThrottle& throttle, const std::string& name) {
+  const std::int64_t partitions = node.metadata.image()->broker->integer("num.partitions");
+  if (!throttle.admit(partitions)) co_return;
   NewTopic wanted;
   wanted.name = name;
   const TopicOutcome outcome = co_await node.topics.create(std::move(wanted));
+  if (!outcome.good()) throttle.refund(partitions);
   if (outcome.error == ErrorCode::kInvalidReplicationFactor)
     warn_once("metadata", "cannot auto-create topics with default.replication.factor", {{"reason", outcome.message}});
 }
@@ -225,7 +229,8 @@ boost::asio::awaitable<void> make(Node& node, const std::string& name) {
 boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptRequest<MetadataRequest>> request) {
   const std::vector<std::string> names =
       names_to_make(node, request->client.permissions, request->message, request->head.version);
-  const auto make_it = [&](std::size_t i) { return make(node, names[i]); };
+  const MutationThrottle throttle(node, request->client, request->client_id, /*rejects=*/true);
+  const auto make_it = [&](std::size_t i) { return make(node, throttle, names[i]); };
   co_await together(node.shard.lane().loop(), names.size(), make_it);
   request->promise.complete(MetadataAnswer(node, {request->message, request->head, request->client}).build());
 }

@@ -23,6 +23,7 @@
 #include "broker/api/configs/config_lines.h"
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
+#include "broker/api/throttling.h"
 #include "broker/api/topics/named_topics.h"
 #include "broker/api/unsupported.h"
 #include "broker/config/excerpt.h"
@@ -158,11 +159,17 @@ void withhold_configs(Told& result) {
   result.replication_factor = -1;
 }
 
+std::int64_t requested_partitions(const Node& node, const Asked& asked) {
+  if (!asked.assignments.empty()) return std::ssize(asked.assignments);
+  return asked.num_partitions == -1 ? node.metadata.image()->broker->integer("num.partitions") : asked.num_partitions;
+}
+
 using Creation = NamedTopic<Asked>;
 
-boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissions, Creation& creation,
-                                        bool validate_only) {
+boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissions, const MutationThrottle& throttle,
+                                        Creation& creation, bool validate_only) {
   Wish wish = wish_of(*creation.asked);
+  const std::int64_t partitions = requested_partitions(node, *creation.asked);
   if (!creation.named_once) {
     creation.outcome = refused(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
   } else if (auto denied = denial(permissions, wish.topic)) {
@@ -172,21 +179,22 @@ boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissio
   } else if (validate_only || wish.to_assignment) {
     creation.outcome = node.topics.preview(wish.topic);
     if (creation.outcome.good() && wish.to_assignment) creation.outcome = *std::move(wish.to_assignment);
+  } else if (!throttle.admit(partitions)) {
+    creation.outcome = refused(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
   } else {
     creation.outcome = co_await node.topics.create(std::move(wish.topic));
+    if (!creation.outcome.good()) throttle.refund(partitions);
   }
 }
 
 boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptRequest<CreateTopicsRequest>> request) {
   std::vector<Creation> all = named_topics<Asked>(request->message.topics);
+  constexpr std::int16_t kQuotaErrorFrom = 6;
+  const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto create_it = [&](std::size_t i) {
-    return create_one(node, request->client.permissions, all[i], request->message.validate_only);
+    return create_one(node, request->client.permissions, throttle, all[i], request->message.validate_only);
   };
-  const std::int64_t default_count = node.metadata.image()->broker->integer("num.partitions");
-  const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
-    if (!asked.assignments.empty()) return std::ssize(asked.assignments);
-    return asked.num_partitions == -1 ? default_count : asked.num_partitions;
-  };
+  const auto added_partitions = [&](const Asked& asked) { return requested_partitions(node, asked); };
   if (!refuse_excess_partitions(all, added_partitions))
     co_await together(node.shard.lane().loop(), all.size(), create_it);
   std::vector<Told> told;
@@ -208,7 +216,7 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
   }
   CreateTopicsResponse response;
   response.topics = told;
-  request->reply(response);
+  throttle.reply(*request, response);
 }
 
 }  // namespace create_topics_api

@@ -20,6 +20,7 @@
 
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
+#include "broker/api/throttling.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/20_delete_topics.h"
 
@@ -93,8 +94,8 @@ bool authorize(const Permissions& permissions, const TopicImage* topic, protocol
 }
 
 /// `outcome` names the topic as it was asked for.
-boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, const Wish& wish,
-                                    protocol::Arena& arena, Outcome& outcome) {
+boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, const MutationThrottle& throttle,
+                                    const Wish& wish, protocol::Arena& arena, Outcome& outcome) {
   if (!wish.objection.empty()) {
     refuse(outcome, ErrorCode::kInvalidRequest, wish.objection);
     co_return;
@@ -114,8 +115,12 @@ boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, 
     refuse(outcome, ErrorCode::kInvalidTopicException, "An internal topic cannot be deleted.");
     co_return;
   }
+  if (!throttle.admit(topic->partition_count))
+    co_return refuse(outcome, ErrorCode::kThrottlingQuotaExceeded, MutationThrottle::kExceeded);
   const TopicOutcome removed = co_await node.topics.remove(topic->id);
-  if (!removed.good()) refuse(outcome, removed.error, arena.copy(removed.message));
+  if (removed.good()) co_return;
+  throttle.refund(topic->partition_count);
+  refuse(outcome, removed.error, arena.copy(removed.message));
 }
 
 boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptRequest<DeleteTopicsRequest>> request) {
@@ -147,13 +152,15 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
     const TopicImage* const topic = wishes[i].name ? image->find(*wishes[i].name) : image->find(wishes[i].id);
     return topic != nullptr && topic->settings->view;
   });
+  constexpr std::int16_t kQuotaErrorFrom = 5;
+  const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto remove_it = [&](std::size_t i) {
-    return remove(node, request->client.permissions, wishes[order[i]], request->arena, outcomes[order[i]]);
+    return remove(node, request->client.permissions, throttle, wishes[order[i]], request->arena, outcomes[order[i]]);
   };
   if (enabled && current.has_value()) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
   DeleteTopicsResponse response;
   response.responses = outcomes;
-  request->reply(response);
+  throttle.reply(*request, response);
 }
 
 }  // namespace delete_topics_api

@@ -17,6 +17,7 @@
 #include "broker/api/broker_address.h"
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
+#include "broker/api/throttling.h"
 #include "broker/api/topics/named_topics.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/37_create_partitions.h"
@@ -43,10 +44,18 @@ std::optional<ReplicaAssignments> assignments_of(const Asked& asked) {
   return assignments;
 }
 
+std::int64_t new_partitions(const Node& node, const Asked& asked) {
+  const auto image = node.metadata.image();
+  const TopicImage* const topic = image->find(asked.name);
+  return topic == nullptr ? 0 : std::int64_t{asked.count} - topic->partition_count;
+}
+
 using Growth = NamedTopic<Asked>;
 
-boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions, Growth& growth, bool validate_only) {
+boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions, const MutationThrottle& throttle,
+                                      Growth& growth, bool validate_only) {
   const Asked& asked = *growth.asked;
+  const std::int64_t partitions = new_partitions(node, asked);
   if (!growth.named_once) {
     growth.outcome = refused(ErrorCode::kInvalidRequest, "Duplicate topic name.");
   } else if (!permissions.authorize(AclOperation::kAlter, topic_resource(asked.name))) {
@@ -54,23 +63,27 @@ boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions
   } else if (validate_only) {
     growth.outcome =
         node.topics.growth_objection(asked.name, asked.count, assignments_of(asked)).value_or(TopicOutcome{});
+  } else if (!throttle.admit(partitions)) {
+    growth.outcome = refused(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
   } else {
     auto growing = node.topics.grow(std::string(asked.name), asked.count, assignments_of(asked));
     growth.outcome = co_await std::move(growing);
+    if (!growth.outcome.good()) throttle.refund(partitions);
   }
 }
 
 boost::asio::awaitable<void> create_partitions(Node& node,
                                                std::unique_ptr<KeptRequest<CreatePartitionsRequest>> request) {
   std::vector<Growth> all = named_topics<Asked>(request->message.topics);
+  constexpr std::int16_t kQuotaErrorFrom = 3;
+  const MutationThrottle throttle(node, *request, kQuotaErrorFrom);
   const auto grow_it = [&](std::size_t i) {
-    return grow_one(node, request->client.permissions, all[i], request->message.validate_only);
+    return grow_one(node, request->client.permissions, throttle, all[i], request->message.validate_only);
   };
   const auto added_partitions = [&](const Asked& asked) -> std::int64_t {
-    if (!request->client.permissions.allows(AclOperation::kAlter, topic_resource(asked.name))) return 0;
-    const auto image = node.metadata.image();
-    const TopicImage* const topic = image->find(asked.name);
-    return topic == nullptr ? 0 : std::int64_t{asked.count} - topic->partition_count;
+    return request->client.permissions.allows(AclOperation::kAlter, topic_resource(asked.name))
+               ? new_partitions(node, asked)
+               : 0;
   };
   if (!refuse_excess_partitions(all, added_partitions))
     co_await together(node.shard.lane().loop(), all.size(), grow_it);
@@ -83,7 +96,7 @@ boost::asio::awaitable<void> create_partitions(Node& node,
   }
   CreatePartitionsResponse response;
   response.results = results;
-  request->reply(response);
+  throttle.reply(*request, response);
 }
 
 }  // namespace create_partitions_api

@@ -9,31 +9,44 @@
 #include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/security_image.h"
+#include "broker/security/acl/authorizer.h"
+#include "broker/security/sasl/authentication.h"
 #include "embedded/braid_explorer_assets.h"
 
 namespace braid::broker {
 namespace {
 
+enum class RouteAccess {
+  kDescribeCluster,  // the response may name any topic
+  kPerResource,      // the handler authorizes or filters everything that it shows
+};
+
 struct Route {
   std::string_view path;
   RouteHandler* handler;
+  RouteAccess access = RouteAccess::kDescribeCluster;
 };
 
 constexpr std::array kRoutes{
-    Route{"/api/v1/broker", get_broker},
+    Route{"/api/v1/broker", get_broker, RouteAccess::kPerResource},
     Route{"/api/v1/brokers", get_brokers},
-    Route{"/api/v1/replicas", get_replicas},
-    Route{"/api/v1/topics", get_topics},
-    Route{"/api/v1/partitions", get_partitions},
-    Route{"/api/v1/segments", get_segments},
+    Route{"/api/v1/replicas", get_replicas, RouteAccess::kPerResource},
+    Route{"/api/v1/topics", get_topics, RouteAccess::kPerResource},
+    Route{"/api/v1/partitions", get_partitions, RouteAccess::kPerResource},
+    Route{"/api/v1/segments", get_segments, RouteAccess::kPerResource},
     Route{"/api/v1/commitlog/files", get_log_files},
     Route{"/api/v1/commitlog/entries", get_log_entries},
-    Route{"/api/v1/records", get_records},
-    Route{"/api/v1/trace", get_trace},
-    Route{"/api/v1/transactions", get_transactions},
-    Route{"/api/v1/groups", get_groups},
-    Route{"/api/v1/offsets", get_offsets},
+    Route{"/api/v1/records", get_records, RouteAccess::kPerResource},
+    Route{"/api/v1/trace", get_trace, RouteAccess::kPerResource},
+    Route{"/api/v1/transactions", get_transactions, RouteAccess::kPerResource},
+    Route{"/api/v1/groups", get_groups, RouteAccess::kPerResource},
+    Route{"/api/v1/offsets", get_offsets, RouteAccess::kPerResource},
 };
+
+constexpr std::string_view kExplorerNeedsPasswords =
+    "the explorer is disabled because clients must authenticate, and its login needs a listener with PLAIN or SCRAM";
 
 struct Asset {
   std::string_view path;
@@ -77,8 +90,22 @@ bool is_enabled(const Config& config, bool on_loopback) {
 }  // namespace
 
 Explorer::Explorer(const ExplorerSources& sources, bool on_loopback)
-    : sources_(sources), enabled_(is_enabled(sources.node.config, on_loopback)) {
+    : sources_(sources),
+      login_(sources.node),
+      enabled_(is_enabled(sources.node.config, on_loopback) && login_.is_possible()) {
+  if (!enabled_ && is_enabled(sources.node.config, on_loopback))
+    log(LogLevel::kWarning, "http", kExplorerNeedsPasswords);
+  if (enabled_ && !on_loopback && sources.node.authentication.required())
+    log(LogLevel::kWarning, "http", "explorer logins are not encrypted; put a TLS proxy in front of http.listener");
   for (const std::string_view name : sources.node.config.list("http.explorer.hosts")) allowed_hosts_.emplace_back(name);
+}
+
+ExplorerSources Explorer::sources_for(std::string principal, const HttpRequest& request) const {
+  ExplorerSources sources = sources_;
+  sources.principal = std::move(principal);
+  sources.node.authorizer.refresh(sources.permissions, sources.node.metadata.image()->security->acls, sources.principal,
+                                  request.address, "Explorer");
+  return sources;
 }
 
 bool Explorer::handles(const HttpRequest& request) {
@@ -87,10 +114,13 @@ bool Explorer::handles(const HttpRequest& request) {
 }
 
 boost::asio::awaitable<HttpReply> Explorer::respond(const HttpRequest& request) {
+  if (!login_.is_possible()) co_return error_response(HttpStatus::kNotFound, kExplorerNeedsPasswords);
   if (!enabled_) co_return error_response(HttpStatus::kNotFound, "the explorer is disabled; see http.explorer.enable");
   if (!is_allowed_host(request.host, allowed_hosts_))
     co_return error_response(HttpStatus::kForbidden,
                              "the Host header must be localhost, an IP address or a name in http.explorer.hosts");
+  ExplorerLogin::Outcome login = co_await login_.identify(request);
+  if (auto* const rejection = std::get_if<HttpReply>(&login)) co_return std::move(*rejection);
   const std::string_view target = request.target;
   const std::string_view path = path_of(target);
   const auto* const route = std::ranges::find(kRoutes, path, &Route::path);
@@ -98,8 +128,11 @@ boost::asio::awaitable<HttpReply> Explorer::respond(const HttpRequest& request) 
   if (std::cmp_greater(in_progress_.use_count(), kExplorerRequestsMax))
     co_return error_response(HttpStatus::kUnavailable, "too many concurrent API requests; try again");
 
+  const ExplorerSources sources = sources_for(std::get<std::string>(std::move(login)), request);
+  if (route->access == RouteAccess::kDescribeCluster)
+    if (const auto denied = sources.denial(AclOperation::kDescribe, kClusterResource)) co_return *denied;
   std::shared_ptr<const void> ticket = in_progress_;
-  auto responding = route->handler(sources_, UrlQuery(target.substr(std::min(path.size() + 1, target.size()))));
+  auto responding = route->handler(sources, UrlQuery(target.substr(std::min(path.size() + 1, target.size()))));
   HttpReply response = co_await std::move(responding);
   response.ticket = std::move(ticket);
   co_return response;

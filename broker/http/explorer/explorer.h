@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/http/explorer/login.h"
 #include "broker/http/explorer/sources.h"
 #include "broker/http/http_server.h"
 
@@ -25,7 +26,10 @@ class Explorer {
   boost::asio::awaitable<HttpReply> respond(const HttpRequest& request);
 
  private:
+  ExplorerSources sources_for(std::string principal, const HttpRequest& request) const;
+
   const ExplorerSources sources_;
+  ExplorerLogin login_;
   const bool enabled_;
   std::vector<std::string> allowed_hosts_;
   /// Every API response in progress holds a copy, so the use count is their number plus one.

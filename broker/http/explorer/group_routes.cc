@@ -58,6 +58,7 @@ boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sour
     const auto next = group->offsets.upper_bound(topic);
     if (next == group->offsets.end()) break;
     topic = next->first;
+    if (!sources.may_describe(topic_resource(topic))) continue;
     ++topics;
     lag += topic_lag(sources, watermarks, topic, next->second, offsets);
     if (pacer.due(next->second.size())) co_await pacer.yield();
@@ -108,7 +109,7 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
     if (!group_log->is_loaded()) continue;
     auto listed = group_log->machine().list();
     for (ListedGroup& group : listed)
-      if (group.group_id.find(filter) != std::string::npos)
+      if (group.group_id.find(filter) != std::string::npos && sources.may_describe(group_resource(group.group_id)))
         groups.emplace(std::move(group.group_id), &group_log->machine());
     if (pacer.due(listed.size())) co_await pacer.yield();
   }
@@ -124,6 +125,7 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
   ListPage page(query);
   const std::string name = query.text("group").value_or("");  // the empty string is a valid group id
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
+  if (const auto denied = sources.denial(AclOperation::kDescribe, group_resource(name))) co_return *denied;
 
   HighWatermarks watermarks(sources.node);
   co_await watermarks.load();

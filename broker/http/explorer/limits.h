@@ -8,6 +8,9 @@ namespace braid::broker {
 /// API responses being built or sent. Requests share the worker threads with fetches, so more are rejected.
 inline constexpr std::size_t kExplorerRequestsMax = 8;
 
+/// Verified logins that are remembered.
+inline constexpr std::size_t kExplorerLoginsMax = 256;
+
 /// Items in one page of a list. The lane serializes the response, so a page must stay small.
 inline constexpr std::int64_t kPageItemsDefault = 50;
 inline constexpr std::int64_t kPageItemsMax = 500;

@@ -64,6 +64,7 @@ boost::asio::awaitable<HttpReply> get_records(const ExplorerSources& sources, Ur
   const std::int64_t limit = query.integer("limit", 1, kPageRecordsMax).value_or(kPageItemsDefault);
   RecordSearch search = take_search(query, partition);
   if (const auto rejection = sources.validate(query, search.topic, partition)) co_return *rejection;
+  if (const auto denied = sources.denial(AclOperation::kRead, topic_resource(search.topic))) co_return *denied;
   if (search.tag && !has_tags(sources, search.topic))
     co_return error_response(HttpStatus::kBadRequest,
                              "topic '" + search.topic + "' has no tags: tag.header is not set");

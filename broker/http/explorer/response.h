@@ -16,6 +16,7 @@ namespace json = boost::json;
 enum class HttpStatus : std::uint16_t {
   kOk = 200,
   kBadRequest = 400,
+  kUnauthorized = 401,
   kForbidden = 403,
   kNotFound = 404,
   kFailed = 500,

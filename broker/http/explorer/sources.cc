@@ -35,10 +35,18 @@ std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, co
   return found;
 }
 
+std::optional<HttpReply> ExplorerSources::denial(AclOperation operation, AclResource resource) const {
+  if (permissions.authorize(operation, resource)) return std::nullopt;
+  std::string message = principal + " is not authorized to ";
+  return error_response(HttpStatus::kForbidden,
+                        message.append(acl_name(operation)).append(" this ").append(acl_name(resource.type)));
+}
+
 std::optional<HttpReply> ExplorerSources::validate(const UrlQuery& query, const std::optional<std::string>& topic,
                                                    std::optional<std::int64_t> partition) const {
   if (const auto problem = query.problem()) return error_response(HttpStatus::kBadRequest, *problem);
   if (!topic) return std::nullopt;
+  if (auto denied = denial(AclOperation::kDescribe, topic_resource(*topic))) return denied;
   const auto image = node.metadata.image();
   const TopicImage* const known = image->find(*topic);
   if (known == nullptr) return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' does not exist");

@@ -32,12 +32,19 @@ struct ExplorerSources {
   storage::CommitLogStore* commit_log = nullptr;  // one of the two layouts is set
   storage::PartitionStore* partition_logs = nullptr;
   storage::RelocatingStore* relocation = nullptr;
+  std::string principal = {};  // each request has a copy of the sources with its own user
+  Permissions permissions = {};
+
+  bool may_describe(AclResource resource) const { return permissions.allows(AclOperation::kDescribe, resource); }
+  /// The error response if the user lacks the right.
+  std::optional<HttpReply> denial(AclOperation operation, AclResource resource) const;
 
   /// For a view, the partition of its source. Null if it does not exist.
   const Partition* find(const TopicImage& topic, std::int64_t index) const;
   /// The non-empty segments of a result of find(), oldest first. A view has none.
   std::vector<StoredSegment> segments(const TopicImage& topic, const Partition& partition) const;
-  /// The error response if the query has a problem, or if a given topic or partition does not exist.
+  /// The error response if the query has a problem, or if a given topic or partition may not be described or does not
+  /// exist.
   std::optional<HttpReply> validate(const UrlQuery& query, const std::optional<std::string>& topic,
                                     std::optional<std::int64_t> partition = {}) const;
 };

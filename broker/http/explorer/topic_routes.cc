@@ -17,6 +17,7 @@ namespace {
 
 struct TopicTotals {
   const TopicImage* topic = nullptr;
+  bool shows_configs = false;
   std::int64_t offsets = 0;
   std::int64_t size_bytes = 0;
 };
@@ -28,13 +29,16 @@ json::object broker_json(const ExplorerSources& sources) {
           {"cluster_id", sources.node.facts.cluster_id},
           {"layout", sources.commit_log != nullptr ? "commitlog" : "partition"},
           {"flush_mode", image->broker->text("flush.mode")},
+          {"principal", sources.principal},
+          {"may_describe_cluster", sources.may_describe(kClusterResource)},
           {"topics", image->by_name.size()},
           {"partitions", image->partition_count}};
 }
 
-json::value own_setting(const TopicImage& topic, std::string_view key) {
+json::value own_setting(const TopicTotals& totals, std::string_view key) {
+  const TopicImage& topic = *totals.topic;
   const auto found = topic.configs.find(key);
-  if (found == topic.configs.end()) return nullptr;
+  if (!totals.shows_configs || found == topic.configs.end()) return nullptr;
   return json::string(found->second);
 }
 
@@ -46,9 +50,9 @@ json::object topic_json(const TopicTotals& totals) {
           {"offsets", totals.offsets},
           {"size_bytes", totals.size_bytes},
           {"internal", is_internal_topic(topic.name)},
-          {"tag_header", own_setting(topic, "tag.header")},
+          {"tag_header", own_setting(totals, "tag.header")},
           {"key_index", topic.settings->indexes_keys},
-          {"view_source", own_setting(topic, "view.source")}};
+          {"view_source", own_setting(totals, "view.source")}};
 }
 
 HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
@@ -96,7 +100,10 @@ boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, Url
   Pacer pacer;
   for (const auto& topic : image->by_name) {
     if ((name && topic->name != *name) || topic->name.find(filter) == std::string::npos) continue;
-    TopicTotals totals{.topic = topic.get()};
+    if (!sources.may_describe(topic_resource(topic->name))) continue;
+    TopicTotals totals{
+        .topic = topic.get(),
+        .shows_configs = sources.permissions.allows(AclOperation::kDescribeConfigs, topic_resource(topic->name))};
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
       const Partition* const partition = sources.find(*topic, index);
@@ -121,7 +128,7 @@ boost::asio::awaitable<HttpReply> get_partitions(const ExplorerSources& sources,
   const auto image = sources.node.metadata.image();
   Pacer pacer;
   for (const auto& topic : image->by_name) {
-    if (name && topic->name != *name) continue;
+    if ((name && topic->name != *name) || !sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
       const Partition* const partition = sources.find(*topic, index);

@@ -125,6 +125,9 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
   const Offset offset{query.integer("offset").value_or(0)};
   if (const auto rejection = sources.validate(query, name, index)) co_return *rejection;
   const auto image = sources.node.metadata.image();
+  // A trace shows the stored record at any offset, whether or not a view includes it.
+  if (const auto denied = sources.denial(AclOperation::kRead, topic_resource(image->find_stored(*name)->name)))
+    co_return *denied;
   const Partition& partition = *sources.find(*image->find(*name), index);
   if (const auto rejection = check_range(sources, partition, offset)) co_return *rejection;
   const TopicImage& topic = *image->find(partition.topic().id);  // for a view, its source

@@ -3,7 +3,8 @@
 /**
  * @typedef {Record<string, string>} Query
  * @typedef {Record<string, string | number | null | undefined>} QueryValues
- * @typedef {{version: string, node_id: number, layout: string, flush_mode: string, topics: number, partitions: number}} Broker
+ * @typedef {{version: string, node_id: number, layout: string, flush_mode: string, topics: number, partitions: number,
+ *   principal: string, may_describe_cluster: boolean}} Broker
  * @typedef {{name: string, partitions: number, offsets: number, size_bytes: number, internal: boolean,
  *   tag_header: string | null, key_index: boolean, view_source: string | null}} Topic
  * @typedef {{id: number, state: string, rack: string | null, endpoints: string[], leaders: number, replicas: number}} Registration

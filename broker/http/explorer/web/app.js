@@ -48,7 +48,9 @@ let currentVisit = 0;
  */
 async function load(route, query) {
   const broker = await get("broker");
-  byId("identity").textContent = `node ${broker.node_id} · version ${broker.version}`;
+  if (!location.hash && !broker.may_describe_cluster) location.replace("#topics");
+  const user = broker.principal === "User:ANONYMOUS" ? "" : `${broker.principal} · `;
+  byId("identity").textContent = `${user}node ${broker.node_id} · version ${broker.version}`;
   return html("div", { style: "display: contents" }, ...await route.load(query, broker));
 }
 

@@ -1,0 +1,41 @@
+"""Every API, unauthenticated, denied and allowed, against what Apache Kafka 4.4 responded. BRAID_FULL=1 checks that recording against Kafka too."""
+
+import os
+import re
+import unittest
+
+from braid_process import Broker
+from matrix import RECORDED, apache_kafka, settings, transcript
+from matrix_cases import CASES
+from schema_client import PROTOCOL, api_named, call
+
+
+class AuthorizationMatrix(unittest.TestCase):
+    def assert_as_recorded(self, port):
+        recorded, found = set(RECORDED.read_text().splitlines()), set(transcript(port))
+        differences = [f"{'recorded' if line in recorded else 'found   '} {line}" for line in sorted(recorded ^ found)]
+        self.assertEqual(len(differences), 0, "\n" + "\n".join(differences))
+
+    def test_braid_responds_as_kafka_did(self):
+        with Broker(settings()) as broker:
+            self.assert_as_recorded(broker.port)
+
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "starts Apache Kafka")
+    def test_kafka_responds_as_recorded(self):
+        with apache_kafka() as port:
+            self.assert_as_recorded(port)
+
+    def test_every_served_api_has_a_case(self):
+        with Broker() as broker:
+            served = {api["api_key"] for api in call(broker.port, "api_versions", 0, {})["api_keys"]}
+        self.assertEqual(served, {api_named(case.api).key for case in CASES})
+
+    def test_the_api_table_declares_the_right_that_the_matrix_verifies(self):
+        table = (PROTOCOL.parent / "broker/api/api_table.cc").read_text()
+        declared = {api: f"{operation} {resource}" for api, operation, resource in re.findall(r"ApiKey::k(\w+),\s+needs\(k(\w+),\s+k(\w+)\)", table)}
+        verified = {case.api.title().replace("_", ""): case.rights.split(",")[0] for case in CASES if case.rights and not case.variant}
+        self.assertEqual(declared, verified)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,51 @@
+"""A connection with a user and a client id, which can also pipeline requests."""
+
+import io
+import socket
+from typing import Any, Self
+
+from braid_process import PATIENCE_SECONDS
+from schema_client import Codec, Fields, api_named
+from wire import frame, header
+
+
+def password_of(user: str) -> str:
+    return f"{user}-password"
+
+
+class UserClient:
+    """Logs in with SASL/PLAIN if it has a user. Raises ConnectionError once the broker has closed the connection."""
+
+    def __init__(self, port: int, user: str | None = None, client_id: str = "test") -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_SECONDS)
+        self.input = self.socket.makefile("rb")
+        self.client_id = client_id.encode()
+        if user:
+            self.call("sasl_handshake", 1, mechanism="PLAIN")
+            if self.call("sasl_authenticate", 1, auth_bytes=f"\0{user}\0{password_of(user)}".encode())["error_code"]:
+                raise PermissionError(f"{user} cannot log in")
+
+    def send(self, api: str, version: int, /, **fields: Any) -> None:
+        request = api_named(api).messages[0]
+        codec = Codec(request, version)
+        self.socket.sendall(frame(header(api_named(api).key, version, 0, self.client_id, codec.flexible) + codec.write_struct(request.fields, fields)))
+
+    def receive(self, api: str, version: int) -> Fields:
+        size = self.input.read(4)
+        if not size:
+            raise ConnectionError("closed by the broker")
+        response = api_named(api).messages[1]
+        codec = Codec(response, version)
+        header_bytes = 5 if codec.flexible and api != "api_versions" else 4
+        return codec.read_struct(response.fields, io.BytesIO(self.input.read(int.from_bytes(size))[header_bytes:]))
+
+    def call(self, api: str, version: int, /, **fields: Any) -> Fields:
+        self.send(api, version, **fields)
+        return self.receive(api, version)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.input.close()
+        self.socket.close()
