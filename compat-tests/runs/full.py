@@ -88,6 +88,8 @@ PARTS = {
     "kills of three loops": lambda: script("the same with three loops", "history/history_test.py", loops="3"),
     "kills of Apache Kafka": lambda: script("the same rules with Apache Kafka", "history/kafka_test.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
+    "authorization matrix": lambda: script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),
+    "authorization cost": lambda: script("throughput with 10,000 ACLs", "authorization/acl_cost.py"),
     "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
     "maintenance cost": lambda: random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),
     "fsync order": lambda: script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),

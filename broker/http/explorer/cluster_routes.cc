@@ -125,7 +125,7 @@ boost::asio::awaitable<HttpReply> get_brokers(const ExplorerSources& sources, Ur
   HealthCounts counts;
   Pacer pacer;
   for (const auto& topic : cluster.image().by_name) {
-    if (topic->settings->view) continue;
+    if (topic->settings->view || !sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
       counts.add(partition_health(cluster.image(), *topic, index));
@@ -148,6 +148,7 @@ boost::asio::awaitable<HttpReply> get_replicas(const ExplorerSources& sources, U
   Pacer pacer;
   for (const auto& topic : cluster.image().by_name) {
     if (topic->settings->view || (name && topic->name != *name)) continue;
+    if (!sources.may_describe(topic_resource(topic->name))) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (pacer.due()) co_await pacer.yield();
       if (broker && !has_broker(cluster.state(*topic, index).replicas, static_cast<BrokerId>(*broker))) continue;

@@ -31,7 +31,7 @@ struct Route {
 
 constexpr std::array kRoutes{
     Route{"/api/v1/broker", get_broker, RouteAccess::kPerResource},
-    Route{"/api/v1/brokers", get_brokers},
+    Route{"/api/v1/brokers", get_brokers, RouteAccess::kPerResource},
     Route{"/api/v1/replicas", get_replicas, RouteAccess::kPerResource},
     Route{"/api/v1/topics", get_topics, RouteAccess::kPerResource},
     Route{"/api/v1/partitions", get_partitions, RouteAccess::kPerResource},

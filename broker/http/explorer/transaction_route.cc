@@ -13,10 +13,12 @@ namespace {
 
 constexpr std::size_t kTransactionPartitionsShownMax = 20;
 
-json::object transaction_json(const std::string& id, const TransactionMetadata& metadata) {
+json::object transaction_json(const ExplorerSources& sources, const std::string& id,
+                              const TransactionMetadata& metadata) {
   json::array partitions;
   std::size_t count = 0;
   for (const TransactionPartition& each : metadata.partitions) {
+    if (!sources.may_describe(topic_resource(each.topic))) continue;
     if (++count <= kTransactionPartitionsShownMax)
       partitions.emplace_back(json::object{{"topic", each.topic}, {"partition", each.index}});
   }
@@ -45,13 +47,14 @@ boost::asio::awaitable<HttpReply> get_transactions(const ExplorerSources& source
   for (const auto& each : logs) {
     if (!each->is_loaded()) continue;
     for (const auto& [id, entry] : each->entries())
-      if (id.find(filter) != std::string::npos) sorted.emplace(std::pair(!entry.metadata.is_active(), id), each.get());
+      if (id.find(filter) != std::string::npos && sources.may_describe(transactional_id_resource(id)))
+        sorted.emplace(std::pair(!entry.metadata.is_active(), id), each.get());
     if (pacer.due(each->entries().size())) co_await pacer.yield();
   }
   for (const auto& [key, owner] : sorted) {
     if (!page.selects_next()) continue;
     if (const TransactionMetadata* const metadata = owner->find(key.second))
-      page.add(transaction_json(key.second, *metadata));
+      page.add(transaction_json(sources, key.second, *metadata));
   }
   co_return page.finish(std::move(body));
 }
