@@ -8,6 +8,8 @@ endfunction()
 
 braid_history_test(rules rules_test.py)
 braid_history_test(guards guards_test.py)
+braid_history_test(transaction_rules transaction_rules_test.py)
+braid_history_test(transactions transactions_test.py BRAID_SANITIZED=${BRAID_SANITIZE})
 foreach(loops 1 3)
   braid_history_test(kills_with_${loops}_loops history_test.py BRAID_LOOPS=${loops} BRAID_SANITIZED=${BRAID_SANITIZE})
 endforeach()

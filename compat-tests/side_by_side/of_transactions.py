@@ -43,8 +43,8 @@ class Instance:
         return call("end_txn", version, self.identity(epoch, committed=commit, **other))
 
     def marker(self, epoch, transaction_version=0, coordinator_epoch=0, topic="t", partition=0):
-        return call("write_txn_markers", 2, markers=[{"producer_id": self.id, "producer_epoch": epoch, "coordinator_epoch": coordinator_epoch,
-                                                      "transaction_version": transaction_version, "topics": [{"name": topic, "partition_indexes": [partition]}]}])
+        marker = {"producer_id": self.id, "producer_epoch": epoch, "coordinator_epoch": coordinator_epoch, "transaction_version": transaction_version}
+        return call("write_txn_markers", 2, markers=[{**marker, "topics": [{"name": topic, "partition_indexes": [partition]}]}])
 
     def settled(self, passing=("Prepare",)):
         """Kafka writes markers in the background."""

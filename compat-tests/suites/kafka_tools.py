@@ -58,9 +58,9 @@ def transactions(words, expected):
     return Step("TransactionsCommand", f"--bootstrap-server B {words}", expected)
 
 
-def written_by_coordinator(formatter, expected):
+def written_by_coordinator(formatter, expected, topic="__consumer_offsets"):
     """What a formatter of Kafka's own makes of the group's records, until none has come for a while."""
-    return Step("consumer.ConsoleConsumer", "--bootstrap-server B --topic __consumer_offsets --partition P --offset earliest --timeout-ms 5000 "
+    return Step("consumer.ConsoleConsumer", f"--bootstrap-server B --topic {topic} --partition P --offset earliest --timeout-ms 5000 "
                 f"--formatter {TOOLS}consumer.{formatter}", expected)
 
 
@@ -90,6 +90,8 @@ KEYS = "--reader-property parse.key=true --reader-property key.separator=:"
 PRODUCED = produced(KEYS, RECORDS)
 CONSUMED = consumed("--topic T --group G --from-beginning --max-messages 20", r"value-\d+")
 FILLED = [CREATED, PRODUCED]
+TRANSACTED = [CREATED, Step("ProducerPerformance", "--bootstrap-server B --topic T --num-records 1000 --record-size 100 --throughput -1 "
+                            "--transactional-id G --transaction-duration-ms 20", "1000 records sent")]
 READ = [*FILLED, CONSUMED]
 ALTER_TOPIC = configs("--alter --entity-type topics --entity-name T --add-config retention.ms=3600000", "Completed updating config for topic T")
 ALTER_BROKER = configs("--alter --entity-type brokers --entity-name 1 --add-config log.cleaner.threads=2", "Completed updating config")
@@ -173,6 +175,10 @@ TESTS = {
     "topics-delete": [CREATED, topics("--delete --topic T", "")],
     "topics-recreate": [ALONE, produced("", "before\n"), topics("--delete --topic T", ""), ALONE, produced("", "after\n"),
                         consumed("--topic T --from-beginning --max-messages 1", "^after$")],
+    "producer-perf-txn": TRANSACTED,
+    "transactions-list": [*TRANSACTED, transactions("list", r"^G\s+1\s+\d+\s+CompleteCommit")],
+    "transactions-describe": [*TRANSACTED, transactions("describe --transactional-id G", r"^1\s+G\s+\d+\s+[1-9]\d*\s+CompleteCommit"),
+                              written_by_coordinator("TransactionLogMessageFormatter", r'"transactionalId":"G".*"transactionStatus":4', "__transaction_state")],
     "transactions-describe-producers": [*FILLED, transactions("describe-producers --topic T --partition 2", r"^\d+\s+0\s+-1\s+2\s+\d+\s+None")],
     "transactions-find-hanging": [*FILLED, transactions("find-hanging --broker-id 1", r"^Topic\s+Partition\s+ProducerId.*\s*\Z")],
     "share-groups-list": [*READ, Step("consumer.group.ShareGroupCommand", "--bootstrap-server B --list", NOTHING)],
@@ -205,9 +211,9 @@ TESTS |= CLUSTER_TESTS
 
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
 LATER = ("acls-add", "acls-list", "acls-remove", "configs-quota-user", "configs-quota-describe", "configs-scram", "configs-scram-describe",
-         "console-consumer-848", "delegation-tokens", "producer-perf-txn", "share-console-consumer", "share-consumer-perf", "share-group-config",
-         "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer", "transactions-describe",
-         "transactions-list", "verifiable-consumer-848")
+         "console-consumer-848", "delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
+         "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer",
+         "verifiable-consumer-848")
 
 
 class KafkaTools(Suite):
