@@ -12,7 +12,7 @@
  * @typedef {{topic: string, partition: number, mode: string, phase: string, leader: number, leader_epoch: number, replicas: Replica[]}} Assignment
  * @typedef {{file: string, base_offset: number, end_offset: number, size_bytes: number, relocated: boolean}} Segment
  * @typedef {{topic: string, partition: number, start_offset: number, high_watermark: number, size_bytes: number,
- *   segment_count: number, segments: Segment[]}} Partition
+ *   last_stable_offset: number, segment_count: number, segments: Segment[]}} Partition
  * @typedef {{file: string, position: number, end_position: number, live_bytes: number, topics: {topic: string, size_bytes: number}[]}} LogFile
  * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
  *   base_offset: number, end_offset: number, live: boolean}} Entry

@@ -55,6 +55,7 @@ export async function partitionsPage(query) {
           link("records", { topic, partition, offset: Math.max(start, end - RECORDS_PER_PAGE) }, `${topic}-${partition}`)],
         ["Start offset", (item) => count(item.start_offset), "number"],
         ["High watermark", (item) => count(item.high_watermark), "number"],
+        ["Last stable offset", (item) => count(item.last_stable_offset), "number"],
         ["Segments", ({ partition, segment_count: files }) => (files > 0 ? link("segments", { topic, partition }, count(files)) : "–"), "number"],
         ["Size", (item) => size(item.size_bytes), "number"],
         ["Relative size", (item) => bar(largest, [{ value: item.size_bytes, background: colour(topic, item.partition) }])],
