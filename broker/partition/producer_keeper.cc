@@ -35,8 +35,12 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
     const bool usable = partition->producers().decode(view.kept_state);
     if (!usable) warn_of_incomplete_state(*partition, std::nullopt);
     // Batches after the saved state have been deleted, so its sequences would reject a producer's next batch.
-    if (view.kept_as_of < view.start) partition->producers().clear();
-    const Offset next = usable ? std::max(view.kept_as_of, view.start) : view.start;
+    const bool lacks_batches = view.kept_as_of < view.start;
+    // Compaction may have removed the marker that ends a saved open transaction.
+    const bool lacks_markers =
+        view.kept_as_of < view.compacted_end && partition->producers().transaction_counts().open > 0;
+    if (lacks_batches || lacks_markers) partition->producers().clear();
+    const Offset next = usable && !lacks_batches && !lacks_markers ? view.kept_as_of : view.start;
     if (next < view.end) replays.push_back({.partition = partition, .next = next, .end = view.end});
   }
   replay_producers(store_, replays, now, patience == Patience::kWaits);

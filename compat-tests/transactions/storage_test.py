@@ -81,6 +81,17 @@ class Storage(TransactionCase):
         self.expect(latest)
         self.assertEqual(metric(self.broker, "braid_open_transactions"), 0)
 
+    def test_a_transaction_that_was_saved_as_open_does_not_return_once_compaction_has_removed_its_marker(self):
+        self.fill(COMPACTED)
+        self.restart(True, CLEANING | {"producer.id.expiration.ms": 1})
+        self.finish(self.open, False)
+        last = Producer(self.session, "last")
+        last.send("t", "last")
+        self.finish(last, True)
+        eventually(lambda: all(each.marker != "abort" for each in self.session.batches("t")), "the removal of markers")
+        self.restart()
+        self.assertEqual(self.session.values("t")[-1], "last")
+
     def test_retention_stops_at_an_open_transaction_and_frees_aborted_ones(self):
         self.fill({"retention.ms": 1})
         stable = self.session.offset_at("t")

@@ -70,8 +70,8 @@ TEST(TransactionRules, AnInitThatRotatesTheIdCanBeRetriedUntilAnotherInstanceSta
 
 TEST(TransactionRecord, MatchesTheDocument) {
   const ProducerIdentity producer{ProducerId{7}, 4};
-  const CoordinatorRecord record =
-      transaction_record("id", &*decide_end(in(ongoing(producer)), producer, kV2, true).next);
+  const TransactionMetadata prepared = *decide_end(in(ongoing(producer)), producer, kV2, true).next;
+  const CoordinatorRecord record = transaction_record("id", &prepared);
   std::string documented;
   for (const auto& line : protocol::hex_examples("docs/formats/transaction_records.md", "hex prepared commit"))
     documented += protocol::to_hex(line.bytes);
