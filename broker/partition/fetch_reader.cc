@@ -39,7 +39,7 @@ bool ends_before(const storage::ReadBatches& read, storage::Offset end) {
 std::size_t FetchReader::add(const Partition& partition, const storage::ReadRequest& request) {
   reads_.push_back({partition.topic().id, partition.place().index, request, {}});
   totals_.requested_bytes += request.bytes_max;
-  totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, bytes_max);
+  totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
   if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
     const std::size_t expected = estimate_bytes(shard_.view(partition), reads_.back().request);
     totals_.expected_bytes += expected;
