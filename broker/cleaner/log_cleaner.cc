@@ -81,10 +81,13 @@ storage::CleanerSettings LogCleaner::settings() {
 
 std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const storage::PartitionKey& key) {
   const Partition* const partition = shard_.find(key.topic, key.queue.value);
-  if (partition == nullptr || partition->topic().name == kMetadataTopic || is_internal_topic(partition->topic().name))
-    return std::nullopt;
-  return Cleanable{partition->settings().cleaning,
-                   std::max(partition->last_stable_offset(), shard_.view(*partition).start)};
+  if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
+  const storage::Offset stable_end = std::max(partition->last_stable_offset(), shard_.view(*partition).start);
+  if (!is_internal_topic(partition->topic().name))
+    return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable()};
+  // Only the leader can rewrite an internal partition's live records. A follower relocates them to free its files.
+  if (partition->is_writable()) return std::nullopt;
+  return Cleanable{{}, stable_end, false};
 }
 
 storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,

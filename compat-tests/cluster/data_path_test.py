@@ -3,6 +3,7 @@ tests of storage run in both directions. Leases are long, so a paused broker sta
 
 import contextlib
 import pathlib
+import struct
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -13,10 +14,11 @@ from braid_process import eventually
 from local_cluster import Cluster
 from records_on_the_wire import record_batch
 from tagged_batches import Row, decode, encode
-from wire import Client
+from wire import Client, frame, header
 
 CORRUPT_MESSAGE, NOT_LEADER, TIMED_OUT, NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND, OUT_OF_ORDER_SEQUENCE = 2, 6, 7, 19, 20, 45
 BROKER = 4
+OPEN_STREAM = 10_000
 BOTH_DIRECTIONS = ((1, 2), (2, 1))
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0}
 SETTINGS = {
@@ -36,6 +38,13 @@ class DataPath(unittest.TestCase):
         own = {node: {"broker.rack": f"rack{node}", "storage.layout": "partition" if node == 2 else "commitlog"} for node in (1, 2, 3)}
         cls.cluster = cls.enterClassContext(Cluster(brokers=3, settings=SETTINGS, broker_settings=own))
         cls.port = {node: broker.port for node, broker in cls.cluster.brokers.items()}
+
+    def run(self, result=None):
+        known = len(result.failures + result.errors)
+        super().run(result)
+        if len(result.failures + result.errors) > known:
+            for node, broker in self.cluster.brokers.items():
+                print(f"--- broker {node}", *broker.log().splitlines()[-12:], sep="\n", flush=True)
 
     @contextlib.contextmanager
     def killed(self, node):
