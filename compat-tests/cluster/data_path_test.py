@@ -13,6 +13,7 @@ from admin_calls import set_config
 from braid_process import eventually
 from local_cluster import Cluster
 from records_on_the_wire import record_batch
+from schema_client import call
 from tagged_batches import Row, decode, encode
 from wire import Client, frame, header
 
@@ -222,6 +223,22 @@ class DataPath(unittest.TestCase):
                 self.await_state(topic, damaged, [damaged])
                 eventually(lambda port=broker.port, topic=topic: calls.fetch(port, topic, 2).error == CORRUPT_MESSAGE, "the damage is found")
             self.await_records(damaged, topic, {0: "a", 1: "b", 2: "c", 3: "d"})
+
+    def test_an_invalid_stream_is_closed_and_the_others_go_on(self):
+        topic = self.create("undisturbed", [3, 1])
+        own_id = call(self.port[3], "metadata", 12, {})["cluster_id"].encode()
+
+        def hello(cluster_id=own_id, version=0, sender=0, receiver=3):
+            return frame(struct.pack(f">bhi{len(cluster_id)}siqi", 0, version, len(cluster_id), cluster_id, sender, 0, receiver))
+
+        refused = (hello(b"another"), hello(version=1), hello(receiver=2), hello(sender=1), hello(sender=3), frame(b"\1"), b"GET ")
+        for data in (*refused, hello() + frame(b"\xff"), hello() + b"\xff" * 4):
+            with self.subTest(data), Client(self.port[3]) as client:
+                self.assertEqual(client.round_trip(frame(header(OPEN_STREAM, 0)))[4:], bytes(2))
+                client.send(data)
+                self.assertEqual(own_id in client.until_closed(), data not in refused)
+        self.cluster.brokers[3].logged("belongs to cluster")
+        self.assertEqual(self.produce(3, topic, batch("a")), (0, 0))
 
     def test_each_throttle_limits_the_rate_of_catching_up(self):
         for side, node in (("leader", 1), ("follower", 3)):

@@ -114,10 +114,12 @@ class PowerLossRun {
       if (!id) return true;
       const StoreModel::Partition& state = states_[i].partitions.at(key);
       const auto& next = states_[std::min(i + 1, states_.size() - 1)].partitions;
-      Offset end_min = state.end;
-      if (const auto after = next.find(key); after != next.end())  // a reset first truncates to the start
-        end_min = after->second.batches.empty() ? state.start : std::min(end_min, after->second.end);
-      if (matches(store, *id, state, end_min)) return true;
+      const StoreModel::Partition& after = next.contains(key) ? next.at(key) : state;
+      if (matches(store, *id, state, std::min(state.end, after.end))) return true;
+      if (!after.batches.empty()) continue;
+      StoreModel::Partition trimmed = state;  // a reset trims and then truncates towards its offset
+      StoreModel::trim(trimmed, std::min(after.start, state.end));
+      if (matches(store, *id, trimmed, trimmed.start)) return true;
     }
     return false;
   }

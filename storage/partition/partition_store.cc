@@ -188,12 +188,17 @@ Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start, N
   TRY(Partition* const found, lookup(partition));
   if (start.value < 0) return make_error_code(StorageErrc::offset_out_of_range);
   ++found->log->generation;  // before the writer can touch the files
-  TRY(Reservation reservation, reserve(2 * entry_bytes(0), Purpose::kEssential));
-  reservation.spend(2 * entry_bytes(0));
-  // The old segments go first, because recovery would adopt one that begins at the new start.
-  queue_.change({PartitionChange::Kind::kTruncate, found->log, found->start.decided()});
-  const LogPosition position =
-      queue_.change({PartitionChange::Kind::kReset, found->log, start, epoch.value_or(LeaderEpoch{-1})});
+  TRY(Reservation reservation, reserve(3 * entry_bytes(0), Purpose::kEssential));
+  reservation.spend(3 * entry_bytes(0));
+  // The old segments go first, because recovery would adopt one that begins at the new start. The log shrinks
+  // towards that offset from both sides, so that a crash in between never leaves an end below both the old and the new.
+  const Offset nearest = std::clamp(start, found->start.decided(), found->end);
+  const LeaderEpoch next = epoch.value_or(LeaderEpoch{-1});
+  LeaderEpoch interim{-1};
+  if (nearest <= start) interim = nearest == start ? next : found->epochs.last();
+  queue_.change({PartitionChange::Kind::kTrim, found->log, nearest});
+  queue_.change({PartitionChange::Kind::kTruncate, found->log, nearest, interim});
+  const LogPosition position = queue_.change({PartitionChange::Kind::kReset, found->log, start, next});
   recent_.forget(partition);
   found->start = StartOffset(start);
   found->end = start;

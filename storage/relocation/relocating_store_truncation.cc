@@ -68,7 +68,7 @@ Result<LogPosition> RelocatingStore::restart_inner(PartitionId partition, Reloca
                                                    NextEpoch epoch) {
   TRY(const Bytes encoded, encode_relocation_batch(changed, {}));
   TRY_DO(
-      reserve(entry_bytes(encoded.size()) + 2 * entry_bytes(0), Purpose::kEssential));  // there is space for both steps
+      reserve(entry_bytes(encoded.size()) + 3 * entry_bytes(0), Purpose::kEssential));  // there is space for both steps
   TRY_DO(noted(catalog_.append(changed)));
   unrecorded_.insert(partition);
   TRY(const LogPosition position, noted(inner_.reset(partition, start, epoch)));
