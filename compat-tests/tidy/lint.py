@@ -28,7 +28,8 @@ HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=671
 # The commands are g++'s: clang takes them but for these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
 # The static analyzer takes most of the time of a file: it follows fewer paths, and calls of small functions alone.
-QUICK = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")]
+QUICK = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000")]
+TESTS_PER_UNIT_MAX = 24
 
 
 def format_findings(sources):
@@ -47,6 +48,7 @@ def headers_digest():
 def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: bool) -> list[tuple[list[pathlib.Path], list[str]]]:
     """(sources, compiler flags) of each clang-tidy run: the wanted sources of each unity file together, or one by one."""
     units, left = [], set(wanted)
+    tests: dict[tuple[str, ...], list[pathlib.Path]] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         main_file = pathlib.Path(entry["file"])
         members = re.findall(r'#include "(.+)"', main_file.read_text()) if main_file.parent.name == "Unity" else [main_file]
@@ -54,6 +56,13 @@ def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: b
         left.difference_update(sources)
         words = shlex.split(entry["command"])
         flags = words[1:words.index("-o")]
+        if unified and sources and all(source.name.endswith("_test.cc") for source in sources):
+            # Each test file has a namespace of its name, so the tests of several folders can share one parse of the headers.
+            shared = tests.get(tuple(flags), [])
+            if 0 < len(shared) < TESTS_PER_UNIT_MAX and not {source.name for source in shared} & {source.name for source in sources}:
+                shared += sources
+                continue
+            tests[tuple(flags)] = sources
         units += [(sources, flags)] if unified and sources else [([source], flags) for source in sources]
     return sorted(units, key=lambda unit: -len(unit[0]))
 
