@@ -42,10 +42,6 @@ ClusterSettings cluster_settings(const Config& config, ConfigProblems& problems)
   settings.session_timeout = std::chrono::ceil<std::chrono::seconds>(positive("broker.session.timeout.ms"));
   settings.heartbeat_interval =
       std::min(positive("broker.heartbeat.interval.ms"), milliseconds(settings.session_timeout) / 4);
-  for (const auto& [key, entry] : config.entries()) {
-    if (key.starts_with("cluster.etcd.ssl.") && !entry.value.empty() && !settings.etcd_uses_tls())
-      problems.add(problem_text(entry, "needs https:// in cluster.etcd.endpoints"));
-  }
   return settings;
 }
 

@@ -20,6 +20,7 @@ struct ClusterMembership {
   std::int32_t node_id = 0;
   protocol::Uuid store_id = {};  // chosen when the directory joins, so an emptied directory has a new one
   HistoryPosition position = {};
+  std::int64_t previous_broker_epoch = 0;  // this broker's registered epoch when the latest process started
 };
 
 }  // namespace braid::broker

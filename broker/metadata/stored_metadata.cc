@@ -13,7 +13,7 @@ constexpr std::string_view kBeginUpdateKey = "update";
 constexpr std::string_view kBeginSnapshotKey = "snapshot";
 constexpr std::string_view kFramedRecordKey = "+";
 constexpr std::string_view kEndFrameKey = "end";
-constexpr std::size_t kMembershipBytes = 44;
+constexpr std::size_t kMembershipBytes = 52;
 
 protocol::Bytes encode_membership(const ClusterMembership& membership) {
   protocol::Bytes bytes(kMembershipBytes);
@@ -23,6 +23,7 @@ protocol::Bytes encode_membership(const ClusterMembership& membership) {
   out.i64(membership.position.generation);
   out.i64(membership.position.index);
   out.u64(membership.position.hash);
+  out.i64(membership.previous_broker_epoch);
   return bytes;
 }
 
@@ -74,7 +75,8 @@ protocol::Result<void> StoredMetadata::finish_frame(protocol::ByteView value) {
   protocol::Reader in(value);
   membership_ = ClusterMembership{.node_id = in.i32(),
                                   .store_id = in.uuid(),
-                                  .position = {.generation = in.i64(), .index = in.i64(), .hash = in.u64()}};
+                                  .position = {.generation = in.i64(), .index = in.i64(), .hash = in.u64()},
+                                  .previous_broker_epoch = in.i64()};
   if (frame_is_snapshot_) state_ = empty_;
   for (const MetadataRecord& record : frame_) TRY_DO(state_.replay(record));
   frame_.clear();

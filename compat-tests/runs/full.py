@@ -56,6 +56,12 @@ def cluster_faults(name: str, test: str) -> list[Outcome]:
                  BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"), PYTHONPATH=path)]
 
 
+def etcd_snapshots() -> list[Outcome]:
+    path = os.pathsep.join(str(ROOT / "compat-tests" / folder) for folder in ("cluster/harness", "frames"))
+    return [step("snapshots and compaction in a real etcd", sys.executable, "-B", "compat-tests/cluster/etcd_test.py", "-k", "snapshot",
+                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"), PYTHONPATH=path)]
+
+
 def conformance():
     return [step(f"codec conformance, seed {seed}", sys.executable, "compat-tests/codec_conformance/run.py", "--build", "build/release", "--seed", seed)
             for seed in os.environ.get("BRAID_FULL_SEEDS", "1 2 3 4 5").split()]
@@ -105,6 +111,7 @@ PARTS = {
     "partition layout ext4": lambda: script("partition layout: power cuts of ext4", "crashes/cut_test.py", layout="partition"),
     "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
+    "etcd snapshots": etcd_snapshots,
     "cluster faults commitlog": lambda: cluster_faults("commitlog layout", "commitlog_layout"),
     "cluster faults partition layout": lambda: cluster_faults("partition layout", "partition_layout"),
     "cluster faults async flush": lambda: cluster_faults("flush.mode=async", "without_fsync"),

@@ -60,6 +60,7 @@ asio::awaitable<std::string> ClusterService::start_metadata(std::string cluster_
   if (loaded.has_error()) co_return fmt::format("cannot read or create the metadata log: {}", loaded.error().message());
   std::string problem = co_await await_free_node_id();
   if (problem.empty()) problem = co_await backend_.open(cluster_id_if_new);
+  if (problem.empty()) problem = co_await await_free_node_id();  // an outdated copy has a new store id now
   if (problem.empty()) problem = co_await applied.open_replicas();
   if (problem.empty()) backend_.start();
   co_return problem;
@@ -181,7 +182,7 @@ asio::awaitable<void> ClusterService::send_heartbeats() {
   while (!left_) {
     co_await delay(settings_.heartbeat_interval);
     // A broker that cannot apply metadata lets its lease expire, so that the others take over.
-    if (backend_.error() && backend_.error() != make_error_code(MetadataErrc::unavailable)) continue;
+    if (backend_.is_stuck()) continue;
     const auto renewed = co_await leases_.renew();
     if (renewed.has_error()) leases_changed();
   }
@@ -209,7 +210,7 @@ std::vector<std::string_view> ClusterService::unready_reasons() {
     reasons.emplace_back("etcd is unavailable");
   } else if (backend_.error() == make_error_code(MetadataErrc::diverged)) {
     reasons.emplace_back("etcd lacks metadata that this broker has applied");
-  } else if (backend_.error()) {
+  } else if (backend_.is_stuck()) {
     reasons.emplace_back("metadata cannot be applied");
   }
   if (!holds_lease() || !image->cluster->status(own_.id).alive) reasons.emplace_back("the broker is fenced");

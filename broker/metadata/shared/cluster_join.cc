@@ -111,7 +111,6 @@ EtcdHistory::Task<void> ClusterJoin::start_history() {
 
 ClusterJoin::Verdict ClusterJoin::copy_history(const HistoryHead& head) {
   const bool restored = applied_.membership() && head.position.generation > member_.position.generation;
-  const auto own = applied_.image();
   while (true) {
     auto all = co_await history_.read_all(head);
     if (all.has_error()) co_return all.error();
@@ -119,9 +118,10 @@ ClusterJoin::Verdict ClusterJoin::copy_history(const HistoryHead& head) {
     if (const auto replayed = latest.replay_all(all->records); replayed.has_error())
       co_return history_.explain(replayed.error());
 
-    ClusterMembership member{member_.node_id, member_.store_id, all->position};
+    ClusterMembership member{member_.node_id, member_.store_id, all->position,
+                             latest.image()->cluster->status(member_.node_id).epoch};
     if (restored) {
-      if (const auto name = find_topic_name_conflict(*own, *latest.image()))
+      if (const auto name = find_topic_name_conflict(*applied_.image(), *latest.image()))
         co_return fmt::format(
             "the data directory holds a different topic than the one that the restored metadata names {}. No data was "
             "changed. Delete the cluster's topic to keep this one, or move the directory aside",
@@ -133,8 +133,7 @@ ClusterJoin::Verdict ClusterJoin::copy_history(const HistoryHead& head) {
         if (kept.has_error()) co_return kept.error();
         continue;
       }
-    } else if (applied_.membership() &&
-               latest.image()->cluster->status(own->node_id).epoch > own->cluster->status(own->node_id).epoch) {
+    } else if (is_outdated_copy(member.previous_broker_epoch)) {
       log(LogLevel::kWarning, "cluster",
           "the data directory predates this broker's last registration, so its replicas count as out of sync");
       member.store_id = random_uuid();
@@ -144,6 +143,13 @@ ClusterJoin::Verdict ClusterJoin::copy_history(const HistoryHead& head) {
     if (copied.has_error()) co_return copied.error();
     co_return std::string{};
   }
+}
+
+/// Whether another directory has registered since, as when this one comes from a backup. A process that crashed
+/// before it could apply its own registration has acknowledged nothing, and does not count.
+bool ClusterJoin::is_outdated_copy(std::int64_t registered_epoch) const {
+  const BrokerEpoch known = applied_.image()->cluster->status(member_.node_id).epoch;
+  return known > member_.previous_broker_epoch && known < registered_epoch;
 }
 
 EtcdHistory::Task<void> ClusterJoin::keep_replicas(const HistoryHead& head, EtcdHistory::Records records) {

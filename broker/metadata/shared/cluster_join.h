@@ -26,6 +26,7 @@ class ClusterJoin {
   EtcdHistory::Task<void> start_history();
   Verdict copy_history(const HistoryHead& head);
   EtcdHistory::Task<void> keep_replicas(const HistoryHead& head, EtcdHistory::Records records);
+  bool is_outdated_copy(std::int64_t registered_epoch) const;
   HistoryPosition first_position() const;
 
   AppliedMetadata& applied_;

@@ -205,7 +205,16 @@ asio::awaitable<void> EtcdBackend::pause(std::chrono::milliseconds duration) {
 asio::awaitable<protocol::Result<void>> EtcdBackend::apply(HistoryUpdate& update) {
   ClusterMembership member = *applied_.membership();
   member.position = update.position;
-  return applied_.copy(std::move(update.records), update.extent, member);
+  applying_since_ = shard_.clock().now();
+  auto copying = applied_.copy(std::move(update.records), update.extent, member);
+  const auto copied = co_await std::move(copying);
+  applying_since_.reset();
+  co_return copied;
+}
+
+bool EtcdBackend::is_stuck() const {
+  if (applying_since_ && shard_.clock().now() - *applying_since_ > kMetadataApplyTimeMax) return true;
+  return error_ && error_ != make_error_code(MetadataErrc::unavailable);
 }
 
 asio::awaitable<void> EtcdBackend::write_snapshot() {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ class EtcdBackend final : public MetadataBackend {
 
   /// Why this broker's metadata may be outdated, if the latest attempt to read or append failed.
   const boost::system::error_code& error() const { return error_; }
+  /// Whether something other than an outage of etcd keeps this broker from applying metadata.
+  bool is_stuck() const;
 
  private:
   struct Commit;
@@ -57,6 +60,7 @@ class EtcdBackend final : public MetadataBackend {
   std::int64_t own_revision_ = -1;             // of this broker's latest append, whose watch event is no news
   std::chrono::milliseconds pause_to_request_ = kAppendPauseMin;
   std::size_t bytes_since_snapshot_ = 0;
+  std::optional<protocol::Instant> applying_since_;
   bool writing_snapshot_ = false;
   bool timed_out_ = false;  // a commit has, since etcd last responded
   boost::system::error_code error_;

@@ -32,6 +32,8 @@ inline constexpr std::chrono::milliseconds kAppendPauseMin{20};
 inline constexpr std::chrono::milliseconds kAppendPauseMax{2000};
 /// Once a commit has timed out, later ones wait only this long until etcd is back: they hold up their connections.
 inline constexpr std::chrono::milliseconds kCommitTimeoutDuringOutage{1000};
+/// A disk that takes longer than this to fsync an entry counts as hung.
+inline constexpr std::chrono::seconds kMetadataApplyTimeMax{30};
 
 /// A restore raises every epoch by this much, and skips this many producer ids. No broker's copy of the
 /// metadata is expected to be that far ahead of another's, and a broker that joins checks it.

@@ -1,0 +1,79 @@
+#include <gtest/gtest.h>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/testing/test_metadata.h"
+#include "storage/memory_store.h"
+
+namespace braid::broker::backend_contract_test {
+
+/// What users of MetadataLog may rely on, with either back end.
+class MetadataBackendContract : public testing::TestWithParam<std::string> {
+ protected:
+  void SetUp() override { restart(); }
+  void restart() {
+    broker.reset();
+    broker = std::make_unique<TestMetadata>(store, GetParam() == "etcd" ? &server : nullptr, TestMetadata::Options{});
+    ASSERT_EQ(broker->start(), "");
+  }
+  bool is_stored(int topic) const { return store.find(TestMetadata::topic_id(topic), storage::QueueId{0}).has_value(); }
+
+  MemoryEtcdServer server;
+  storage::MemoryStore store;
+  std::unique_ptr<TestMetadata> broker;
+};
+
+INSTANTIATE_TEST_SUITE_P(Both, MetadataBackendContract, testing::Values("local", "etcd"),
+                         [](const auto& each) { return each.param; });
+
+TEST_P(MetadataBackendContract, ACommitIsVisibleOnReturnAndAfterARestart) {
+  ASSERT_FALSE(broker->commit(broker->create_topic(1)));
+  EXPECT_NE(broker->metadata.image()->find("t1"), nullptr);
+  const auto records = broker->metadata.state().all_records();
+  restart();
+  EXPECT_EQ(broker->metadata.state().all_records(), records);
+  EXPECT_TRUE(is_stored(1));
+}
+
+TEST_P(MetadataBackendContract, EachConcurrentDecisionSeesTheEarlierOnes) {
+  std::vector<TestMetadata::Outcome> outcomes(50);
+  for (auto& outcome : outcomes) outcome = broker->submit(broker->metadata.commit(broker->increment()));
+  for (const auto& outcome : outcomes) EXPECT_FALSE(broker->finish(outcome));
+  EXPECT_EQ(broker->counter(), 50);
+}
+
+TEST_P(MetadataBackendContract, ListenersRunAfterReplicasAreCreatedAndRemoved) {
+  std::vector<bool> stored;
+  broker->metadata.listen([&](const MetadataChange& change) {
+    ASSERT_EQ(change.topics.size(), 1U);
+    EXPECT_EQ(change.topics[0].after != nullptr, is_stored(1));
+    stored.push_back(is_stored(1));
+  });
+  ASSERT_FALSE(broker->commit(broker->create_topic(1)));
+  ASSERT_FALSE(broker->catch_up());
+  ASSERT_FALSE(broker->commit([] { return MetadataDecision{record_of_removal(TestMetadata::topic_id(1))}; }));
+  EXPECT_EQ(stored, (std::vector{true, false}));
+}
+
+TEST_P(MetadataBackendContract, ADecisionMayBeLargerThanAnEtcdRequest) {
+  MetadataDecision records;
+  records.reserve(100);
+  for (int i = 0; i < 100; ++i)
+    records.push_back(record_of_config(ConfigResource::kGroup, std::to_string(i), "key", std::string(20'000, 'v')));
+  ASSERT_FALSE(broker->commit([&] { return records; }));
+  restart();
+  EXPECT_EQ(broker->metadata.image()->resources.size(), 100U);
+}
+
+TEST_P(MetadataBackendContract, RewritingTheLocalRecordsLosesNothing) {
+  ASSERT_FALSE(broker->commit(broker->create_topic(1)));
+  ASSERT_TRUE(broker->metadata.renew());
+  ASSERT_FALSE(broker->commit(broker->increment()));
+  restart();
+  EXPECT_GT(broker->shard.view(broker->metadata.log()).start.value, 0);
+  EXPECT_EQ(broker->counter(), 1);
+  EXPECT_TRUE(is_stored(1));
+}
+
+}  // namespace braid::broker::backend_contract_test

@@ -1,0 +1,55 @@
+"""Shorthands for tests that follow one-partition topics through a cluster."""
+
+import contextlib
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from cluster_admin import Admin
+from local_cluster import Cluster, ClusterBroker
+from records_on_the_wire import produce
+from server_process import wait_until
+from wire import Client
+
+
+def metadata(broker: ClusterBroker, *topics: str) -> dict[str, Any]:
+    return Admin(broker.port).metadata(topics)
+
+
+def live_brokers(broker: ClusterBroker) -> list[int]:
+    return sorted(each["node_id"] for each in metadata(broker)["brokers"])
+
+
+def first_partition(broker: ClusterBroker, topic: str) -> dict[str, Any]:
+    """As this broker sees it; without a leader if the topic is unknown."""
+    partitions = Admin(broker.port).partitions(topic)
+    return partitions[0] if partitions else {"leader_id": -1, "isr_nodes": []}
+
+
+def await_isr(broker: ClusterBroker, topic: str, isr: Iterable[int]) -> None:
+    expected = sorted(isr)
+    wait_until(lambda: sorted(first_partition(broker, topic)["isr_nodes"]) == expected, f"the ISR of {topic} to be {expected}")
+
+
+def create(broker: ClusterBroker, topic: str, replicas: Iterable[int], configs: Mapping[str, str] | None = None) -> int:
+    """Creates a topic of one partition, and returns the error code."""
+    return Admin(broker.port).create(topic, on=[list(replicas)], configs=configs)
+
+
+def append(cluster: Cluster, topic: str) -> int:
+    """Offers a record with acks=all to each running broker until one accepts it, and returns its offset."""
+    offsets: list[int] = []
+
+    def accepts(broker: ClusterBroker) -> bool:
+        with contextlib.suppress(ConnectionError), Client(broker.port) as client:
+            produced = produce(client, topic, 0)
+            if produced.error == 0:
+                offsets.append(produced.offset)
+        return bool(offsets)
+
+    wait_until(lambda: any(accepts(broker) for broker in cluster.brokers.values() if broker.running and not broker.paused), f"{topic} to accept a record")
+    return offsets[0]
+
+
+def new_producer_id(broker: ClusterBroker) -> int:
+    """-1 if the broker has none to give."""
+    return int(Admin(broker.port).call("init_producer_id", 1, transactional_id=None)["producer_id"])
