@@ -37,7 +37,7 @@ UNORDERED = {
     "describe_log_dirs": ("topics", "partitions"),
     "describe_producers": ("active_producers",),
     "elect_leaders": ("replica_election_results", "partition_result"),
-    "fetch": ("responses", "partitions"),
+    "fetch": ("responses", "partitions", "aborted_transactions"),
     "list_config_resources": ("config_resources",),
     "list_groups": ("groups",),
     "list_transactions": ("transaction_states",),

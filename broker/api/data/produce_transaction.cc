@@ -49,7 +49,9 @@ boost::asio::awaitable<void> ProduceRun::enlist() {
     const Partition* const partition = find_partition(part);
     if (partition == nullptr || !partition->is_writable()) continue;
     part.guard.emplace(*partition, writer.id, version);
-    if (partition->producers().has_open_transaction(writer.id, writer.epoch)) continue;
+    if (const auto checked = part.guard->check(*partition, writer.epoch); checked.has_error())
+      refuse_unverified(part, to_kafka(checked.error()), head_.version);
+    if (!part.good() || partition->producers().has_open_transaction(writer.id, writer.epoch)) continue;
     targets.push_back({part.image->name, partition->place().index});
     asking.push_back(&part);
   }
