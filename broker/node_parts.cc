@@ -51,9 +51,9 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .workers = workers,
            .indexer = indexer,
            .groups = groups,
+           .transactions = transactions,
            .request_bytes = of.request_bytes,
-           .fetch_bytes = of.fetch_bytes,
-           .transactions = &transactions} {}
+           .fetch_bytes = of.fetch_bytes} {}
 
 void NodeParts::renew_in_each_file() {
   shard.watch_growth(next_renewal(), [this] {

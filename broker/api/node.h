@@ -40,9 +40,9 @@ struct Node {
   Workers& workers;
   Indexer& indexer;
   GroupCoordinator& groups;
+  TransactionCoordinator& transactions;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches
-  TransactionCoordinator* transactions = nullptr;
 };
 
 }  // namespace braid::broker

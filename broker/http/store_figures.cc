@@ -133,8 +133,8 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
 }
 
 TransactionFigures transaction_figures(const Node& node) {
-  TransactionFigures figures{.counters = node.transactions->counters()};
-  for (const auto& each : node.transactions->runtime().logs())
+  TransactionFigures figures{.counters = node.transactions.counters()};
+  for (const auto& each : node.transactions.runtime().logs())
     for (std::size_t i = 0; i < figures.ids.size() && each->is_loaded(); ++i) figures.ids[i] += each->state_counts()[i];
   const std::int64_t late_before_ms = node.shard.age_now().milliseconds -
                                       node.config.integer("transaction.max.timeout.ms") -

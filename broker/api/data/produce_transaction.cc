@@ -56,7 +56,7 @@ boost::asio::awaitable<void> ProduceRun::enlist() {
     asking.push_back(&part);
   }
   if (targets.empty()) co_return;
-  co_await node_->transactions->enlist(*request_->transactional_id, *producer, version, targets);
+  co_await node_->transactions.enlist(*request_->transactional_id, *producer, version, targets);
   for (std::size_t i = 0; i < targets.size(); ++i) {
     if (targets[i].error == ErrorCode::kNone) continue;
     ProducePart& part = *asking[i];

@@ -77,7 +77,7 @@ boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCo
     all.push_back(rejection(request->client.permissions, asked.key_type, key).value_or(Told{}));
 
   CoordinatorPartitions* runtime = &node.groups.runtime();
-  if (asked.key_type == kTransactionKey) runtime = &node.transactions->runtime();
+  if (asked.key_type == kTransactionKey) runtime = &node.transactions.runtime();
   ErrorCode error = ErrorCode::kNone;
   if (std::ranges::count(all, ErrorCode::kNone, &Told::error_code) > 0) error = co_await runtime->prepare();
   const auto image = node.metadata.image();

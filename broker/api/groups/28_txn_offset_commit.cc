@@ -55,7 +55,7 @@ boost::asio::awaitable<ErrorCode> enlist(Node& node, const Request& request, Gro
   const auto version = request.head.version >= kAddsPartitionFrom ? TransactionVersion::kV2 : TransactionVersion::kV1;
   const ProducerIdentity producer{message.producer_id, message.producer_epoch};
   const TransactionGuard guard(log.partition(), message.producer_id, version);
-  ErrorCode error = co_await node.transactions->enlist(message.transactional_id, producer, version, log.partition());
+  ErrorCode error = co_await node.transactions.enlist(message.transactional_id, producer, version, log.partition());
   if (error == ErrorCode::kNone) error = co_await log.available_by(deadline);
   if (error != ErrorCode::kNone) co_return error;
   const protocol::Result<void> checked = guard.check(log.partition(), message.producer_epoch);

@@ -47,7 +47,7 @@ boost::asio::awaitable<void> init_producer(Node& node, std::unique_ptr<KeptReque
   } else if (message.transactional_id) {
     std::optional<ProducerIdentity> expected;
     if (has_id) expected = {message.producer_id, message.producer_epoch};
-    outcome = co_await node.transactions->init(*message.transactional_id, message.transaction_timeout_ms, expected);
+    outcome = co_await node.transactions.init(*message.transactional_id, message.transaction_timeout_ms, expected);
   } else {
     const auto id = co_await node.producer_ids.next();
     if (id.has_value()) outcome.producer = {*id, 0};

@@ -36,7 +36,7 @@ boost::asio::awaitable<void> add_all_or_none(Node& node, Enlistment enlistment) 
       target.error = ErrorCode::kUnknownTopicOrPartition;
   }
   if (std::ranges::all_of(enlistment.targets, is_good)) {
-    co_await node.transactions->add(enlistment);
+    co_await node.transactions.add(enlistment);
     co_return;
   }
   for (TransactionTarget& target : enlistment.targets)

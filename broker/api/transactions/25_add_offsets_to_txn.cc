@@ -35,7 +35,7 @@ boost::asio::awaitable<ErrorCode> add_group(Node& node, const KeptRequest<AddOff
   const Enlistment enlistment{.transactional_id = message.transactional_id,
                               .producer = {message.producer_id, message.producer_epoch},
                               .targets = {&target, 1}};
-  co_await node.transactions->add(enlistment);
+  co_await node.transactions.add(enlistment);
   co_return target.error;
 }
 

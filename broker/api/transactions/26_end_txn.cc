@@ -28,7 +28,7 @@ boost::asio::awaitable<void> end_transaction(Node& node, std::unique_ptr<KeptReq
   const auto version = request->head.version >= kEpochBumpFrom ? TransactionVersion::kV2 : TransactionVersion::kV1;
   TransactionCoordinator::Outcome outcome{ErrorCode::kTransactionalIdAuthorizationFailed};
   if (request->client.permissions.authorize(AclOperation::kWrite, transactional_id_resource(message.transactional_id)))
-    outcome = co_await node.transactions->end(message.transactional_id, producer, version, message.committed);
+    outcome = co_await node.transactions.end(message.transactional_id, producer, version, message.committed);
   request->reply(EndTxnResponse{.error_code = fencing_error(outcome.error, request->head.version, kFencedFrom),
                                 .producer_id = outcome.producer.id,
                                 .producer_epoch = outcome.producer.epoch});

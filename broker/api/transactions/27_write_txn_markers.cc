@@ -48,7 +48,7 @@ boost::asio::awaitable<void> write_markers(Node& node, std::unique_ptr<KeptReque
       valid.push_back(each);
     }
   }
-  co_await node.transactions->markers().write(valid, node.transactions->deadline());
+  co_await node.transactions.markers().write(valid, node.transactions.deadline());
   WriteTxnMarkersResponse response;
   response.markers = mapped(arena, writes, [&](const MarkerWrite& each) {
     return WriteTxnMarkersResponse::WritableTxnMarkerResult{

@@ -44,7 +44,7 @@ boost::asio::awaitable<DescribedTransaction> look_up_transaction(Node& node,
   if (!request.client.permissions.authorize(AclOperation::kDescribe, transactional_id_resource(id)))
     co_return DescribedTransaction{ErrorCode::kTransactionalIdAuthorizationFailed};
   if (id.empty()) co_return DescribedTransaction{ErrorCode::kInvalidRequest};
-  const auto access = co_await node.transactions->runtime().access(id, deadline);
+  const auto access = co_await node.transactions.runtime().access(id, deadline);
   if (access.log == nullptr) co_return DescribedTransaction{access.error};
   DescribedTransaction described{ErrorCode::kTransactionalIdNotFound};
   if (const TransactionMetadata* const metadata = access.log->find(id))
@@ -57,7 +57,7 @@ boost::asio::awaitable<void> describe_transactions(Node& node,
                                                    std::unique_ptr<KeptRequest<DescribeTransactionsRequest>> request) {
   const auto ids = request->message.transactional_ids;
   const auto states = request->arena.array<DescribedTransaction>(ids.size());
-  const protocol::Instant deadline = node.transactions->deadline();
+  const protocol::Instant deadline = node.transactions.deadline();
   for (std::size_t i = 0; i < states.size() && !request->arena.exhausted(); ++i) {
     states[i] = co_await look_up_transaction(node, *request, ids[i], deadline);
     states[i].transactional_id = ids[i];

@@ -58,7 +58,7 @@ boost::asio::awaitable<void> list_transactions(Node& node,
            request->client.permissions.allows(AclOperation::kDescribe, transactional_id_resource(id));
   };
   std::vector<ListedTransaction> listed;
-  for (const auto& each : node.transactions->runtime().logs()) {
+  for (const auto& each : node.transactions.runtime().logs()) {
     if (!each->is_loaded())
       co_return request->reply(ListTransactionsResponse{.error_code = ErrorCode::kCoordinatorLoadInProgress});
     for (const auto& [id, entry] : each->entries())

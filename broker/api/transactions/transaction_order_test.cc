@@ -59,7 +59,7 @@ class TransactionOrder : public testing::TestWithParam<const char*> {
     EXPECT_TRUE(has_arrived()) << state << " with " << end << " offsets and " << responses << " responses";
   }
   const TransactionLog* coordinator() {
-    return node->node().transactions->runtime().access_now("id").value_or(Access{}).log.get();
+    return node->node().transactions.runtime().access_now("id").value_or(Access{}).log.get();
   }
 
   using Access = CoordinatorRuntime<TransactionLog>::Access;
