@@ -195,7 +195,8 @@ std::optional<std::string> TlsSession::peer_subject() const {
 }
 
 void TlsSession::announce_close() {
-  if (read_error_ || SSL_is_init_finished(ssl_.get()) != 1 || SSL_get_shutdown(ssl_.get()) != 0) return;
+  if (read_error_ && read_error_ != boost::asio::error::eof) return;
+  if (SSL_is_init_finished(ssl_.get()) != 1 || (SSL_get_shutdown(ssl_.get()) & SSL_SENT_SHUTDOWN) != 0) return;
   SSL_shutdown(ssl_.get());
   ERR_clear_error();
   static_cast<void>(flush());  // the connection closes either way

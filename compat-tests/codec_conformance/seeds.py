@@ -15,6 +15,10 @@ import corpus
 
 FRAME_BYTES_MAX = 900  # the fuzzer's own bound is a little above
 
+JAAS = ('a.Module required user_a="b\\"\\101" /* c */ d=e;', "KafkaServer { a.B optional c='d'; // e\n};",
+        'SCRAM-SHA-256=[name="a",salt=AAAA,saltedpassword=AAAA,iterations=8192],')
+SASL = ("user\0user\0guess", "n,a=user,n=user,r=x,tokenauth=true", "n,,n=user,r=x\nc=biws,r=xserver,p=AAAA", "n,,n=a=2C=3D,r=x", "r=x,s=AAAA,i=4096",
+        "n,,\1auth=Bearer e30.eyJleHAiOjF9.AAAA\1a=b\1\1")
 PROPERTIES = ("listeners=PLAINTEXT://:9092\nnum.partitions = 3\n", "# a comment\n! another\n\nlog.dirs:/var/lib/braid\n",
               "advertised.listeners=A://a:1,\\\n    B://b:2\n", "broker.rack=\\u00e9\\t\\\\ \\=\\:\r\n", "key\nkey value\nkey\t:\tvalue")
 
@@ -30,8 +34,8 @@ def seeds():
             yield f"{direction}_fuzz", int(kind).to_bytes(2, "big") + int(name).to_bytes(2, "big") + body
         if len(body) <= FRAME_BYTES_MAX and direction == "request":
             yield "frame_fuzz", len(body).to_bytes(4, "big") + body
-    for text in PROPERTIES:
-        yield "properties_fuzz", text.encode()
+    for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL)):
+        yield from ((fuzzer, text.encode()) for text in texts)
     for given, _ in corpus.read_batches():
         yield "records_fuzz", bytes.fromhex(given)
 

@@ -1,0 +1,54 @@
+// The parsers of configuration text that holds credentials.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "broker/security/sasl/bootstrap_users.h"
+#include "broker/security/sasl/jaas.h"
+#include "protocol/base/check.h"
+
+namespace braid::broker {
+namespace {
+
+void append_quoted(std::string_view word, std::string& text) {
+  text += '"';
+  for (const char c : word) {
+    if (c == '"' || c == '\\' || c == '\n') text += '\\';
+    text += c;
+  }
+  text += '"';
+}
+
+void check_round_trip(const JaasEntry& entry) {
+  std::string text;
+  append_quoted(entry.login_module, text);
+  text += " required ";
+  for (const auto& [name, value] : entry.options) {
+    append_quoted(name, text);
+    text += '=';
+    append_quoted(value, text);
+  }
+  const auto again = parse_jaas_entry(text + ';');
+  protocol::check(again.has_value() && again->login_module == entry.login_module && again->options == entry.options,
+                  "an entry that is written back parses to the same value");
+}
+
+void parse_all(std::string_view text) {
+  if (const auto entry = parse_jaas_entry(text); entry.has_value()) check_round_trip(*entry);
+  if (const auto sections = parse_jaas_file(text); sections.has_value())
+    for (const JaasSection& section : *sections)
+      for (const JaasEntry& entry : section.entries) check_round_trip(entry);
+  constexpr std::size_t kUsersBytesMax = 120;  // each user costs a PBKDF2
+  if (const auto users = parse_bootstrap_users(text.substr(0, kUsersBytesMax)); users.has_value())
+    for (const BootstrapUser& user : *users)
+      protocol::check(!user.name.empty() && user.credential.iterations >= kScramIterationsMin, "a user is complete");
+}
+
+}  // namespace
+}  // namespace braid::broker
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  braid::broker::parse_all({reinterpret_cast<const char*>(data), size});
+  return 0;
+}

@@ -1,0 +1,113 @@
+"""Three brokers that authenticate to each other and to etcd."""
+
+import contextlib
+import os
+import unittest
+
+import partition_calls
+from braid_process import eventually, run
+from certificates import AUTHORITY, SERVER, Identity, client_context, properties_file
+from confluent_kafka import Producer
+from identity_provider import PROVIDER_JAAS, IdentityProvider
+from local_cluster import Cluster
+from local_etcd import EtcdTls
+from login_client import LoginClient
+from records_on_the_wire import fetch, produce, record_batch
+from secure_broker import AUTHORIZER, SASL, TLS
+from wire import frame, header
+
+ETCD_AUTHORITY = Identity("CN=etcd authority")
+ETCD = Identity("CN=etcd", ETCD_AUTHORITY)
+OPEN_STREAM = frame(header(10_000, 0))
+CLUSTER_DENIED, INVALID_REQUEST = 31, 42
+SETTINGS = TLS | SASL | AUTHORIZER | {
+    "listeners": "PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{internal_port}",  # the first is for the test's own requests
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL",
+    "inter.broker.listener.name": "INTERNAL",
+    "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+    "super.users": "User:alice;User:CN=broker;User:ANONYMOUS",
+    "transaction.state.log.num.partitions": 1,
+    "cluster.etcd.ssl.truststore.location": ETCD_AUTHORITY.certificate_file,
+    "cluster.etcd.ssl.keystore.location": ETCD.certificate_file,
+    "cluster.etcd.ssl.key.location": ETCD.key_file,
+}
+
+
+@contextlib.contextmanager
+def secured_cluster(settings, broker_settings=None, brokers=3):
+    with Cluster(brokers, SETTINGS | settings, broker_settings, etcd_tls=EtcdTls(ETCD_AUTHORITY.certificate_file, ETCD.certificate_file, ETCD.key_file)) as cluster:
+        for broker in cluster.brokers.values():
+            broker.await_ready()
+        assert partition_calls.create_topic(cluster.brokers[1].port, "t", list(cluster.brokers), {"min.insync.replicas": 2}) == 0
+        yield cluster
+        assert not any("hush" in broker.log() for broker in cluster.brokers.values())
+
+
+class SecuredCluster(unittest.TestCase):
+    def assert_replicates(self, cluster):
+        value = os.urandom(400_000)
+        batch = record_batch(value=value)
+        with LoginClient(cluster.brokers[1].port) as client:
+            eventually(lambda: produce(client, "t", 0, batch=batch).error == 0, "an acks=all write")
+        for broker in cluster.brokers.values():
+            self.assertNotIn("closed a connection", broker.log())
+        self.assertEqual(cluster.brokers[1].stop(), 0)
+
+        def successor_has_it():
+            leader = partition_calls.leadership(cluster.brokers[2].port, "t").leader
+            with contextlib.suppress(AssertionError), LoginClient(cluster.brokers[max(leader, 2)].port) as client:
+                return value in fetch(client, "t", 0)[1]
+
+        eventually(successor_has_it, "the new leader to serve the record")
+
+    def test_scram_carries_replication_transactions_and_clients(self):
+        with secured_cluster({}) as cluster:
+            first = cluster.brokers[1]
+            for listener_port, login, error in ((first.port, None, INVALID_REQUEST), (first.internal_port, ("PLAIN", "bob", "hush-bob"), CLUSTER_DENIED)):
+                with LoginClient(listener_port, login and client_context()) as client:
+                    self.assertTrue(not login or client.log_in(*login).error == 0)
+                    self.assertEqual((client.exchange(OPEN_STREAM)[1], client.until_closed()), (error, b""))
+            with LoginClient(first.internal_port, client_context()) as client:
+                client.send(OPEN_STREAM)
+                self.assertEqual(client.until_closed(), b"")
+
+            producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "id"})
+            producer.init_transactions(90)
+            producer.begin_transaction()
+            for broker in cluster.brokers.values():  # two of the markers cross to another broker
+                self.assertEqual(partition_calls.create_topic(broker.port, f"on{broker.id}", [broker.id], {}), 0)
+                producer.produce(f"on{broker.id}", "value")
+            producer.commit_transaction(90)
+            del producer
+            for broker in cluster.brokers.values():
+                eventually(lambda each=broker: partition_calls.list_offset(each.port, f"on{each.id}")[:2] == (0, 2), "the commit marker")
+
+            client_settings = properties_file(TLS | SASL | {"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-256"})
+            done = run("bench", "-b", f"127.0.0.1:{first.internal_port}", "--command-config", client_settings, "--partitions", "3", "--replication-factor", "3",
+                       "--warm-up", "0", "--bytes", "8MiB")
+            self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_mutual_tls_carries_replication(self):
+        with secured_cluster({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SSL", "ssl.client.auth": "required"}) as cluster:
+            self.assert_replicates(cluster)
+
+    def test_each_broker_can_use_another_mechanism(self):
+        with IdentityProvider() as provider:
+            oauth = {"listener.name.internal.oauthbearer.sasl.jaas.config": PROVIDER_JAAS, "sasl.oauthbearer.token.endpoint.url": provider.url}
+            mechanisms = {node: {"sasl.mechanism.inter.broker.protocol": name} for node, name in enumerate(("OAUTHBEARER", "PLAIN", "SCRAM-SHA-256"), 1)}
+            with secured_cluster(oauth, mechanisms) as cluster:
+                self.assert_replicates(cluster)
+
+    def test_a_broker_logs_why_it_cannot_connect(self):
+        with secured_cluster({"ssl.keystore.location": Identity("CN=broker", AUTHORITY, hosts=()).store}, brokers=2) as cluster:
+            eventually(lambda: any("IP address mismatch" in broker.log() for broker in cluster.brokers.values()), "the host name check to fail")
+            for key, value, cause in (("truststore.location", AUTHORITY.certificate_file, "certificate was rejected"), ("keystore.location", SERVER.store, "etcd")):
+                own = {"keystore.location": ETCD.store, "key.location": None, key: value}
+                newcomer = cluster.add_broker({f"cluster.etcd.ssl.{name}": path for name, path in own.items()}, start=False)
+                newcomer.start(wait=False)
+                print(newcomer.logged(cause))
+            self.assertEqual(sorted(cluster.lease_holders()), [1, 2])
+
+
+if __name__ == "__main__":
+    unittest.main()
