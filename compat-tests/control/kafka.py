@@ -2,6 +2,7 @@
 """Apache Kafka itself, from Maven: `kafka.py start DIR N PORT key=value…` and `kafka.py stop DIR`. Nodes are brokers and controllers at once."""
 
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -53,7 +54,9 @@ class Kafka:
 
     @staticmethod
     def format(node):
-        told = subprocess.run(java("kafka.tools.StorageTool", "format", "-t", CLUSTER, "-c", node.config), capture_output=True, text=True,
+        """The users in Braid's sasl.scram.bootstrap.users are created here."""
+        users = [f"--add-scram={user}" for user in re.findall(r"SCRAM-SHA-\d+=\[.*?]", node.config.read_text())]
+        told = subprocess.run(java("kafka.tools.StorageTool", "format", "-t", CLUSTER, "-c", node.config, *users), capture_output=True, text=True,
                               stdin=subprocess.DEVNULL, timeout=FORMAT_SECONDS, check=False)
         if told.returncode != 0:
             raise servers.CannotStart(f"StorageTool: {(told.stdout + told.stderr)[-1500:]}")

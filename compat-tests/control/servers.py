@@ -53,7 +53,8 @@ def free_ports(count):
 
 
 def write_config(node: Node, settings: Mapping[str, object]) -> None:
-    """In values, {id} and {port} stand for the node's."""
+    """In values, {id} and {port} stand for the node's. The value of `KEY+` is appended to the list in `KEY`."""
+    settings = {key: f"{value},{settings[key + '+']}" if key + "+" in settings else value for key, value in settings.items() if not key.endswith("+")}
     text = "".join(f"{key}={value}\n" for key, value in settings.items())
     node.config.write_text(text.replace("{id}", str(node.id)).replace("{port}", str(node.port)))
 

@@ -1,7 +1,6 @@
 """The SASL protocol over raw sockets. With BRAID_ON_KAFKA=1, the class Protocol runs against Apache Kafka instead."""
 
 import os
-import subprocess
 import sys
 import tempfile
 import time
@@ -23,25 +22,15 @@ PREFIX = "listener.name.sasl_plaintext."
 EXPIRY = {PREFIX + "plain.connections.max.reauth.ms": 600_000}
 
 
-class KafkaWithSasl(kafka.Kafka):
-    sasl_port = servers.free_ports(1)[0]
+def kafka_settings(sasl_port):
+    modules = (SASL["sasl.jaas.config"], f"{SCRAM_MODULE};", f"{SCRAM_MODULE};", f"{OAUTH_MODULE};")
+    return SASL | EXPIRY | {f"{PREFIX}{name.lower()}.sasl.jaas.config": module for name, module in zip(MECHANISMS, modules, strict=True)} | {
+        **dict.fromkeys(("listeners+", "advertised.listeners+"), f"SASL_PLAINTEXT://127.0.0.1:{sasl_port}"),
+        "listener.security.protocol.map+": "SASL_PLAINTEXT:SASL_PLAINTEXT",
+        PREFIX + "oauthbearer.sasl.server.callback.handler.class": "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"}
 
-    @classmethod
-    def settings(cls, nodes):
-        for own in super().settings(nodes):
-            for key in ("listeners", "advertised.listeners"):
-                own[key] += f",SASL_PLAINTEXT://127.0.0.1:{cls.sasl_port}"
-            own["listener.security.protocol.map"] += ",SASL_PLAINTEXT:SASL_PLAINTEXT"
-            modules = (SASL["sasl.jaas.config"], f"{SCRAM_MODULE};", f"{SCRAM_MODULE};", f"{OAUTH_MODULE};")
-            own |= {f"{PREFIX}{name.lower()}.sasl.jaas.config": module for name, module in zip(MECHANISMS, modules, strict=True)}
-            own[PREFIX + "oauthbearer.sasl.server.callback.handler.class"] = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
-            yield own | OAUTH | {"sasl.enabled.mechanisms": ",".join(MECHANISMS)}
 
-    @staticmethod
-    def format(node):
-        users = [word for user in SCRAM_USERS for word in ("--add-scram", user)]
-        subprocess.run(kafka.java("kafka.tools.StorageTool", "format", "-t", kafka.CLUSTER, "-c", node.config, *users), check=True, capture_output=True)
-
+class KafkaWithJwks(kafka.Kafka):
     @staticmethod
     def command(node):
         return kafka.java(f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={OAUTH[JWKS_URL]}", "kafka.Kafka", node.config)
@@ -52,7 +41,8 @@ class Protocol(unittest.TestCase):
     def setUpClass(cls):
         if ON_KAFKA:
             cls.addClassCleanup(servers.stop, FOLDER)
-            cls.ports = {"PLAINTEXT": servers.start(KafkaWithSasl, FOLDER, 1, 0, EXPIRY)[0], "SASL_PLAINTEXT": KafkaWithSasl.sasl_port}
+            cls.ports = dict(zip(("PLAINTEXT", "SASL_PLAINTEXT"), servers.free_ports(2), strict=True))
+            servers.start(KafkaWithJwks, FOLDER, 1, cls.ports["PLAINTEXT"], kafka_settings(cls.ports["SASL_PLAINTEXT"]))
         else:
             cls.ports = cls.enterClassContext(SecureBroker(EXPIRY)).ports
 

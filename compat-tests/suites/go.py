@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 import fetched
+import sasl_profiles
 import servers
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
@@ -83,8 +84,14 @@ class FranzGo(GoSuite):
     parts = dict.fromkeys(("TestGroupETL", "TestTxnEtl"), ("range", "cooperative-sticky", "cooperative-sticky/static", "range/848", "sticky/848",
                                                            "sticky/848/static"))
 
+    sasl_port = servers.free_ports(1)[0]
+
+    def profile(self, test):
+        return sasl_profiles.on_second_listener(self.sasl_port) if test.startswith("TestSCRAM") else {}
+
     def environment(self, broker):
-        return {"KGO_SEEDS": broker, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": "10000", "KGO_LOG_LEVEL": "none"}
+        return {"KGO_TEST_SCRAM_SEEDS": f"127.0.0.1:{self.sasl_port}", "KGO_TEST_SCRAM": "adminscram256:admin-secret-256",
+                "KGO_SEEDS": broker, "KGO_TEST_RF": "1", "KGO_TEST_RECORDS": "10000", "KGO_LOG_LEVEL": "none"}
 
 
 class KafkaGo(GoSuite):
@@ -93,7 +100,7 @@ class KafkaGo(GoSuite):
     name = "kafka-go"
     version = "v0.4.51"
     module = "github.com/segmentio/kafka-go"
-    packages = (".", "topics", "compress")
+    packages = (".", "topics", "compress", "sasl")
     seconds_max = 120
     settings = {"num.partitions": "1", "message.max.bytes": "200000000"}
     # One of them ends the process by a null pointer of its own.
@@ -104,15 +111,15 @@ class KafkaGo(GoSuite):
 
     def prepare(self):
         super().prepare()
-        self.port = int((self.place / "source/port").read_text())
+        self.port, self.sasl_port = map(int, (self.place / "source/port").read_text().split())
 
     def adapt(self, source):
-        port = servers.free_ports(1)[0]
-        (source / "port").write_text(str(port))
+        port, sasl_port = servers.free_ports(2)
+        (source / "port").write_text(f"{port} {sasl_port}")
         for file in (file for package in self.packages for file in (source / package).glob("*_test.go")):
             if file.name == "address_test.go":
                 continue  # of names alone
-            text = file.read_text()
+            text = file.read_text().replace(":9093", f":{sasl_port}")
             for old, new in ((":9092", f":{port}"), ("Port: 9092", f"Port: {port}"), ("Port:            9092", f"Port: {port}"),
                              ("Port != 9092", f"Port != {port}"), ('TCP("localhost")', f'TCP("localhost:{port}")')):
                 text = text.replace(old, new)
@@ -120,6 +127,9 @@ class KafkaGo(GoSuite):
 
     def broker_settings(self, port):
         return {**super().broker_settings(port), "advertised.listeners": f"PLAINTEXT://localhost:{port}"}
+
+    def profile(self, test):
+        return sasl_profiles.on_second_listener(self.sasl_port) if test in ("TestWriter", "TestUnsupportedSASLMechanism", "sasl.TestSASL") else {}
 
     def environment(self, broker):
         return {"KAFKA_VERSION": "4.0.0", "KAFKA_SKIP_NETTEST": "1"}

@@ -8,6 +8,7 @@ import threading
 
 import fetched
 import kafka
+import sasl_profiles
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
 RECIPE = pathlib.Path(__file__).with_name("librdkafka.sh")
@@ -25,6 +26,8 @@ NO_AUTO_CREATION = ("0045_subscribe_update_topic_remove", "0045_subscribe_update
                     "0111_delay_create_topics")
 # These create topics with three replicas.
 ON_THREE_BROKERS = ("0098_", "0101_", "0103_", "0107_", "0111_", "0135_")
+WITH_SASL = ("0135_", "0142_")
+LOGIN = f"security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.username={sasl_profiles.PLAIN_USER}\nsasl.password={sasl_profiles.PLAIN_PASSWORD}\n"
 # Seconds, where more than usual are needed.
 LONG = {"0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
 # Long tests whose parts need different things. Each part is a test here: a text by which the suite's own filter finds it.
@@ -90,6 +93,8 @@ class Librdkafka(Suite):
         return [test for name in names for test in ([f"{name}/{part}" for part in PARTS[name]] if name in PARTS else [name])]
 
     def profile(self, test):
+        if test.startswith(WITH_SASL):
+            return sasl_profiles.on_only_listener() | {"connections.max.reauth.ms": "10000"}
         if test in NO_AUTO_CREATION:
             return {"auto.create.topics.enable": "false"}
         # Their members come up to 50 ms apart and expect one rebalance. At a delay of 0 that is luck on Kafka too; its default is this.
@@ -130,7 +135,8 @@ class Librdkafka(Suite):
         """The runner's own report as `tests`, or a `failure`."""
         report, conf = log.with_suffix(".json"), log.with_suffix(".conf")
         report.unlink(missing_ok=True)
-        conf.write_text(f"bootstrap.servers={broker}\nbroker.address.family=v4\ntest.timeout.multiplier=2\ntest.topic.random=true\n")
+        conf.write_text(f"bootstrap.servers={broker}\nbroker.address.family=v4\ntest.timeout.multiplier=2\ntest.topic.random=true\n"
+                        + (LOGIN if test.startswith(WITH_SASL) else ""))
         seconds, part = self.limit(test), test.partition("/")[2]
         code = call(["./test-runner", "-p1", "-L", "-r", "-s", scenario], log, seconds, folder=self.folder, environment={
             "TESTS": test[:4], "TEST_KAFKA_VERSION": VERSIONS.get(test, "4.4.0"), "RDKAFKA_TEST_CONF": str(conf), "TEST_REPORT": str(report),
