@@ -81,6 +81,11 @@ ConfigFile load_config_file(const std::string& path) {
   PropertiesText parsed = parse_properties(text);
   if (parsed.fault) file.problem = path + ":" + std::to_string(parsed.fault->line) + ": " + parsed.fault->reason;
   for (Property& property : parsed.properties) {
+    // The remaining lines of a private key would otherwise be logged as unknown configuration keys.
+    if (property.key == "-----END" ||
+        (property.value.starts_with("-----BEGIN") && property.value.find("-----END") == std::string::npos))
+      file.problem =
+          path + ":" + std::to_string(property.line) + ": each line of PEM text but the last must end with a backslash";
     file.entries.push_back({std::move(property.key), std::move(property.value), ConfigOrigin::kFile,
                             path + ":" + std::to_string(property.line)});
   }

@@ -117,10 +117,14 @@ class Protocol(unittest.TestCase):
         client = self.connect("PLAIN")
         self.assertEqual(client.log_in("PLAIN").error, 0)
         self.assertTrue(client.is_served())
-        for attempt in (("PLAIN", "bob", "hush-bob"), ("PLAIN", "alice", "hush-wrong"), ("SCRAM-SHA-256",)):
+        for attempt in (("PLAIN", "bob", "hush-bob"), ("PLAIN", "alice", "hush-wrong")):
             with self.subTest(attempt=attempt):
                 client = self.connect("PLAIN")
                 self.assert_rejected(client, client.log_in(*attempt))
+        client = self.connect("PLAIN")
+        self.assertEqual(client.handshake("SCRAM-SHA-256")[0], 0)
+        client.send(authenticate_request("n,,n=alice,r=x"))
+        self.assertEqual(client.until_closed(), b"")
 
     def test_a_scram_proof_cannot_be_replayed(self):
         client = self.connect()

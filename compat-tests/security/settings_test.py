@@ -23,6 +23,7 @@ REFUSED = (
     ({STORE: file_with(SERVER.key_pem("hush") + SERVER.pem)}, "ssl.key.password is not set"),
     ({STORE: pkcs12_file("hush", SERVER), "ssl.keystore.password": "hush-wrong"}, "wrong password"),
     ({"ssl.keystore.certificate.chain": "hush"}, "cannot be combined"),
+    ({"ssl.keystore.key": SERVER.key_pem().replace("\n", "\nhush", 1)}, "must end with a backslash"),
     ({"ssl.keystore.type": "PKCS11"}, "must be PEM or PKCS12"),
     ({"ssl.client.auth": "required", "ssl.truststore.location": None}, "needs a trust store"),
     ({"ssl.enabled.protocols": "TLSv1.1"}, "must list TLSv1.2"),

@@ -55,8 +55,12 @@ ErrorCode SaslSession::handshake(std::string_view requested, std::int16_t versio
     fail(excerpt(requested) + " is not in sasl.enabled.mechanisms");
     return ErrorCode::kUnsupportedSaslMechanism;
   }
-  if (!mechanism_) mechanism_ = mechanism;
-  if (mechanism_ == mechanism) exchange_ = start_sasl_exchange(listener_, *mechanism, random_nonce());
+  if (mechanism_ && mechanism_ != mechanism) {
+    fail("the mechanism cannot change");
+    return ErrorCode::kNone;  // as Kafka, which then closes the connection
+  }
+  mechanism_ = mechanism;
+  exchange_ = start_sasl_exchange(listener_, *mechanism, random_nonce());
   raw_tokens_ = version == 0;
   state_ = State::kExchange;
   return ErrorCode::kNone;
@@ -65,7 +69,6 @@ ErrorCode SaslSession::handshake(std::string_view requested, std::int16_t versio
 SaslResponse SaslSession::authenticate(std::string_view message) {
   if (state_ == State::kErrorSent) return reject("");
   if (state_ != State::kExchange) return {ErrorCode::kIllegalSaslState, "No SASL exchange is in progress"};
-  if (!exchange_) return reject("the mechanism cannot change");
   OrProblem<SaslStep> step = exchange_->respond(message, clock_.wall_now());
   if (step.has_value()) return step->user ? accept(*std::move(step)) : SaslResponse{.token = step->challenge};
   if (mechanism_ != SaslMechanism::kOAuthBearer) return reject(step.error().text);

@@ -58,7 +58,7 @@ class SaslSession {
   State state_ = State::kHandshake;
   bool raw_tokens_ = false;
   std::optional<SaslMechanism> mechanism_;
-  std::unique_ptr<SaslExchange> exchange_;  // null in kExchange if a re-authentication changed the mechanism
+  std::unique_ptr<SaslExchange> exchange_;  // in kExchange
   std::optional<protocol::Instant> expires_at_;
   std::string principal_;
   std::string failure_;
