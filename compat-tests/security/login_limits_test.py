@@ -56,7 +56,7 @@ class LoginLimits(unittest.TestCase):
             eventually(lambda: len(select.select(hoarders, [], [], 0)[0]) >= 60 - 32, "all but 16 MiB of them to be closed")
             client = self.send(broker, "SASL_PLAINTEXT", b"")
             client.log_in("PLAIN")
-            self.assertEqual(produce_error(client.round_trip(produce_request("t", 0, record_batch(value=bytes(600_000))))), 0)
+            self.assertEqual(produce_error(client.round_trip(produce_request("t", 0, record_batch(value=bytes(600_000))))), (0, 0))
             self.assertNotIn("request memory is exhausted", broker.log())
 
     def test_a_storm_of_handshakes_stays_off_the_event_loop(self):

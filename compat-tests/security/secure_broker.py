@@ -36,7 +36,7 @@ class SecureBroker(Broker):
             return page.read().decode()
 
     def metric(self, suffix, listener):
-        return float(re.search(rf'_{suffix}{{listener="{listener}"}} (\S+)', self.metrics())[1])
+        return float(re.search(rf'_{suffix}{{listener="{listener}".*}} (\S+)', self.metrics())[1])
 
     def line_about(self, client):
         """The only log line about a connection."""

@@ -113,7 +113,7 @@ class Tls(unittest.TestCase):
             for version in VERSIONS:
                 client = self.connect(broker, version=version)
                 client.send(b"".join(produce_request("t", 0, batch) for batch in batches))
-                self.assertEqual({produce_error(client.receive_frame()) for _ in batches}, {0})
+                self.assertEqual({produce_error(client.receive_frame())[0] for _ in batches}, {0})
                 expected = plain.round_trip(fetch_request("t", 0))
                 self.assertGreater(len(expected), sum(map(len, batches)))
                 client.send(fetch_request("t", 0) * 3 + b"".join(api_versions(0, i) for i in range(2000)))
