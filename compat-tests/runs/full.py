@@ -115,6 +115,8 @@ PARTS = {
     "cluster faults commitlog": lambda: cluster_faults("commitlog layout", "commitlog_layout"),
     "cluster faults partition layout": lambda: cluster_faults("partition layout", "partition_layout"),
     "cluster faults async flush": lambda: cluster_faults("flush.mode=async", "without_fsync"),
+    "security": lambda: [step("TLS and SASL with every client, and on Apache Kafka", "ctest", "--test-dir", str(RELEASE), "-R", r"^security\.",
+                              "--no-tests=error", "--output-on-failure")],
     "side by side": side_by_side,
     "suite librdkafka": lambda: suite("librdkafka"),
     "suite franz-go": lambda: suite("franz-go"),

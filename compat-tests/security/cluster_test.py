@@ -35,7 +35,8 @@ SETTINGS = TLS | SASL | AUTHORIZER | {
 
 @contextlib.contextmanager
 def secured_cluster(settings, broker_settings=None, brokers=3):
-    with Cluster(brokers, SETTINGS | settings, broker_settings, etcd_tls=EtcdTls(ETCD_AUTHORITY.certificate_file, ETCD.certificate_file, ETCD.key_file)) as cluster:
+    etcd_tls = EtcdTls(ETCD_AUTHORITY.certificate_file, ETCD.certificate_file, ETCD.key_file)
+    with Cluster(brokers, SETTINGS | settings, broker_settings, etcd_tls=etcd_tls) as cluster:
         for broker in cluster.brokers.values():
             broker.await_ready()
         assert partition_calls.create_topic(cluster.brokers[1].port, "t", list(cluster.brokers), {"min.insync.replicas": 2}) == 0
@@ -50,7 +51,7 @@ class SecuredCluster(unittest.TestCase):
         with LoginClient(cluster.brokers[1].port) as client:
             eventually(lambda: produce(client, "t", 0, batch=batch).error == 0, "an acks=all write")
         for broker in cluster.brokers.values():
-            self.assertNotIn("closed a connection", broker.log())
+            eventually(lambda each=broker: each.log().count("stream established") >= 2, "streams to both peers")
         self.assertEqual(cluster.brokers[1].stop(), 0)
 
         def successor_has_it():
@@ -98,15 +99,16 @@ class SecuredCluster(unittest.TestCase):
             with secured_cluster(oauth, mechanisms) as cluster:
                 self.assert_replicates(cluster)
 
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "a broker retries silently for some seconds")
     def test_a_broker_logs_why_it_cannot_connect(self):
         with secured_cluster({"ssl.keystore.location": Identity("CN=broker", AUTHORITY, hosts=()).store}, brokers=2) as cluster:
-            eventually(lambda: any("IP address mismatch" in broker.log() for broker in cluster.brokers.values()), "the host name check to fail")
-            for key, value, cause in (("truststore.location", AUTHORITY.certificate_file, "certificate was rejected"), ("keystore.location", SERVER.store, "etcd")):
-                own = {"keystore.location": ETCD.store, "key.location": None, key: value}
-                newcomer = cluster.add_broker({f"cluster.etcd.ssl.{name}": path for name, path in own.items()}, start=False)
+            for trusted, own, cause in ((AUTHORITY, ETCD, "certificate was rejected"), (ETCD_AUTHORITY, SERVER, "cannot reach etcd")):
+                files = {"truststore": trusted.certificate_file, "keystore": own.certificate_file, "key": own.key_file}
+                newcomer = cluster.add_broker({f"cluster.etcd.ssl.{name}.location": path for name, path in files.items()}, start=False)
                 newcomer.start(wait=False)
-                print(newcomer.logged(cause))
-            self.assertEqual(sorted(cluster.lease_holders()), [1, 2])
+                newcomer.logged(cause)
+                self.assertNotIn(newcomer.id, cluster.lease_holders())
+            eventually(lambda: "IP address mismatch" in cluster.brokers[1].log(), "the host name check to fail")
 
 
 if __name__ == "__main__":

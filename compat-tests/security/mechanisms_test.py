@@ -33,7 +33,7 @@ SETTINGS = {
     "listener.security.protocol.map": ",".join(map(":".join, LISTENERS.items())),
     "listener.name.tls12.ssl.enabled.protocols": "TLSv1.2",
     "listener.name.mutual.ssl.client.auth": "required",
-    "listener.name.short.connections.max.reauth.ms": 4000,
+    "listener.name.short.connections.max.reauth.ms": 15_000,  # clients renew a session in its last tenth, with coarse timers
     "group.initial.rebalance.delay.ms": 0,
 }
 
@@ -44,7 +44,7 @@ def case(broker, listener, mechanism="", valid=True):
     secret = KEY.token(aud="braid" if valid else "x") if mechanism == "OAUTHBEARER" else PASSWORD if valid else "hush-wrong"
     return {"topic": topic, "address": f"127.0.0.1:{broker.ports[listener]}", "protocol": LISTENERS[listener], "mechanism": mechanism, "user": "alice",
             "secret": secret, "secret_url": file_with(secret).as_uri(), "authority": str(AUTHORITY.certificate_file),
-            "store": str(Identity("CN=alice", AUTHORITY).store) if listener == "MUTUAL" else "", "seconds": 6 if listener == "SHORT" else 0}
+            "store": str(Identity("CN=alice", AUTHORITY).store) if listener == "MUTUAL" else "", "seconds": 18 if listener == "SHORT" else 0}
 
 
 class Mechanisms(unittest.TestCase):

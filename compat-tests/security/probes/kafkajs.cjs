@@ -11,7 +11,6 @@ function clientOf({ address, protocol, mechanism, user, secret, authority, store
     ssl: protocol.endsWith("SSL") && { ca: readFileSync(authority), ...identity },
     sasl: mechanism ? { mechanism, username: user, password: secret, oauthBearerProvider } : undefined,
     connectionTimeout: 30000,
-    reauthenticationThreshold: 2000,
     retry: { retries: 3 },
     logLevel: logLevel.NOTHING,
   });

@@ -31,6 +31,7 @@ def probe(case):
                 return f"error: {rejections[0]}"
         if time.monotonic() > end:
             break
+        time.sleep(0.1)
     with contextlib.closing(Consumer(settings_of(case) | {"group.id": "probe", "enable.auto.commit": False})) as consumer:
         consumer.assign([TopicPartition(case["topic"], 0, 0)])
         record = consumer.poll(60)
