@@ -59,7 +59,8 @@ struct PeersTest : testing::Test {
                        EXPECT_TRUE(response.has_error() || *response == body);
                      });
     }
-    for (loop.restart(); finished < count;) loop.run_one();
+    loop.restart();
+    while (finished < count) loop.run_one();
     return last;
   }
 

@@ -8,8 +8,9 @@ import threading
 import time
 
 import jwt
-from certificates import AUTHORITY, SERVER, file_with
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
+
+from certificates import AUTHORITY, SERVER, file_with
 
 OAUTH_MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required"
 

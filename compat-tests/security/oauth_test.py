@@ -5,6 +5,7 @@ import time
 import unittest
 
 import jwt
+
 from certificates import file_with
 from identity_provider import JWKS_URL, KEY, PROVIDER_JAAS, IdentityProvider, SigningKey, base64url, claims, jwks
 from login_client import LoginClient
