@@ -33,7 +33,7 @@ SETTINGS = {
     "listener.security.protocol.map": ",".join(map(":".join, LISTENERS.items())),
     "listener.name.tls12.ssl.enabled.protocols": "TLSv1.2",
     "listener.name.mutual.ssl.client.auth": "required",
-    "listener.name.short.connections.max.reauth.ms": 15_000,  # clients renew a session in its last tenth, with coarse timers
+    "listener.name.short.connections.max.reauth.ms": 15_000,  # clients renew a session in its last tenth
     "group.initial.rebalance.delay.ms": 0,
 }
 
@@ -61,7 +61,7 @@ class Mechanisms(unittest.TestCase):
                 # KafkaJS does not inspect the error challenge, and sees only that its next request closes the connection.
                 ignores_challenge = (CLIENT, each["mechanism"]) == ("kafkajs", "OAUTHBEARER")
                 self.assertRegex(result, "^error" if ignores_challenge else "Invalid username or password|invalid_token")
-            self.assertEqual(broker.metric("successful_reauthentication_total", "SHORT") > 0, REAUTHENTICATES)
+            self.assertEqual(broker.metric("successful_reauthentication_total", "SHORT") > 0, REAUTHENTICATES, broker.log())
 
 
 if __name__ == "__main__":

@@ -21,16 +21,14 @@ def settings_of(case):
 
 
 def probe(case):
-    errors, end = [], time.monotonic() + case["seconds"]
+    errors = []
     producer = Producer(settings_of(case) | {"message.timeout.ms": 60_000, "error_cb": errors.append})
-    while True:
+    for _ in range(10 * case["seconds"] + 1):
         producer.produce(case["topic"], case["topic"])
         while len(producer):
             producer.poll(0.1)
             if rejections := [error.str() for error in errors if error.code() == KafkaError._AUTHENTICATION]:
                 return f"error: {rejections[0]}"
-        if time.monotonic() > end:
-            break
         time.sleep(0.1)
     with contextlib.closing(Consumer(settings_of(case) | {"group.id": "probe", "enable.auto.commit": False})) as consumer:
         consumer.assign([TopicPartition(case["topic"], 0, 0)])
