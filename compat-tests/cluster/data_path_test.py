@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import partition_calls as calls
 from admin_calls import set_config
-from braid_process import eventually
+from braid_process import eventually, run
 from local_cluster import Cluster
 from records_on_the_wire import record_batch
 from schema_client import call
@@ -39,6 +39,14 @@ class DataPath(unittest.TestCase):
         own = {node: {"broker.rack": f"rack{node}", "storage.layout": "partition" if node == 2 else "commitlog"} for node in (1, 2, 3)}
         cls.cluster = cls.enterClassContext(Cluster(brokers=3, settings=SETTINGS, broker_settings=own))
         cls.port = {node: broker.port for node, broker in cls.cluster.brokers.items()}
+
+    @classmethod
+    def tearDownClass(cls):
+        """What truncations, resets and gaps have left on disk is valid."""
+        for broker in cls.cluster.brokers.values():
+            assert broker.stop() == 0, broker.log()
+            verified = run("inspect", "verify", str(broker.directory))
+            assert verified.returncode == 0, verified.stdout + verified.stderr
 
     def run(self, result=None):
         known = len(result.failures + result.errors)
