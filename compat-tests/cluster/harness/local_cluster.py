@@ -94,8 +94,7 @@ class Cluster:
         self.brokers: dict[int, ClusterBroker] = {}
         self._first_port = first_port
         self._network = RelayNetwork(self._process_ids) if partitionable else None
-        ports = [self._network.relay(ETCD, member.port) if self._network else member.port for member in self.etcd.members]
-        self.settings = {"cluster.etcd.endpoints": ",".join(f"{self.etcd.scheme}://{HOST}:{port}" for port in ports), **defaults, **(settings or {})}
+        self.settings = {"cluster.etcd.endpoints": ",".join(member.url for member in self.etcd.members), **defaults, **(settings or {})}
         try:
             self.etcd.start()
             for node_id in range(1, brokers + 1):
@@ -118,6 +117,9 @@ class Cluster:
                                     "advertised.listeners": f"PLAINTEXT://{broker.address},INTERNAL://{HOST}:{relayed_port}",
                                     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT", "inter.broker.listener.name": "INTERNAL"})
         broker.settings.update({**self.settings, **(settings or {})})
+        if self._network:
+            ports = [self._network.relay(ETCD, member.port, node_id) for member in self.etcd.members]
+            broker.settings["cluster.etcd.endpoints"] = ",".join(f"{self.etcd.scheme}://{HOST}:{port}" for port in ports)
         self.brokers[node_id] = broker
         if start:
             broker.start()

@@ -1,8 +1,10 @@
 """Network partitions without privileges: connections pass through relays, which hold back the bytes between separated nodes."""
 
 import contextlib
+import functools
 import os
 import pathlib
+import re
 import socket
 import threading
 from collections.abc import Callable, Iterable, Mapping
@@ -10,15 +12,13 @@ from collections.abc import Callable, Iterable, Mapping
 from server_process import HOST
 
 Node = int | str  # a broker's id, or a name
+Link = Callable[[], frozenset[Node | None]]  # gives the two ends of a connection
 
 
 def socket_name(local_port: int, remote_port: int) -> str | None:
     """What /proc/PID/fd calls a connected socket."""
-    for line in pathlib.Path("/proc/net/tcp").read_text().splitlines():
-        fields = line.split()
-        if fields[1].endswith(f":{local_port:04X}") and fields[2].endswith(f":{remote_port:04X}") and fields[9] != "0":
-            return f"socket:[{fields[9]}]"
-    return None
+    found = re.search(rf":{local_port:04X} \w+:{remote_port:04X}(?: +\S+){{6}} +([1-9]\d*)", pathlib.Path("/proc/net/tcp").read_text())
+    return f"socket:[{found[1]}]" if found else None
 
 
 def has_descriptor(pid: int, name: str) -> bool:
@@ -40,11 +40,11 @@ class RelayNetwork:
         self._healed = threading.Condition()
         self._listeners: list[socket.socket] = []
 
-    def relay(self, target: Node, port: int) -> int:
-        """Returns a port that leads to `port` of the node `target`."""
+    def relay(self, target: Node, port: int, source: Node | None = None) -> int:
+        """Returns a port that leads to `port` of the node `target`. Naming its only user saves a slow lookup for each connection."""
         listener = socket.create_server((HOST, 0))
         self._listeners.append(listener)
-        threading.Thread(target=self._accept, args=(listener, target, port), daemon=True).start()
+        threading.Thread(target=self._accept, args=(listener, target, port, source), daemon=True).start()
         return int(listener.getsockname()[1])
 
     def separate(self, one_side: Iterable[Node], other_side: Iterable[Node]) -> None:
@@ -63,18 +63,15 @@ class RelayNetwork:
             listener.shutdown(socket.SHUT_RDWR)
             listener.close()
 
-    def _accept(self, listener: socket.socket, target: Node, port: int) -> None:
+    def _accept(self, listener: socket.socket, target: Node, port: int, source: Node | None) -> None:
         with contextlib.suppress(OSError):  # close() ends the loop
             while True:
-                threading.Thread(target=self._serve, args=(listener.accept()[0], target, port), daemon=True).start()
+                threading.Thread(target=self._serve, args=(listener.accept()[0], target, port, source), daemon=True).start()
 
-    def _serve(self, client: socket.socket, target: Node, port: int) -> None:
+    def _serve(self, client: socket.socket, target: Node, port: int, source: Node | None) -> None:
         with client, contextlib.suppress(OSError):  # either end may be gone
-            name = socket_name(client.getpeername()[1], client.getsockname()[1])
-            sources = [node for node, pid in self._process_ids().items() if name and has_descriptor(pid, name)]
-            if not sources:
-                return
-            link: frozenset[Node] = frozenset((sources[0], target))
+            ports = client.getpeername()[1], client.getsockname()[1]
+            link = functools.cache(lambda: frozenset((source or self._owner(*ports), target)))
             self._await_link(link)
             with socket.create_connection((HOST, port)) as server:
                 responses = threading.Thread(target=self._copy, args=(server, client, link), daemon=True)
@@ -82,7 +79,11 @@ class RelayNetwork:
                 self._copy(client, server, link)
                 responses.join()
 
-    def _copy(self, source: socket.socket, sink: socket.socket, link: frozenset[Node]) -> None:
+    def _owner(self, local_port: int, remote_port: int) -> Node | None:
+        name = socket_name(local_port, remote_port)
+        return next((node for node, pid in self._process_ids().items() if name and has_descriptor(pid, name)), None)
+
+    def _copy(self, source: socket.socket, sink: socket.socket, link: Link) -> None:
         with contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while data := source.recv(1 << 18):
@@ -92,6 +93,8 @@ class RelayNetwork:
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)
 
-    def _await_link(self, link: frozenset[Node]) -> None:
-        with self._healed:
-            self._healed.wait_for(lambda: link not in self._separated)
+    def _await_link(self, link: Link) -> None:
+        if self._separated:
+            ends = link()
+            with self._healed:
+                self._healed.wait_for(lambda: ends not in self._separated)
