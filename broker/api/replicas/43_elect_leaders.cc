@@ -129,7 +129,7 @@ void respond(KeptRequest<ElectLeadersRequest>& request, ErrorCode error,
     add_topic(name, std::ranges::equal_range(operations, name, {}, &PartitionOperation::topic).size());
   }
   ElectLeadersResponse response;
-  response.error_code = error;
+  if (request.head.version > 0) response.error_code = error;  // version 0 has errors only for partitions
   response.replica_election_results = topics;
   request.reply(response);
 }
