@@ -106,7 +106,7 @@ class Writer {
 
 struct Client {
   int socket = -1;
-  Inbox inbox;
+  Inbox inbox{/*encrypted=*/false};
   Bytes waiting_answers;  // of the group that gathers
   Bytes written_answers;  // of the group that is being written
 };
@@ -171,7 +171,8 @@ class Floor {
         take(client, frame);
         return Outcome<>();
       };
-      if (client.inbox.receive(client.socket, on_frame).has_error()) ::close(std::exchange(client.socket, -1));
+      broker::SocketChannel channel(client.socket);
+      if (client.inbox.receive(channel, on_frame).has_error()) ::close(std::exchange(client.socket, -1));
     }
   }
 

@@ -20,7 +20,7 @@ using protocol::check;
 struct Clients::Connection {
   std::size_t number = 0;
   int socket = -1;
-  Inbox inbox;
+  Inbox inbox{/*encrypted=*/false};
 };
 
 Clients::Clients(std::uint16_t port, std::size_t count, std::function<void(std::size_t, ByteView)> answered)
@@ -28,7 +28,7 @@ Clients::Clients(std::uint16_t port, std::size_t count, std::function<void(std::
   check(events_ >= 0, "there is a descriptor for events");
   for (std::size_t i = 0; i < count; ++i) {
     connections_.push_back(
-        std::make_unique<Connection>(Connection{i, must(connect_to({.port = port}, patience())).release(), {}}));
+        std::make_unique<Connection>(Connection{i, must(connect_to({.port = port}, patience())).release()}));
     epoll_event event{.events = EPOLLIN, .data = {.ptr = connections_.back().get()}};
     check(::epoll_ctl(events_, EPOLL_CTL_ADD, connections_.back()->socket, &event) == 0, "a socket can be watched");
   }
@@ -58,7 +58,8 @@ void Clients::wait(double until_seconds) {
       answered_(connection.number, answer);
       return Outcome<>();
     };
-    must(connection.inbox.receive(connection.socket, take));
+    broker::SocketChannel channel(connection.socket);
+    must(connection.inbox.receive(channel, take));
   }
 }
 
