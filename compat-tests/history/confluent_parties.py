@@ -12,8 +12,9 @@ DELIVERY_MS = 60_000
 SOON = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50, "topic.metadata.refresh.fast.interval.ms": 50}
 
 
-def _servers(port):
-    return {"bootstrap.servers": f"127.0.0.1:{port}", "broker.address.family": "v4", **SOON}
+def _settings(party, times_ms):
+    scaled = {key: value * party.slowness for key, value in (SOON | times_ms).items()}
+    return {"bootstrap.servers": f"127.0.0.1:{party.port}", "broker.address.family": "v4", **scaled}
 
 
 class ConfluentWriter:
@@ -21,14 +22,14 @@ class ConfluentWriter:
 
     def __init__(self, party):
         self.party, self.begin_ms = party, int(time.time() * 1000)
-        self.producer = Producer({**_servers(party.port), "enable.idempotence": True, "linger.ms": 1, "retry.backoff.ms": 10,
-                                  "message.timeout.ms": DELIVERY_MS, "batch.num.messages": 20})
+        self.producer = Producer({**_settings(party, {"linger.ms": 1, "retry.backoff.ms": 10, "message.timeout.ms": DELIVERY_MS}),
+                                  "enable.idempotence": True, "batch.num.messages": 20})
 
     def step(self):
         while self.party.written < self.party.wanted and len(self.producer) < OUTSTANDING_MAX:
             self._write(self.party.written)
             self.party.written += 1
-        self.producer.poll(0.01)
+        self.producer.poll(0.01 * self.party.slowness)
 
     def _write(self, number):
         def told(failure, message):
@@ -50,8 +51,8 @@ class ConfluentReader:
 
     def __init__(self, party):
         self.party = party
-        self.consumer = Consumer({**_servers(party.port), "group.id": "unused", "enable.auto.commit": False, "auto.offset.reset": "error",
-                                  "check.crcs": True, "fetch.wait.max.ms": 20, "fetch.error.backoff.ms": 10})
+        self.consumer = Consumer({**_settings(party, {"fetch.wait.max.ms": 20, "fetch.error.backoff.ms": 10}), "group.id": "unused",
+                                  "enable.auto.commit": False, "auto.offset.reset": "error", "check.crcs": True})
         for partition in range(party.partitions):
             party.say(f="assign", k=partition, offset=None)
         self.consumer.assign([TopicPartition(party.topic, partition, OFFSET_BEGINNING) for partition in range(party.partitions)])
@@ -59,7 +60,7 @@ class ConfluentReader:
     def step(self):
         since = time.monotonic()
         found = collections.defaultdict(list)
-        for message in self.consumer.consume(500, 0.02):
+        for message in self.consumer.consume(500, 0.02 * self.party.slowness):
             if message.error():
                 self.party.say(f="poll", type="fail", k=message.partition(), v=[], since=since, err=str(message.error()))
                 continue

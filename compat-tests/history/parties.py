@@ -23,6 +23,7 @@ class Party(threading.Thread):
     def __init__(self, name, port, topic, partitions, seed):
         super().__init__(name=name)
         self.port, self.topic, self.partitions, self.seed = port, topic, partitions, seed
+        self.slowness = 20 if name.endswith("-slow") else 1  # multiplies the waits of a confluent party, to save CPU
         self.written = 0  # changed by its own thread
         self.wanted = 0  # changed by the main one
         self.stopped = threading.Event()

@@ -15,7 +15,7 @@ from wire import Client
 
 Partition = tuple[str, int]
 
-INTERVAL_SECONDS = 0.15
+INTERVAL_SECONDS = 0.25
 PRODUCE_TIMEOUT_MS = 400
 TAIL_RECORDS = 2
 

@@ -19,7 +19,7 @@ from server_process import wait_until
 
 MODES = ["sync", "async", "majority"]  # and the names of the topics
 PARTITIONS = 3  # each broker is the preferred leader of one
-WRITER, READER = "confluent-writer", "confluent-reader"
+WRITER, READER = "confluent-writer-slow", "confluent-reader-slow"
 SETTINGS = {"min.insync.replicas": 2, "offsets.topic.num.partitions": 3, "commitlog.file.bytes": 1 << 22, "replica.lag.time.max.ms": 1500,
             "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 2000, "leader.imbalance.check.interval.seconds": 2}
 FAULT_SECONDS_MAX = 2.5  # of a fault that is not held until writes resume
@@ -78,7 +78,7 @@ class FaultRun:
     def _pace(self, writers: list[Parties]) -> None:
         while not self.stopped.wait(INTERVAL_SECONDS):
             for writer in writers:
-                writer.say(f"more {2 * PARTITIONS}")
+                writer.say(f"more {PARTITIONS + 1}")
 
     def _cycle(self, number: int, fault: Fault, count: int) -> None:
         began, mode = time.monotonic(), MODES[number % len(MODES)]
@@ -117,6 +117,7 @@ class FaultRun:
             wait_until(lambda key=key: self.seen.acknowledged_since.get(key, 0) > since, f"a write to {key} {when}")
 
     def _is_replicated(self) -> bool:
+        time.sleep(0.05)  # polling any faster only takes CPU from the brokers
         views = (describe(broker.port, [*MODES, "__consumer_offsets"]) for broker in self.cluster.brokers.values())
         self.described = next(views)
         complete = all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for each in self.described.values())
