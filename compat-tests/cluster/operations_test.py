@@ -180,6 +180,7 @@ class HealthyCluster(OperationsCase):
     def test_a_throttled_move_completes_when_the_throttle_is_removed(self):
         topic = self.start_throttled_move("follower", 2)
         wait_until(lambda: self.metric("maxlag") > 0, "the follower to report its lag")
+        self.assertGreater(self.at(2).stored(topic)[0]["offset_lag"], 0)
         self.assertEqual(self.at(2).configure(BROKER, 2, {"follower.replication.throttled.rate": None}), 0)
         self.await_state(topic, replica_nodes=[2], leader_id=2)
         self.read(2, topic, 80)

@@ -8,7 +8,9 @@ import sys
 import unittest
 
 from braid_process import PATIENCE_SECONDS
+from cluster_admin import Admin
 from explored_broker import NOW, ExploredBroker, batch
+from local_cluster import Cluster
 
 NOT_RUN = 77
 try:
@@ -141,6 +143,21 @@ class Pages(unittest.TestCase):
         self.assertEqual(self.broker.stop(), 0)
         self.expect("The broker is not responding")
         self.assertEqual(self.count(".bar .relocated"), 1)
+
+    def test_the_cluster_page_follows_a_broker_that_stops(self):
+        cluster = self.enterContext(Cluster(3, {"broker.rack": "zone-{id}"}, {3: {"broker.rack": MARKUP}}))
+        self.broker = cluster.brokers[1]
+        self.emulate(1280, "light")
+        self.assertEqual(Admin(self.broker.port).create("orders", on=[[1, 2], [2, 3], [3, 1]]), 0)
+        self.open("cluster")
+        self.expect(MARKUP)
+        cluster.brokers[2].stop()
+        self.expect("2 · offline", "cluster")
+        self.click(".stats a[href$=under_replicated]", By.CSS_SELECTOR)
+        self.expect("Partitions that are under-replicated")
+        self.assertEqual(self.count(".card:last-child tbody tr"), 2)
+        self.click("orders")
+        self.expect("Partitions on this broker")
 
     def test_ten_thousand_partitions_keep_pages_small(self):
         self.start().create("tenants", 10_000)

@@ -1,6 +1,7 @@
 // DescribeLogDirs, key 35, versions 1-5: the directories that partitions are kept in, and how large each is in them.
 //
 // - There is one directory. All partitions share its log: a partition's size is that of its own batches.
+// - A follower's lag is its distance from the leader's high watermark.
 // - Null topics: all partitions; else those of the named that are here, and nothing about the others, as in Kafka.
 // - 2 is flexible; 4 the bytes of the volume, all and usable, -1 when the system doesn't tell; 5 cordoned: never.
 #include "broker/api/handlers.h"
@@ -9,6 +10,7 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
+#include "broker/partition/hosted_replica.h"
 #include "broker/runtime/volume_space.h"
 #include "protocol/messages/35_describe_log_dirs.h"
 
@@ -33,6 +35,7 @@ void add(Node& node, const TopicImage& topic, std::span<const std::int32_t> inde
     ToldPartition& told = partitions[count++];
     told.partition_index = index;
     told.partition_size = node.shard.view(*partition).size_bytes;
+    if (const HostedReplica* const replica = partition->replica()) told.offset_lag = replica->lag();
   }
   if (count != 0) all.push_back({topic.name, partitions.first(count)});
 }
