@@ -49,7 +49,7 @@ def throughput(cluster: ComparedCluster, options: argparse.Namespace) -> Iterato
 
 
 def pause_a_follower(cluster: ComparedCluster, run: Callable[[], float], seconds: int) -> float:
-    """The pause begins during the warm-up of `run`. It spares the controller, which the benchmark talks to."""
+    """The pause begins after the first write of `run`. It spares the controller, which the benchmark talks to."""
     controller = cluster.controller()
     admin = cluster.admin(controller)
 
@@ -73,7 +73,8 @@ def pause_a_follower(cluster: ComparedCluster, run: Callable[[], float], seconds
 def paused(cluster: ComparedCluster, options: argparse.Namespace) -> Iterator[Row]:
     for mode, configs in cluster.modes.items():
         def p99(configs: list[str] = configs) -> float:
-            arguments = [f"--topic-config={config}" for config in (cluster.durable_topic, *configs)]
+            # A warm-up would wait until the paused follower has left the ISR, and so hide the stall.
+            arguments = ["--warm-up=0", *(f"--topic-config={config}" for config in (cluster.durable_topic, *configs))]
             return float(bench(cluster, options.seconds, "--mode=latency", "--partitions=1", f"--rate={options.rate}", *arguments)["latency_ms"]["p99"])
         yield f"{mode}, healthy: p99 ms", p99()
         yield f"{mode}, one follower paused: p99 ms", pause_a_follower(cluster, p99, options.seconds)
