@@ -65,6 +65,8 @@ class SearchRun {
 
   /// Advances the cursor. Returns kContinue if it reached the end of its partition.
   boost::asio::awaitable<Result<Visit>> scan_partition(protocol::Instant deadline) {
+    const auto image = indexer_.metadata().image();
+    if (!image->hosts(stored_, cursor_.partition, image->node_id)) co_return Visit::kContinue;
     const Partition* const partition = indexer_.shard().find(stored_.id, cursor_.partition);
     if (partition == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
     cursor_.offset = std::max(cursor_.offset, indexer_.shard().view(*partition).start.value);
