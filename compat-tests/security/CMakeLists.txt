@@ -9,7 +9,7 @@ function(braid_security_test name script)
       ${BRAID_SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script}_test.py)
 endfunction()
 
-foreach(name cluster guide login_limits oauth sasl settings tls)
+foreach(name cluster guide login_limits oauth own_clients sasl settings tls)
   braid_security_test(${name} ${name})
 endforeach()
 foreach(client librdkafka librdkafka_pypi java franz_go kafkajs)

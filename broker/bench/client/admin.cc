@@ -47,6 +47,14 @@ std::int32_t timeout_ms_of(const Deadline& deadline) {
                                    kMillisecondsPerSecond);
 }
 
+/// A secured listener accepts a connection from a plaintext client, and then closes it without a reason.
+Failure with_security_hint(Failure failure, const Address& address, const Deadline& deadline) {
+  const bool plaintext = address.security.tls == nullptr && address.security.sasl == nullptr;
+  if (plaintext && failure.retriable && connect_to(address, deadline).has_value())
+    failure.message += "; a listener with TLS or SASL needs --command-config";
+  return failure;
+}
+
 /// Checks the response to a request for one topic.
 template <class Results>
 Outcome<> require_one_success(const std::string& action, const Results& results) {
@@ -73,9 +81,10 @@ Outcome<std::int16_t> Admin::version_of(ApiKey key) const {
 
 Outcome<> Admin::connect(const Address& bootstrap, const Deadline& deadline) {
   versions_ = {{ApiKey::kApiVersions, std::int16_t{0}}};
-  TRY(const auto supported, call<protocol::ApiVersionsResponse>(bootstrap, protocol::ApiVersionsRequest{}, deadline));
-  TRY_DO(require_no_error("negotiate API versions", supported.error_code));
-  for (const auto& theirs : supported.api_keys)
+  const auto supported = call<protocol::ApiVersionsResponse>(bootstrap, protocol::ApiVersionsRequest{}, deadline);
+  if (supported.has_error()) return with_security_hint(supported.error(), bootstrap, deadline);
+  TRY_DO(require_no_error("negotiate API versions", supported->error_code));
+  for (const auto& theirs : supported->api_keys)
     for (const VersionRange& ours : kClientVersions)
       if (static_cast<std::int16_t>(ours.key) == theirs.api_key && ours.first <= theirs.max_version &&
           theirs.min_version <= ours.last)
@@ -89,10 +98,7 @@ Outcome<> Admin::connect(const Address& bootstrap, const Deadline& deadline) {
 
 Outcome<> Admin::find_brokers(const Address& address, const Deadline& deadline) {
   const auto cluster = call<protocol::MetadataResponse>(address, protocol::MetadataRequest{}, deadline);
-  if (cluster.has_error()) {
-    const bool may_need_login = cluster.error().retriable && address.security.sasl == nullptr;
-    return Failure{cluster.error().message + (may_need_login ? "; a SASL listener needs --command-config" : "")};
-  }
+  if (cluster.has_error()) return with_security_hint(cluster.error(), address, deadline);
   if (cluster->brokers.empty()) return Failure{"the cluster has no live broker"};
   controller_ = address;
   for (const auto& broker : cluster->brokers) {
