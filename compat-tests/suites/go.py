@@ -103,6 +103,7 @@ class KafkaGo(GoSuite):
     packages = (".", "topics", "compress", "sasl")
     seconds_max = 120
     settings = {"num.partitions": "1", "message.max.bytes": "200000000"}
+    with_authorizer = ("TestClientCreateACLs", "TestClientDeleteACLs", "TestClientDescribeACLs")
     # One of them ends the process by a null pointer of its own.
     parts = {"TestReaderConsumerGroup": (
         "basic_handshake", "verify_offset_committed", "verify_offset_committed_when_using_interval_committer",

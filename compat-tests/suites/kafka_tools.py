@@ -34,6 +34,10 @@ def configs(words, expected):
     return Step("ConfigCommand", f"--bootstrap-server B {words}", expected)
 
 
+def acls(words, expected):
+    return Step("AclCommand", f"--bootstrap-server B {words}", expected)
+
+
 def groups(words, expected):
     return Step("consumer.group.ConsumerGroupCommand", f"--bootstrap-server B {words}", expected)
 
@@ -209,9 +213,21 @@ CLUSTER_TESTS = {
 }
 TESTS |= CLUSTER_TESTS
 
+ACL_ADDED = acls("--add --allow-principal User:ann --consumer --topic T --group G", r"\A(?![\s\S]*Exception)[\s\S]*Adding ACLs")
+QUOTA_SET = configs("--alter --entity-type users --entity-name T --add-config producer_byte_rate=1024", "Completed updating config for user T")
+SCRAM_SET = configs("--alter --entity-type users --entity-name T --add-config SCRAM-SHA-256=[iterations=8192,password=example]", "Completed updating")
+TESTS |= {
+    "acls-add": [ACL_ADDED],
+    "acls-list": [ACL_ADDED, acls("--list --topic T", r"principal=User:ann, host=\*, operation=READ, permissionType=ALLOW")],
+    "acls-remove": [ACL_ADDED, acls("--remove --force --topic T", ""), acls("--list --topic T", NOTHING)],
+    "configs-quota-user": [QUOTA_SET],
+    "configs-quota-describe": [QUOTA_SET, configs("--describe --entity-type users --entity-name T", "producer_byte_rate=1024")],
+    "configs-scram": [SCRAM_SET],
+    "configs-scram-describe": [SCRAM_SET, configs("--describe --entity-type users --entity-name T", "SCRAM-SHA-256=iterations=8192")],
+}
+
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
-LATER = ("acls-add", "acls-list", "acls-remove", "configs-quota-user", "configs-quota-describe", "configs-scram", "configs-scram-describe",
-         "console-consumer-848", "delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
+LATER = ("console-consumer-848", "delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
          "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer",
          "verifiable-consumer-848")
 
@@ -221,6 +237,7 @@ class KafkaTools(Suite):
     version = "4.4.0"
     streams = 2
     seconds_max = 180
+    with_authorizer = ("acls-",)
     runs = itertools.count()
 
     def prepare(self):

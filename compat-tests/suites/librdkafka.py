@@ -64,6 +64,7 @@ class Librdkafka(Suite):
     version = "2.15.1"
     streams = 4
     seconds_max = 240
+    with_authorizer = ("0081_admin/Acls", "0109_auto_create_topics/with ACLs", "0115_", "0119_")
 
     def prepare(self):
         for tool, package in DEBIAN_PACKAGES.items():

@@ -56,6 +56,7 @@ CLUSTER_SETTINGS = {
     "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
     "transaction.state.log.replication.factor": "3",
 }
+AUTHORIZER_SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 
 
 def say(text):
@@ -66,7 +67,8 @@ def run_suite(suite, kind, tests, brokers_min=1):
     """Yields a Result per test, as they end. Tests that need the same broker share one."""
     profiles = {}
     for test in tests:
-        profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(suite.profile(test).items()))), []).append(test)
+        own = suite.profile(test) | (AUTHORIZER_SETTINGS if test.startswith(suite.with_authorizer) else {})
+        profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(own.items()))), []).append(test)
     for number, ((count, profile), sharing) in enumerate(profiles.items()):
         folder = whole_run.WORK / kind.name / suite.name / f"broker-{number}"
         servers.stop(folder)  # of a run that was cut off

@@ -32,6 +32,7 @@ class Suite:
     port = 0  # that its broker must have; 0: any
     node_id = 1  # of its broker
     settings = {}  # of the broker, beside those of all suites
+    with_authorizer: tuple[str, ...] = ()  # prefixes of the tests that need ACLs
 
     def prepare(self):
         """Fetches and builds. Raises fetched.NotRun."""
