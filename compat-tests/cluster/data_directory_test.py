@@ -4,10 +4,14 @@ import json
 import subprocess
 import unittest
 
+from cluster_admin import Admin
 from cluster_calls import append, await_isr, create, first_partition, metadata, new_producer_id
+from disk_test import BATCH, STORAGE_ERROR, fill, small_disk
 from local_cluster import PROGRAM, Cluster
+from records_on_the_wire import produce
 from schema_client import call
 from server_process import wait_until
+from wire import Client
 
 LONG_LEASES = {"broker.session.timeout.ms": 600_000}
 ALONE = {"cluster.etcd.endpoints": None}
@@ -91,6 +95,23 @@ class DataDirectoryTest(unittest.TestCase):
             self.assertEqual([append(cluster, topic) for topic in (*modes, "unknown")], [2] * 4)
             self.assertGreater(first_partition(one, "sync")["leader_epoch"], epoch)
             self.assertGreater(new_producer_id(one), producer_id + 1000)
+
+    def test_a_broker_with_a_full_disk_still_applies_the_deletion_of_a_topic(self):
+        for layout in ("commitlog", "partition"):
+            settings = {**LONG_LEASES, "storage.layout": layout, "commitlog.file.bytes": 4 << 20}
+            with self.subTest(layout), small_disk(96) as disk, Cluster(1, {**settings, "log.dirs": disk / "data"}) as cluster:
+                admin = Admin(cluster.brokers[1].port)
+                for topic in ("large", "other"):
+                    self.assertEqual(admin.create(topic), 0)
+                    append(cluster, topic)
+                fill(disk / "ballast")
+                with Client(admin.port) as client:
+                    errors = (produce(client, "large", 0, batch=BATCH).error for _ in range(1000))
+                    self.assertEqual(next(error for error in errors if error), STORAGE_ERROR)
+                self.assertEqual(admin.delete("large"), 0)
+                self.assertEqual(admin.stored("large"), {})
+                self.assertEqual(admin.delete("other"), 0)
+                self.assertEqual(cluster.brokers[1].readiness(), [])
 
     def test_a_converted_directory_stays_a_member(self):
         with Cluster(1, {**LONG_LEASES, "storage.layout": "commitlog"}) as cluster:
