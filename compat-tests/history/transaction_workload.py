@@ -9,6 +9,7 @@ import threading
 import time
 
 import confluent_kafka
+
 from braid_process import PATIENCE_SECONDS, eventually
 from transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session
 from transaction_rules import INPUT, OUTPUT, Poll, Transaction, TransactionHistory

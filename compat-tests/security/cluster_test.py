@@ -4,14 +4,14 @@ import contextlib
 import os
 import unittest
 
-import partition_calls
 from confluent_kafka import Producer
-from local_cluster import Cluster
-from local_etcd import EtcdTls
 
+import partition_calls
 from braid_process import eventually, run
 from certificates import AUTHORITY, SERVER, Identity, client_context, properties_file
 from identity_provider import PROVIDER_JAAS, IdentityProvider
+from local_cluster import Cluster
+from local_etcd import EtcdTls
 from login_client import LoginClient
 from records_on_the_wire import fetch, produce, record_batch
 from secure_broker import AUTHORIZER, SASL, TLS
