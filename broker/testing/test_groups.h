@@ -49,6 +49,7 @@ class GroupNode : public TestNode {
     return error;
   }
   void wait_until_loaded() {
+    run_until([&] { return node().groups.environment().image() != nullptr; });  // the coordinator has started
     run_until(
         [&] { return std::ranges::all_of(node().groups.logs(), [](const auto& log) { return log->is_loaded(); }); });
   }

@@ -79,6 +79,8 @@ class Symbols:
         if isinstance(answer, dict):
             return {name: self.told(api, value, name) for name, value in answer.items()}
         if isinstance(answer, list):
+            if field == "partitions" and api.startswith("consumer_group_"):  # a set of numbers
+                return sorted(answer)
             if field in UNORDERED.get(api, ()):
                 return {label: self.told(api, value) for label, value in self._labelled(answer)}
             return [self.told(api, value, field) for value in (sorted(answer, key=self._of_member) if field == "members" else answer)]

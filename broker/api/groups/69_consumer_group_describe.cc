@@ -2,6 +2,7 @@
 //
 // - Each group has its own result. INVALID_GROUP_ID; GROUP_ID_NOT_FOUND, also for a classic group, which clients then
 //   describe with DescribeGroups; TOPIC_AUTHORIZATION_FAILED unless the client may describe every assigned topic.
+// - A member's assignment includes the partitions that it has yet to revoke.
 // - 1 tells classic members from those of the consumer protocol.
 #include "broker/api/handlers.h"
 
@@ -58,6 +59,8 @@ class Describer {
     constexpr std::int8_t kClassic = 0;
     constexpr std::int8_t kConsumer = 1;
     const ConsumerProfile& profile = member.profile;
+    AssignmentEpochs held = member.current.assigned;
+    held.insert(member.current.revoking.begin(), member.current.revoking.end());
     return {.member_id = arena_.copy(member.id),
             .instance_id = copy_optional(profile.instance_id),
             .rack_id = copy_optional(profile.rack_id),
@@ -66,7 +69,7 @@ class Describer {
             .client_host = arena_.copy(profile.client_host),
             .subscribed_topic_names = copy_each(profile.topics, [this](const auto& name) { return arena_.copy(name); }),
             .subscribed_topic_regex = arena_.copy(profile.pattern),
-            .assignment = assignment_of(group_by_topic(member.current.assigned)),
+            .assignment = assignment_of(group_by_topic(held)),
             .target_assignment = assignment_of(group_by_topic(member.target)),
             .member_type = profile.classic ? kClassic : kConsumer};
   }

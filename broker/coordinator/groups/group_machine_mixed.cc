@@ -71,7 +71,7 @@ JoinAnswer GroupMachine::join_mixed(ConsumerGroup& group, const JoinQuestion& re
   if (error == ErrorCode::kMemberIdRequired) return {.error = error, .member_id = id};
   if (error != ErrorCode::kNone) return {.error = error};
   const auto subscription = decode_subscription(request.protocols.front().metadata, environment_);
-  if (subscription.has_error()) return {.error = ErrorCode::kUnknownServerError};
+  if (subscription.has_error()) return {.error = ErrorCode::kInconsistentGroupProtocol};
 
   const ConsumerStep step = step_of(time, out);
   const bool replaces = request.member_id.empty() && request.instance_id;

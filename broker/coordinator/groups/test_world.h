@@ -16,7 +16,7 @@ namespace braid::broker {
 /// Who joins; by default a consumer without an id.
 struct TestMember {
   std::string group = "g";
-  std::string id = "";
+  std::string id = {};
   std::optional<std::string> instance = std::nullopt;
   std::string protocol_type = "consumer";
   std::vector<std::pair<std::string, std::string>> protocols = {{"range", "m"}};
@@ -128,7 +128,7 @@ class GroupWorld {
     return ticket;
   }
   Ticket sync(const JoinAnswer& as, const std::vector<std::pair<std::string, std::string>>& assignments = {},
-              std::optional<std::string> instance = std::nullopt, std::string_view group = "g") {
+              const std::optional<std::string>& instance = std::nullopt, std::string_view group = "g") {
     const Ticket ticket{++last_ticket_};
     SyncQuestion question;
     question.group_id = group;
@@ -197,6 +197,7 @@ class GroupWorld {
   /// All members of a new group, each with an assignment of its own number; the leader is the first.
   std::vector<JoinAnswer> settled_members(const std::vector<Member>& members) {
     std::vector<Ticket> tickets;
+    tickets.reserve(members.size());
     for (const Member& member : members) tickets.push_back(join(member));
     advance(std::chrono::milliseconds(0));
     std::vector<JoinAnswer> answers;
