@@ -13,6 +13,7 @@ import sys
 import threading
 import time
 from collections.abc import Mapping
+from typing import Any
 
 START_SECONDS = 120  # a JVM on a loaded machine takes tens of seconds
 STOP_SECONDS = 30  # then it is killed
@@ -59,6 +60,14 @@ def write_config(node: Node, settings: Mapping[str, object]) -> None:
     node.config.write_text(text.replace("{id}", str(node.id)).replace("{port}", str(node.port)))
 
 
+def launch(kind: Any, node: Node) -> dict[str, Any]:
+    """Starts one node, and returns its entry for nodes.json."""
+    with open(node.log, "wb") as log:
+        process = subprocess.Popen(kind.command(node), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.folder,
+                                   env=clean_environment(), start_new_session=True)
+    return {"pid": process.pid, "born": birth(process.pid), "port": node.port, "id": node.id}
+
+
 def start(kind, directory, count, first_port, settings, first_id=1):
     """Starts `count` nodes in an empty folder, waits until all are ready, and returns their ports. `first_port` 0 takes free ones.
     `settings` stand above what `kind` sets."""
@@ -76,10 +85,7 @@ def start(kind, directory, count, first_port, settings, first_id=1):
             write_config(node, {**own, **settings})
             kind.format(node)
         for node in nodes:
-            with open(node.log, "wb") as log:
-                process = subprocess.Popen(kind.command(node), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.folder,
-                                           env=clean_environment(), start_new_session=True)
-            started.append({"pid": process.pid, "born": birth(process.pid), "port": node.port})
+            started.append(launch(kind, node))
             (directory / "nodes.json").write_text(json.dumps(started))
         for node, process in zip(nodes, started):
             wait_until_ready(node, process, kind.ready)
@@ -87,6 +93,21 @@ def start(kind, directory, count, first_port, settings, first_id=1):
         stop(directory)
         raise
     return ports
+
+
+def kill_and_restart(kind: Any, directory: pathlib.Path) -> None:
+    """Sends SIGKILL to the folder's first node, which this process started, and starts it again on its data."""
+    record = directory / "nodes.json"
+    first, *others = json.loads(record.read_text())
+    if not alive(first):
+        raise CannotStart(f"node {first['id']} has ended by itself")
+    os.kill(first["pid"], signal.SIGKILL)
+    os.waitpid(first["pid"], 0)
+    node = Node(first["id"], first["port"], directory / f"node-{first['id']}")
+    node.log.replace(node.log.with_suffix(".killed.log"))
+    restarted = launch(kind, node)
+    record.write_text(json.dumps([restarted, *others]))
+    wait_until_ready(node, restarted, kind.ready)
 
 
 def stop(directory):

@@ -131,6 +131,10 @@ TESTS = {
     "client-metrics-delete": [ALTER_METRICS, metrics("--delete --name T", "Deleted client metrics config")],
     "console-producer": FILLED,
     "console-consumer": READ,
+    "console-consumer-848": [*FILLED, consumed("--topic T --group G --from-beginning --max-messages 20 --command-property group.protocol=consumer",
+                                               "total of 20 messages"),
+                             Step("GroupsCommand", "--bootstrap-server B --list", r"G\s+Consumer\s+consumer"),
+                             groups("--describe --group G --state", r"uniform\s+Empty")],
     "console-codecs": [CREATED, *(produced(f"--compression-codec {codec}", f"{codec} 1\n{codec} 2\n") for codec in CODECS),
                        consumed("--topic T --from-beginning --max-messages 8",
                                 "(?s)" + "".join(f"(?=.*{codec} 1\n.*{codec} 2\n)" for codec in CODECS))],
@@ -172,6 +176,8 @@ TESTS = {
     "verifiable-producer": [CREATED, Step("VerifiableProducer", "--bootstrap-server B --topic T --max-messages 20", '"acked":20')],
     "verifiable-consumer": [*FILLED, Step("VerifiableConsumer", "--bootstrap-server B --topic T --group-id G --max-messages 20 --reset-policy earliest",
                                           "offsets_committed")],
+    "verifiable-consumer-848": [*FILLED, Step("VerifiableConsumer", "--bootstrap-server B --topic T --group-id G --max-messages 20 --reset-policy earliest "
+                                              "--group-protocol consumer", 'offsets_committed.*"success":true')],
     "producer-perf": [CREATED, Step("ProducerPerformance", "--bootstrap-server B --topic T --num-records 1000 --record-size 100 --throughput -1",
                                     "1000 records sent")],
     "consumer-perf": [*FILLED, Step("ConsumerPerformance", "--bootstrap-server B --topic T --group G --num-records 20 --timeout 30000", r"data.consumed")],
@@ -227,9 +233,8 @@ TESTS |= {
 }
 
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
-LATER = ("console-consumer-848", "delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
-         "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer",
-         "verifiable-consumer-848")
+LATER = ("delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
+         "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer")
 
 
 class KafkaTools(Suite):

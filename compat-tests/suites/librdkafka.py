@@ -65,11 +65,12 @@ class Librdkafka(Suite):
     streams = 4
     seconds_max = 240
     with_authorizer = ("0081_admin/Acls", "0109_auto_create_topics/with ACLs", "0115_", "0119_")
+    group_protocol = "classic"
 
     def prepare(self):
         for tool, package in DEBIAN_PACKAGES.items():
             fetched.needs(tool, package)
-        with fetched.folder(self.name, RECIPE) as (place, stale):
+        with fetched.folder(Librdkafka.name, RECIPE) as (place, stale):
             if stale:
                 jars = kafka.jars().removesuffix("/*")
                 fetched.run(["bash", RECIPE], cwd=place, seconds=BUILD_SECONDS, environment={"KAFKA_JARS": jars})
@@ -141,9 +142,23 @@ class Librdkafka(Suite):
         seconds, part = self.limit(test), test.partition("/")[2]
         code = call(["./test-runner", "-p1", "-L", "-r", "-s", scenario], log, seconds, folder=self.folder, environment={
             "TESTS": test[:4], "TEST_KAFKA_VERSION": VERSIONS.get(test, "4.4.0"), "RDKAFKA_TEST_CONF": str(conf), "TEST_REPORT": str(report),
+            "TEST_CONSUMER_GROUP_PROTOCOL": self.group_protocol,
             "LD_LIBRARY_PATH": "../src:../src-cpp", "KAFKA_PATH": str(self.tools), "BROKERS": broker, **({"SUBTESTS": part} if part else {})})
         if code is None:
             return {"failure": f"not ended after {seconds} s"}
         if not report.exists():
             return {"failure": f"exit {code}: {last_line(log)}"}
         return {"tests": json.loads(report.read_text(), strict=False)["tests"], "exit": code, "log": log}
+
+
+class ConsumerProtocol(Librdkafka):
+    """The tests that use groups, again with group.protocol=consumer."""
+
+    name = "librdkafka-848"
+    group_protocol = "consumer"
+    # The tests shorten both per group.
+    settings = {"group.consumer.min.heartbeat.interval.ms": "100", "group.consumer.min.session.timeout.ms": "1000"}
+    numbers = (14, 18, 26, 29, 30, 33, 45, 50, 56, 69, 89, 91, 93, 99, 102, 113, 118, 122, 130, 140, 153)
+
+    def tests(self) -> list[str]:
+        return [test for test in super().tests() if int(test[:4]) in self.numbers or re.match("0081_admin/.*Group", test)]

@@ -8,6 +8,7 @@ if no suite could be run on this machine."""
 import argparse
 import concurrent.futures
 import fnmatch
+import functools
 import os
 import pathlib
 import re
@@ -15,7 +16,7 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "control"), str(HERE.parent / "clients")]
+sys.path[:0] = [str(HERE.parent / "control"), str(HERE.parent / "clients"), str(HERE.parent / "frames")]
 os.environ.setdefault("BRAID_CLIENTS_WORK", str(HERE.parents[1] / "build/suites"))
 
 import braid
@@ -23,6 +24,7 @@ import fetched
 import go
 import judging
 import kafka
+import kafka_applications
 import kafka_tools
 import librdkafka
 import node_rdkafka
@@ -34,7 +36,7 @@ import whole_run
 from suite import FAIL, Result
 
 SUITES = {suite.name: suite for suite in (librdkafka.Librdkafka, go.FranzGo, go.KafkaGo, node_rdkafka.NodeRdkafka, rust_rdkafka.RustRdkafka,
-                                          kafka_tools.KafkaTools)}
+                                          kafka_tools.KafkaTools, librdkafka.ConsumerProtocol, kafka_applications.KafkaApplications)}
 BROKERS = {kind.name: kind for kind in (braid.Braid, kafka.Kafka)}
 NOT_RUN = 77
 
@@ -78,6 +80,7 @@ def run_suite(suite, kind, tests, brokers_min=1):
         except servers.CannotStart as reason:
             yield from (Result(suite.name, test, FAIL, 0, f"no broker: {str(reason)[-200:]}") for test in sharing)
             continue
+        suite.restart_broker = functools.partial(servers.kill_and_restart, kind, folder)
         try:
             yield from run_tests(suite, sharing, f"127.0.0.1:{port}", folder.parent / "logs")
         finally:

@@ -6,6 +6,7 @@ import pathlib
 import signal
 import subprocess
 import time
+from collections.abc import Callable
 
 PASS, FAIL, SKIP = "pass", "fail", "skip"
 END_SECONDS = 10  # for what a test left running, after it was told to end
@@ -33,6 +34,7 @@ class Suite:
     node_id = 1  # of its broker
     settings = {}  # of the broker, beside those of all suites
     with_authorizer: tuple[str, ...] = ()  # prefixes of the tests that need ACLs
+    restart_broker: Callable[[], None]  # set by the runner: kills the current broker and starts it again
 
     def prepare(self):
         """Fetches and builds. Raises fetched.NotRun."""

@@ -1,0 +1,165 @@
+"""Apache Kafka's applications that promise exactly-once processing, each with the application and the broker killed on the way."""
+
+import contextlib
+import dataclasses
+import functools
+import http.client
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from typing import Any
+
+import fetched
+import kafka
+import servers
+from exactly_once import CheckFailed, Pipeline, kcat, lines_of, produce, run_with_kills
+from records_on_the_wire import create_topic
+from schema_client import call
+from suite import FAIL, PASS, Suite
+
+HERE = pathlib.Path(__file__).resolve().parent
+GUIDE = HERE.parents[1] / "docs/migrating.md"
+POMS = {"streams": HERE.parent / "retention/streams/pom.xml", "connect": HERE / "applications/pom.xml"}
+STRINGS = "org.apache.kafka.connect.storage.StringConverter"
+# A small Connect worker that takes over from its killed predecessor quickly.
+WORKER = {"offset.storage.partitions": 2, "status.storage.partitions": 1, "session.timeout.ms": 6000, "scheduled.rebalance.max.delay.ms": 0,
+          "plugin.discovery": "service_load"}
+
+
+def java(jars: str, *arguments: object) -> list[str]:
+    with fetched.folder(jars, POMS[jars]) as (place, stale):
+        if stale:
+            fetched.run(["mvn", "-q", "-B", "-f", POMS[jars], "dependency:build-classpath", f"-Dmdep.outputFile={place}/classpath.txt"])
+    return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+            "-cp", (place / "classpath.txt").read_text(), *map(str, arguments)]
+
+
+@dataclasses.dataclass
+class Workspace:
+    """The broker under test, and a temporary folder whose name is also that of the test's topics and groups."""
+
+    broker: str
+    folder: pathlib.Path
+
+    @property
+    def name(self) -> str:
+        return self.folder.name
+
+    @property
+    def port(self) -> int:
+        return int(self.broker.rpartition(":")[2])
+
+    def topic(self, suffix: str) -> str:
+        create_topic(self.port, f"{self.name}-{suffix}", 2)
+        return f"{self.name}-{suffix}"
+
+    def properties(self, settings: dict[str, Any], base: str = "") -> pathlib.Path:
+        path = self.folder / "application.properties"
+        path.write_text(base + "".join(f"{key}={value}\n" for key, value in settings.items()))
+        return path
+
+
+@contextlib.contextmanager
+def streams(work: Workspace) -> Iterator[Pipeline]:
+    source, output = work.topic("in"), work.topic("out")
+    command = java("streams", HERE / "applications/CountOnce.java", work.broker, source, output, work.folder)
+    yield Pipeline(command, work.broker, output, functools.partial(produce, work.broker, source))
+
+
+@contextlib.contextmanager
+def copier(work: Workspace) -> Iterator[Pipeline]:
+    source, output = work.topic("in"), work.topic("out")
+    options = (f"--broker-list {work.broker} --input-topic {source} --input-partition 0 --output-topic {output} --transactional-id {work.name} "
+               f"--consumer-group {work.name} --transaction-size 20 --group-mode --use-group-metadata --enable-random-aborts")
+    command = kafka.java("org.apache.kafka.tools.TransactionalMessageCopier", *options.split())
+    yield Pipeline(command, work.broker, output, functools.partial(produce, work.broker, source), exits_when_idle=True)
+
+
+@contextlib.contextmanager
+def connect(work: Workspace) -> Iterator[Pipeline]:
+    source, output, rest_port = work.folder / "input.txt", work.topic("out"), servers.free_ports(1)[0]
+    source.touch()
+    worker = {**WORKER, "bootstrap.servers": work.broker, "group.id": work.name, "listeners": f"http://127.0.0.1:{rest_port}",
+              "exactly.once.source.support": "enabled", "key.converter": STRINGS, "value.converter": STRINGS}
+    for store in ("config", "offset", "status"):
+        worker |= {f"{store}.storage.topic": f"{work.name}-{store}", f"{store}.storage.replication.factor": 1}
+    connector = {"connector.class": "FileStreamSource", "file": str(source), "topic": output, "exactly.once.support": "required",
+                 "transaction.boundary": "interval", "transaction.boundary.interval.ms": "3000"}
+
+    def create_connector() -> bool:
+        with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection("127.0.0.1", rest_port, timeout=60)) as rest:
+            rest.request("PUT", "/connectors/lines/config", json.dumps(connector), {"Content-Type": "application/json"})
+            return rest.getresponse().status in (200, 201)
+        return False
+
+    def append(numbers: range) -> None:
+        with source.open("a") as file:
+            file.write(lines_of(numbers))
+
+    command = java("connect", "org.apache.kafka.connect.cli.ConnectDistributed", work.properties(worker))
+    yield Pipeline(command, work.broker, output, append, is_ready=create_connector)
+
+
+def group_is_migrated(work: Workspace, source_port: int) -> bool:
+    """Commits the end of each source partition. The translated offsets must leave the group nothing to read."""
+    source, name = f"127.0.0.1:{source_port}", work.name
+    read = ["-C", "-e", "-t", name, "-X", "fetch.wait.max.ms=10"]
+    ends = [{"partition_index": index, "committed_offset": len(kcat(source, *read, "-p", str(index)).split())} for index in (0, 1)]
+    call(source_port, "find_coordinator", 3, {"key": name})
+    call(source_port, "offset_commit", 8, {"group_id": name, "topics": [{"name": name, "partitions": ends}]})
+    migrated = [each for topic in call(work.port, "offset_fetch", 7, {"group_id": name, "topics": None})["topics"] for each in topic["partitions"]]
+    unread = [kcat(work.broker, *read, "-p", str(each["partition_index"]), "-o", str(each["committed_offset"])) for each in migrated]
+    return unread == ["", ""]
+
+
+class SourceKafka(kafka.Kafka):
+    """It does little work, so it is quicker without the optimizing compiler."""
+
+    @staticmethod
+    def command(node: servers.Node) -> Any:
+        return kafka.java("kafka.Kafka", node.config)
+
+
+@contextlib.contextmanager
+def mirror_maker(work: Workspace) -> Iterator[Pipeline]:
+    """Runs the configuration in the migration guide, with this test's addresses and shorter intervals."""
+    port, = servers.start(SourceKafka, work.folder / "kafka", 1, 0, {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1})
+    try:
+        create_topic(port, work.name, 2)
+        source = f"127.0.0.1:{port}"
+        settings = {"kafka.bootstrap.servers": source, "braid.bootstrap.servers": work.broker, "listeners": "http://127.0.0.1:0",
+                    **{f"braid.{key}": value for key, value in WORKER.items()}, "plugin.discovery": "service_load",
+                    **{f"{task}.interval.seconds": 2 for task in ("refresh.groups", "emit.checkpoints", "sync.group.offsets")}}
+        documented, = re.findall(r"```properties\n(.*?)```", GUIDE.read_text(), re.S)
+        command = java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", work.properties(settings, documented), "--clusters", "braid")
+        yield Pipeline(command, work.broker, work.name, functools.partial(produce, source, work.name), is_complete=lambda: group_is_migrated(work, port))
+    finally:
+        servers.stop(work.folder / "kafka")
+
+
+TESTS = {"streams-exactly-once-v2": streams, "transactional-message-copier": copier, "connect-exactly-once-source": connect, "mirror-maker-2": mirror_maker}
+
+
+class KafkaApplications(Suite):
+    name = "kafka-applications"
+    version = "4.4.0, Connect 4.3.1"
+    settings = {"auto.create.topics.enable": "false"}
+
+    def prepare(self) -> None:
+        fetched.needs("kcat", "kcat")
+        kafka.jars()
+        for jars in POMS:
+            java(jars)
+
+    def tests(self) -> list[str]:
+        return list(TESTS)
+
+    def run(self, test: str, broker: str, log: pathlib.Path) -> tuple[str, str]:
+        try:
+            with tempfile.TemporaryDirectory(prefix=f"{test}-") as folder, TESTS[test](Workspace(broker, pathlib.Path(folder))) as pipeline:
+                return PASS, run_with_kills(pipeline, self.restart_broker, log)
+        except (CheckFailed, servers.CannotStart, subprocess.SubprocessError) as failure:
+            return FAIL, str(failure)[-300:]
