@@ -108,7 +108,7 @@ TEST_F(DataDirectoryTest, IsRefusedAndLeftAsItIsWhenItsFormatIsNewer) {
   constexpr std::size_t kVersionAt = 8;
   constexpr std::size_t kLayoutAt = 12;
   for (const std::size_t at : {kVersionAt, kLayoutAt}) {
-    std::ofstream(path, std::ios::binary) << identity_with(identity, at, 3);
+    std::ofstream(path, std::ios::binary) << identity_with(identity, at, 1000);
     const auto before = content();
     EXPECT_NE(problem(open()).find("unknown format"), std::string::npos) << at;
     EXPECT_TRUE(content() == before) << at;

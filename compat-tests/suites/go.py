@@ -86,6 +86,11 @@ class FranzGo(GoSuite):
 
     sasl_port = servers.free_ports(1)[0]
 
+    def adapt(self, source):
+        """A part that is filtered out never releases its slot of this semaphore, so each of the six needs its own."""
+        file = source / "pkg/kgo/helpers_test.go"
+        file.write_text(file.read_text().replace("etlSem = make(chan struct{}, 4)", "etlSem = make(chan struct{}, 6)"))
+
     def profile(self, test):
         return sasl_profiles.on_second_listener(self.sasl_port) if test.startswith("TestSCRAM") else {}
 

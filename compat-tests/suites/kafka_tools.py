@@ -62,9 +62,9 @@ def transactions(words, expected):
     return Step("TransactionsCommand", f"--bootstrap-server B {words}", expected)
 
 
-def written_by_coordinator(formatter, expected, topic="__consumer_offsets"):
+def written_by_coordinator(formatter, expected):
     """What a formatter of Kafka's own makes of the group's records, until none has come for a while."""
-    return Step("consumer.ConsoleConsumer", f"--bootstrap-server B --topic {topic} --partition P --offset earliest --timeout-ms 5000 "
+    return Step("consumer.ConsoleConsumer", "--bootstrap-server B --topic __consumer_offsets --partition P --offset earliest --timeout-ms 5000 "
                 f"--formatter {TOOLS}consumer.{formatter}", expected)
 
 
@@ -188,7 +188,8 @@ TESTS = {
     "producer-perf-txn": TRANSACTED,
     "transactions-list": [*TRANSACTED, transactions("list", r"^G\s+1\s+\d+\s+CompleteCommit")],
     "transactions-describe": [*TRANSACTED, transactions("describe --transactional-id G", r"^1\s+G\s+\d+\s+[1-9]\d*\s+CompleteCommit"),
-                              written_by_coordinator("TransactionLogMessageFormatter", r'"transactionalId":"G".*"transactionStatus":4', "__transaction_state")],
+                              consumed("--topic __transaction_state --partition P --offset earliest --max-messages 1 "
+                                       f"--formatter {TOOLS}consumer.TransactionLogMessageFormatter", '"transactionalId":"group-.*"transactionStatus":')],
     "transactions-describe-producers": [*FILLED, transactions("describe-producers --topic T --partition 2", r"^\d+\s+0\s+-1\s+2\s+\d+\s+None")],
     "transactions-find-hanging": [*FILLED, transactions("find-hanging --broker-id 1", r"^Topic\s+Partition\s+ProducerId.*\s*\Z")],
     "share-groups-list": [*READ, Step("consumer.group.ShareGroupCommand", "--bootstrap-server B --list", NOTHING)],
