@@ -25,7 +25,7 @@ TOOLS = {
 NO_AUTO_CREATION = ("0045_subscribe_update_topic_remove", "0045_subscribe_update_non_exist_and_partchange", "0107_topic_recreate",
                     "0111_delay_create_topics")
 # These create topics with three replicas.
-ON_THREE_BROKERS = ("0098_", "0101_", "0103_", "0107_", "0111_", "0135_")
+ON_THREE_BROKERS = ("0098_", "0101_", "0103_", "0107_", "0111_", "0135_", "0142_")
 WITH_SASL = ("0135_", "0142_")
 LOGIN = f"security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.username={sasl_profiles.PLAIN_USER}\nsasl.password={sasl_profiles.PLAIN_PASSWORD}\n"
 # Seconds, where more than usual are needed.
@@ -45,6 +45,8 @@ PARTS = {
         "j_delete_topic_no_rb_callback", "k_add_partition", "l_unsubscribe", "m_unsubscribe_2", "n_wildcard", "o_java_interop",
         "s_subscribe_when_rebalancing", "t_max_poll_interval_exceeded", "u_multiple_subscription_changes", "v_commit_during_rebalance",
         "x_incremental_rebalances"),
+    "0135_sasl_credentials": ("do_test:", "share"),
+    "0142_reauthentication": ("test_consumer", "test_producer", "test_txn_producer", "test_reauth_failure", "share"),
     "0137_barrier_batch_consume": ("batch_with_seek", "batch_store_offset", "different_batch", "same_batch", "control_msgs", "eof_position"),
 }
 # The version that the suite is told. It makes no ACLs on old brokers, and has no filter for that test.
