@@ -18,7 +18,9 @@ FRAME_BYTES_MAX = 900  # the fuzzer's own bound is a little above
 JAAS = ('a.Module required user_a="b\\"\\101" /* c */ d=e;', "KafkaServer { a.B optional c='d'; // e\n};",
         'SCRAM-SHA-256=[name="a",salt=AAAA,saltedpassword=AAAA,iterations=8192],')
 SASL = ("user\0user\0guess", "n,a=user,n=user,r=x,tokenauth=true", "n,,n=user,r=x\nc=biws,r=xserver,p=AAAA", "n,,n=a=2C=3D,r=x", "r=x,s=AAAA,i=4096",
-        "n,,\1auth=Bearer e30.eyJleHAiOjF9.AAAA\1a=b\1\1")
+        # Tokens that claim ES256, RS256 and PS256.
+        *(f"n,,\1auth=Bearer eyJhbGciOiJ{letter}UzI1NiJ9.eyJzdWIiOiJhIiwiZXhwIjo5fQ.{'Q' * size}\1a=b\1\1"
+          for letter, size in (("F", 86), ("S", 342), ("Q", 342))))
 PROPERTIES = ("listeners=PLAINTEXT://:9092\nnum.partitions = 3\n", "# a comment\n! another\n\nlog.dirs:/var/lib/braid\n",
               "advertised.listeners=A://a:1,\\\n    B://b:2\n", "broker.rack=\\u00e9\\t\\\\ \\=\\:\r\n", "key\nkey value\nkey\t:\tvalue")
 

@@ -30,6 +30,16 @@ class Tokens(unittest.TestCase):
                 for damaged in (token[:-8] + "A" * 8, token[:-8], token.rpartition(".")[0] + "."):
                     self.assertFalse(accepts(broker, damaged), damaged)
 
+    def test_malformed_base64_in_a_token_or_a_key_is_rejected(self):
+        fragments = ("A", "AA=", "A=AA", "=", "====", "AAAAA=AAAAAA", "AAAAAA=AAAAAAAA", "A-+/", "AAAAAAAAAAAAA=AAAAAAAAAAAAAAAAA")
+        document = json.dumps({"keys": [KEY.jwk() | {"x": each} for each in fragments] + [KEY.jwk()]})
+        parts = KEY.token().split(".")
+        with SecureBroker(OAUTH_ONLY | {JWKS_URL: file_with(document).as_uri()}) as broker:
+            for fragment in fragments:
+                for i in range(3):
+                    self.assertFalse(accepts(broker, ".".join([*parts[:i], fragment, *parts[i + 1:]])))
+            self.assertTrue(accepts(broker, ".".join(parts)))
+
     def test_each_invalid_token_is_logged_with_its_cause(self):
         head, _, signature = KEY.token().split(".")
         forged = f"{head}.{base64url(json.dumps(claims(sub='admin')).encode())}.{signature}"

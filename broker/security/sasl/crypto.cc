@@ -1,14 +1,12 @@
 #include "broker/security/sasl/crypto.h"
 
-#include <cjose/cjose.h>
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
 
 #include <algorithm>
-#include <array>
-#include <span>
+#include <cctype>
 
 #include "protocol/base/check.h"
 #include "protocol/base/hex.h"
@@ -37,13 +35,20 @@ const unsigned char* input_of(ByteView bytes) {
 
 unsigned char* output_of(Bytes& bytes) { return reinterpret_cast<unsigned char*>(bytes.data()); }
 
-std::optional<Bytes> decode_with(decltype(cjose_base64_decode)* decoder, std::string_view text) {
-  std::uint8_t* data = nullptr;
-  std::size_t size = 0;
-  if (text.empty() || !decoder(text.data(), text.size(), &data, &size, nullptr)) return std::nullopt;
-  const ByteView decoded = std::as_bytes(std::span(data, size));
-  Bytes bytes(decoded.begin(), decoded.end());
-  cjose_get_dealloc()(data);
+/// Decodes unpadded base64 whose last two digits are `symbols`. OpenSSL alone would also accept blanks and stray '='.
+std::optional<Bytes> decode_base64(std::string_view text, std::string_view symbols) {
+  if (text.empty() || text.size() % 4 == 1) return std::nullopt;
+  std::string standard;
+  for (const char c : text) {
+    const std::size_t symbol = symbols.find(c);
+    if (symbol == std::string_view::npos && std::isalnum(static_cast<unsigned char>(c)) == 0) return std::nullopt;
+    standard += symbol == std::string_view::npos ? c : "+/"[symbol];
+  }
+  standard.resize((text.size() + 3) / 4 * 4, '=');
+  Bytes bytes(standard.size());
+  if (EVP_DecodeBlock(output_of(bytes), input_of(protocol::as_bytes(standard)), static_cast<int>(standard.size())) < 0)
+    return std::nullopt;
+  bytes.resize(text.size() * 3 / 4);
   return bytes;
 }
 
@@ -105,7 +110,9 @@ std::string sasl_base64(ByteView bytes) {
   return std::string(protocol::as_text(text).substr(0, static_cast<std::size_t>(size)));
 }
 
-std::optional<Bytes> from_sasl_base64(std::string_view text) { return decode_with(cjose_base64_decode, text); }
-std::optional<Bytes> from_jwt_base64(std::string_view text) { return decode_with(cjose_base64url_decode, text); }
+std::optional<Bytes> from_sasl_base64(std::string_view text) {
+  return decode_base64(text.substr(0, text.find_last_not_of('=') + 1), "+/");
+}
+std::optional<Bytes> from_jwt_base64(std::string_view text) { return decode_base64(text, "-_"); }
 
 }  // namespace braid::broker

@@ -10,7 +10,7 @@
 
 namespace braid::broker {
 
-// The primitives of the SASL mechanisms, from OpenSSL and cjose. Any thread.
+// The primitives of the SASL mechanisms, from OpenSSL. Any thread.
 
 /// The size of the salts that the broker generates, which is that of Kafka's tools.
 inline constexpr std::size_t kScramSaltBytes = 26;

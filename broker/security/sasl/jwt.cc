@@ -21,8 +21,10 @@ std::optional<UnverifiedJwt> parse_jwt(std::string_view token) {
   const std::size_t dot = token.find('.');
   const auto header = from_jwt_base64(token.substr(0, dot));
   const auto claims = from_jwt_base64(token.substr(dot + 1, token.rfind('.') - dot - 1));
+  const auto signature = from_jwt_base64(token.substr(token.rfind('.') + 1));
   if (!header || !claims) return std::nullopt;
-  return UnverifiedJwt{parse_oauth_object(protocol::as_text(*header)), parse_oauth_object(protocol::as_text(*claims))};
+  return UnverifiedJwt{parse_oauth_object(protocol::as_text(*header)), parse_oauth_object(protocol::as_text(*claims)),
+                       signature ? signature->size() : 0};
 }
 
 std::string_view string_claim(const boost::json::object& object, std::string_view name) {

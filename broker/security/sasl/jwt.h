@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <cstddef>
 #include <optional>
 #include <string_view>
 
@@ -12,6 +13,7 @@ namespace braid::broker {
 struct UnverifiedJwt {
   boost::json::object header;
   boost::json::object claims;
+  std::size_t signature_bytes = 0;  // 0 if the signature is missing or not base64
 };
 std::optional<UnverifiedJwt> parse_jwt(std::string_view token);
 

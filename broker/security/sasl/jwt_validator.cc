@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
+#include <optional>
 #include <utility>
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/jwt.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/transport/c_handle.h"
@@ -20,31 +22,49 @@ using std::chrono::milliseconds;
 
 namespace {
 
+// cjose aborts the process on some malformed base64. It therefore sees only keys and tokens whose encoding has been
+// checked here, and only signatures of the size that their key implies.
+
 struct VerificationKey {
   std::string id;
   std::string algorithm;  // empty: any that suits the key's type
   bool is_rsa = false;
-  CHandle<cjose_jwk_t, cjose_jwk_release> key;
+  std::size_t signature_bytes = 0;
+  CHandle<cjose_jwk_t, cjose_jwk_release> key = {};
 };
 
-/// Skips keys that are symmetric, too short, or not meant for signatures.
-std::vector<VerificationKey> parse_jwks(std::string_view document) {
+/// Nothing for a key that is malformed, symmetric, too short, or not meant for signatures.
+std::optional<VerificationKey> parse_jwk(const boost::json::object& jwk) {
   constexpr std::size_t kRsaBitsMin = 2048;
+  const std::string_view type = string_claim(jwk, "kty");
+  if ((type != "RSA" && type != "EC") || string_claim(jwk, "use") == "enc") return std::nullopt;
+  VerificationKey parsed{std::string(string_claim(jwk, "kid")), std::string(string_claim(jwk, "alg")), type == "RSA"};
+  boost::json::object checked;
+  checked["kty"] = type;
+  checked["crv"] = string_claim(jwk, "crv");
+  for (const char* const name : {parsed.is_rsa ? "n" : "x", parsed.is_rsa ? "e" : "y"}) {
+    std::string_view number = string_claim(jwk, name);
+    number = number.substr(0, number.find('='));  // some providers pad
+    if (!from_jwt_base64(number)) return std::nullopt;
+    checked[name] = number;
+  }
+  const std::string text = boost::json::serialize(checked);
+  parsed.key.reset(cjose_jwk_import(text.c_str(), text.size(), nullptr));
+  if (!parsed.key) return std::nullopt;
+  const std::size_t bits = cjose_jwk_get_keysize(parsed.key.get(), nullptr);
+  if (parsed.is_rsa && bits < kRsaBitsMin) return std::nullopt;
+  parsed.signature_bytes = (bits + 7) / 8 * (parsed.is_rsa ? 1U : 2U);
+  return parsed;
+}
+
+std::vector<VerificationKey> parse_jwks(std::string_view document) {
   std::vector<VerificationKey> keys;
   const boost::json::object root = parse_oauth_object(document);
   const boost::json::value* const listed = root.if_contains("keys");
   if (listed == nullptr || !listed->is_array()) return keys;
   for (const boost::json::value& item : listed->get_array()) {
     if (!item.is_object()) continue;
-    const boost::json::object& jwk = item.get_object();
-    const std::string_view type = string_claim(jwk, "kty");
-    if ((type != "RSA" && type != "EC") || string_claim(jwk, "use") == "enc") continue;
-    const std::string text = boost::json::serialize(jwk);
-    VerificationKey parsed{std::string(string_claim(jwk, "kid")), std::string(string_claim(jwk, "alg")), type == "RSA",
-                           nullptr};
-    parsed.key.reset(cjose_jwk_import(text.c_str(), text.size(), nullptr));
-    if (parsed.key && (!parsed.is_rsa || cjose_jwk_get_keysize(parsed.key.get(), nullptr) >= kRsaBitsMin))
-      keys.push_back(std::move(parsed));
+    if (auto parsed = parse_jwk(item.get_object())) keys.push_back(*std::move(parsed));
   }
   return keys;
 }
@@ -120,7 +140,7 @@ OrProblem<> JwtValidator::verify_signature(std::string_view token, const Unverif
   for (const VerificationKey& candidate : set->keys) {
     if (!id.empty() && candidate.id != id) continue;
     known = true;
-    if (candidate.is_rsa == algorithm.starts_with("ES")) continue;
+    if (candidate.is_rsa == algorithm.starts_with("ES") || candidate.signature_bytes != jwt.signature_bytes) continue;
     if (!candidate.algorithm.empty() && candidate.algorithm != algorithm) continue;
     const CHandle<cjose_jws_t, cjose_jws_release> jws(cjose_jws_import(terminated.c_str(), terminated.size(), nullptr));
     if (jws && cjose_jws_verify(jws.get(), candidate.key.get(), nullptr)) return {};

@@ -1,17 +1,42 @@
-// Each line of the input is a SASL message. The oracle: nobody logs in without the password.
+// Each line of the input is a SASL message. The oracle: nobody logs in without the password or the signing key.
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <string>
 #include <string_view>
 
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/jwt.h"
+#include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/sasl_exchange.h"
 #include "broker/security/sasl/sasl_messages.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
+
+/// The public keys are the base point of P-256, and an RSA modulus with all bits set.
+std::shared_ptr<JwtValidator> validator_with_both_key_types() {
+  std::string jwks = R"({"keys":[{"kty":"EC","crv":"P-256","x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY",)"
+                     R"("y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"},{"kty":"RSA","e":"AQAB","n":")";
+  jwks.append(341, '_').append(R"(w"}]})");
+  const int file = ::memfd_create("jwks", 0);
+  protocol::check(::write(file, jwks.data(), jwks.size()) > 0, "the JWKS is written");
+  Config config;
+  const auto set = [&](const std::string& key, const std::string& value) {
+    config.set({"sasl.oauthbearer." + key, value, ConfigOrigin::kFile, ""});
+  };
+  set("jwks.endpoint.url", std::string("file:/proc/self/fd/").append(std::to_string(file)));
+  set("allow.unverified.issuer", "true");
+  set("allow.unverified.audience", "true");
+  const auto validator = JwtValidator::load(SecurityConfig(config), {}, {});
+  protocol::check(validator.has_value(), "the JWKS is loaded");
+  return *validator;
+}
 
 SaslListener listener_with_random_passwords() {
   const protocol::Bytes secret = scram_hash(ScramMechanism::kSha256, protocol::as_bytes(random_nonce()));
@@ -21,6 +46,7 @@ SaslListener listener_with_random_passwords() {
     if (user != "user") return std::nullopt;
     return scram_credential_from_salted(mechanism, secret, protocol::as_bytes("salt"), kScramIterationsMin);
   };
+  listener.jwt_validator = validator_with_both_key_types();
   return listener;
 }
 
@@ -38,7 +64,8 @@ void try_to_log_in(SaslMechanism mechanism, std::string_view lines) {
 }
 
 void parse_all(std::string_view text) {
-  for (const auto mechanism : {SaslMechanism::kPlain, SaslMechanism::kScramSha256, SaslMechanism::kScramSha512})
+  for (const auto mechanism :
+       {SaslMechanism::kPlain, SaslMechanism::kScramSha256, SaslMechanism::kScramSha512, SaslMechanism::kOAuthBearer})
     try_to_log_in(mechanism, text);
   if (const auto first = parse_scram_server_first(text)) protocol::check(!first->nonce.empty(), "there is a nonce");
   const auto bearer = parse_bearer_message(text);
