@@ -215,7 +215,7 @@ CLUSTER_TESTS = {
         topics("--create --topic T --replica-assignment 1:2:3", "Created topic T"), reassign([3, 2, 1], "--execute --additional", "Successfully started"),
         Step("LeaderElectionCommand", "--bootstrap-server B --election-type preferred --topic T --partition 0", "Successfully completed"),
         described("Leader: 3")],
-    "replicas-endpoints": [Step("ClusterTool", "list-endpoints --bootstrap-server B", "(?s)(?=.*rack-1)(?=.*rack-2)(?=.*rack-3)"),
+    "replicas-endpoints": [Step("ClusterTool", "list-endpoints --bootstrap-server B", "(?s)(?=.*RACK1)(?=.*RACK2)(?=.*RACK3)"),
                            Step("MetadataQuorumCommand", "--bootstrap-server B describe --status", r"LeaderId:\s+[123]")],
 }
 TESTS |= CLUSTER_TESTS

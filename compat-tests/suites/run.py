@@ -52,7 +52,7 @@ SETTINGS = {
 }
 # In addition, for several brokers. Each is in a rack of its own and serves the consumers of that rack.
 CLUSTER_SETTINGS = {
-    "broker.rack": "rack-{id}",
+    "broker.rack": "RACK{id}",  # as librdkafka's test 0101 expects
     "default.replication.factor": "3",
     "offsets.topic.replication.factor": "3",
     "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
