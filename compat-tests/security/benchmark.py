@@ -21,7 +21,7 @@ SHARED = {"flush.mode": "async", "http.listener": "", "socket.receive.buffer.byt
 ENCRYPTED = TLS | {"listener.security.protocol.map": "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT", "inter.broker.listener.name": "PLAINTEXT",
                    "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256"}
 TLS_CLIENT = ["--command-config", str(properties_file(TRUST | {"security.protocol": "SSL"}))]
-JVM_WARM_UP_ROUNDS = 3
+JVM_WARM_UP_ROUNDS = 2
 
 
 def braid_from(program: str) -> type:
@@ -34,12 +34,15 @@ def braid_from(program: str) -> type:
 
 
 def measure(port: int, client: list[str], size: str) -> dict[str, float]:
-    """MiB/s of filling a new topic and of reading it back."""
-    done = run("bench", "-b", f"127.0.0.1:{port}", "--mode", "consume", "--partitions", "16", "--consumers", "2", "--warm-up", "0", "--bytes", size,
-               "--format", "json", *client)
-    if done.returncode != 0:
-        sys.exit(done.stderr)
-    return {side: json.loads(done.stdout)[f"{side}d"]["mib_per_second"] for side in ("produce", "consume")}
+    """MiB/s of producing and of consuming."""
+    rates = {}
+    for mode, extra in (("produce", ["--no-verify"]), ("consume", ["--consumers", "2"])):
+        done = run("bench", "-b", f"127.0.0.1:{port}", "--mode", mode, "--partitions", "16", "--warm-up", "0", "--bytes", size, "--format", "json",
+                   *extra, *client)
+        if done.returncode != 0:
+            sys.exit(done.stderr)
+        rates[mode] = json.loads(done.stdout)[f"{mode}d"]["mib_per_second"]
+    return rates
 
 
 def compare(title: str, kinds: dict[str, type], tls: bool, options: argparse.Namespace) -> dict[str, dict[str, list[float]]]:
@@ -76,7 +79,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--baseline", metavar="PROGRAM", help="an earlier build of braid, for the plaintext comparison")
     parser.add_argument("--no-kafka", action="store_true")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--bytes", default="512MiB", help="written and read in each round (default: %(default)s)")
     parser.add_argument("--data", default="build", help="an existing folder for the brokers' temporary data (default: %(default)s)")
     parser.add_argument("--format", choices=("text", "json"), default="text")
