@@ -12,7 +12,8 @@ class KafkaColumn(CompareTest):
         ended, results = self.compare("--kafka-home", kafka_home(), "--jvm-warm-up", "0.1", "--partitions", "48", "--lifecycle-partitions", "2",
                                       "--rounds", "1")
         self.assertIn("Verdict: commitlog against kafka", ended.stdout)
-        self.assertEqual([metric["id"] for metric in results["metrics"] if "median" not in metric["rows"][0]["cells"]["kafka"]], ["fsyncs_per_ack"])
+        self.assertEqual([metric["id"] for metric in results["metrics"] if "median" not in metric["rows"][0]["cells"]["kafka"]],
+                         ["fsyncs_per_ack", "fsyncs_per_commit"])
         self.assertGreaterEqual(int(results["brokers"][2]["settings"]["num.io.threads"]), 16)
         if results["machine"]["file_system"] == "ext4":  # with an fsync each, a 1 KiB record dirties a whole page
             self.assertGreater(medians(results, "durable_write_amplification", 48)["kafka"], 3)

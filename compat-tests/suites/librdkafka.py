@@ -38,7 +38,6 @@ PARTS = {
     "0081_admin": ("unclean_destroy", "CreateTopics", "DeleteTopics", "CreatePartitions", "Acls", "AlterConfigs", "DescribeConfigs",
                    "DeleteRecords", "ListConsumerGroups", "DescribeConsumerGroups", "DescribeTopics", "DescribeCluster", "DeleteGroups",
                    "DeleteConsumerGroupOffsets", "ListOffsets", "AlterConsumerGroupOffsets", "ListConsumerGroupOffsets", "UserScramCredentials"),
-    "0109_auto_create_topics": ("without ACLs", "with ACLs"),
     "0113_cooperative_rebalance": (
         "a_assign_tests", "b_subscribe_with_cb_test", "c_subscribe_no_cb_test", "d_change_subscription_add_topic",
         "e_change_subscription_remove_topic", "f_assign_call_cooperative", "g_incremental_assign_call_eager", "h_delete_topic", "i_delete_topic_2",
@@ -49,8 +48,6 @@ PARTS = {
     "0142_reauthentication": ("test_consumer", "test_producer", "test_txn_producer", "test_reauth_failure", "share"),
     "0137_barrier_batch_consume": ("batch_with_seek", "batch_store_offset", "different_batch", "same_batch", "control_msgs", "eof_position"),
 }
-# The version that the suite is told. It makes no ACLs on old brokers, and has no filter for that test.
-VERSIONS = {"0109_auto_create_topics/without ACLs": "2.0.0"}
 
 
 def ran(log):
@@ -66,7 +63,7 @@ class Librdkafka(Suite):
     version = "2.15.1"
     streams = 4
     seconds_max = 240
-    with_authorizer = ("0081_admin/Acls", "0109_auto_create_topics/with ACLs", "0115_", "0119_")
+    with_authorizer = ("0081_admin/Acls", "0109_", "0115_", "0119_")
     group_protocol = "classic"
 
     def prepare(self):
@@ -129,7 +126,7 @@ class Librdkafka(Suite):
         if state is None:
             return FAIL, f"exit {told['exit']}, and no word of this test"
         if state["state"] == "PASSED":
-            return ran(told["log"]) if part and test not in VERSIONS else (PASS, "")
+            return ran(told["log"]) if part else (PASS, "")
         if state["state"] == "SKIPPED":
             return SKIP, state["extra"]
         failure = re.search(r'### (Test ".*) at \w{3} ', told["log"].read_text(errors="replace"))
@@ -143,7 +140,7 @@ class Librdkafka(Suite):
                         + (LOGIN if test.startswith(WITH_SASL) else ""))
         seconds, part = self.limit(test), test.partition("/")[2]
         code = call(["./test-runner", "-p1", "-L", "-r", "-s", scenario], log, seconds, folder=self.folder, environment={
-            "TESTS": test[:4], "TEST_KAFKA_VERSION": VERSIONS.get(test, "4.4.0"), "RDKAFKA_TEST_CONF": str(conf), "TEST_REPORT": str(report),
+            "TESTS": test[:4], "TEST_KAFKA_VERSION": "4.4.0", "RDKAFKA_TEST_CONF": str(conf), "TEST_REPORT": str(report),
             "TEST_CONSUMER_GROUP_PROTOCOL": self.group_protocol,
             "LD_LIBRARY_PATH": "../src:../src-cpp", "KAFKA_PATH": str(self.tools), "BROKERS": broker, **({"SUBTESTS": part} if part else {})})
         if code is None:
