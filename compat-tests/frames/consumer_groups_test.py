@@ -51,6 +51,14 @@ class ConsumerGroups(unittest.TestCase):
         deny(port, GROUP, "g")
         self.assertEqual((member.heartbeat(port)["error_code"], describe(port)["error_code"]), (GROUP_AUTHORIZATION_FAILED,) * 2)
 
+    def test_named_topics_are_assigned_before_matching_ones(self):
+        port = self.start().port
+        create_topic(port, "named", 1)
+        create_topic(port, "matching", 2)
+        member = ConsumerMember("g", "a", subscribed_topic_names=["named"], subscribed_topic_regex="m.*")
+        for expected in (1, 3):
+            self.assertEqual((member.heartbeat(port)["error_code"], member.partition_count()), (0, expected))
+
     def test_a_group_configuration_applies_to_existing_members(self):
         port = self.start({"group.consumer.min.heartbeat.interval.ms": 1, "group.consumer.min.session.timeout.ms": 1,
                            "group.consumer.session.timeout.ms": 600_000, "group.consumer.max.session.timeout.ms": 600_000}).port

@@ -87,8 +87,11 @@ ConsumerHeartbeatResult apply_heartbeat(ConsumerGroup& group, const ConsumerHear
   const bool joins = heartbeat.epoch == kJoinEpoch;
   ConsumerMember& member =
       joins ? group.admit(heartbeat.member_id, heartbeat.instance_id, step) : *group.find(heartbeat.member_id);
+  // As in Kafka, a member that joins with both gets its named topics first, and the matching ones a heartbeat later.
+  const bool joins_with_names = joins && heartbeat.topics && !heartbeat.topics->empty();
+  const ResolvedPattern* const resolved = joins_with_names ? nullptr : heartbeat.resolved;
   const bool changed =
-      group.update(member, updated_profile(member.profile, heartbeat), heartbeat.resolved, heartbeat.owned, step);
+      group.update(member, updated_profile(member.profile, heartbeat), resolved, heartbeat.owned, step);
   ConsumerHeartbeatResult result{.epoch = member.current.epoch, .interval = group.timing().heartbeat_interval};
   // A client sends all fields after an error or a timeout.
   const bool is_full = heartbeat.rebalance_timeout && (heartbeat.topics || heartbeat.pattern) && heartbeat.owned;
