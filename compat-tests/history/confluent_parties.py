@@ -3,12 +3,15 @@
 import collections
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition, libversion
 
 from contents import record, to_bytes, to_text
 
 OUTSTANDING_MAX = 200  # of a producer: there is always something under way, and never much
 DELIVERY_MS = 60_000
+# Before 2.3, librdkafka fails fatally if the retry of a batch in doubt is refused and the next batch is then out of order (its pull request 4438).
+# A failover can cause that, so the slow writers of the cluster tests then keep one record outstanding per partition.
+PIPELINES_SAFELY = libversion()[1] >= 0x02030000
 SOON = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 50, "topic.metadata.refresh.fast.interval.ms": 50}
 
 
@@ -22,22 +25,27 @@ class ConfluentWriter:
 
     def __init__(self, party):
         self.party, self.begin_ms = party, int(time.time() * 1000)
+        self.busy = set()  # partitions that take no further record for now
         self.producer = Producer({**_settings(party, {"linger.ms": 1, "retry.backoff.ms": 10, "message.timeout.ms": DELIVERY_MS}),
                                   "enable.idempotence": True, "batch.num.messages": 20})
 
     def step(self):
         while self.party.written < self.party.wanted and len(self.producer) < OUTSTANDING_MAX:
-            self._write(self.party.written)
+            if self.party.written % self.party.partitions not in self.busy:
+                self._write(self.party.written)
             self.party.written += 1
         self.producer.poll(0.01 * self.party.slowness)
 
     def _write(self, number):
         def told(failure, message):
+            self.busy.discard(partition)
             self.party.say(f="send", op=number, type="info" if failure else "ok", offset=None if failure else message.offset(),
                            err=str(failure) if failure else None)
 
         partition, made = number % self.party.partitions, record(self.party.name, number, self.begin_ms)
         key, value, headers, timestamp = made
+        if self.party.slowness > 1 and not PIPELINES_SAFELY:
+            self.busy.add(partition)
         self.party.say(f="send", op=number, type="invoke", k=partition, v=made)
         self.producer.produce(self.party.topic, to_bytes(value), to_bytes(key), partition, on_delivery=told, timestamp=timestamp,
                               headers=[(name, to_bytes(content)) for name, content in headers])
