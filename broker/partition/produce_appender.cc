@@ -46,9 +46,9 @@ void ProduceAppender::await(AckWaiter& waiter) const {
 
 std::optional<storage::Offset> ProduceAppender::require(const Partition& partition, storage::Offset end,
                                                         storage::LogPosition position) {
-  if (acks_ == Acks::kAll && partition.status().replicates_synchronously) return end;
   storage::LogPosition& required = partition.durability() == storage::Durability::kSynced ? synced_ : written_;
   required = std::max(required, position);
+  if (acks_ == Acks::kAll && partition.status().replicates_synchronously) return end;
   return std::nullopt;
 }
 

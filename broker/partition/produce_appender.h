@@ -32,7 +32,7 @@ class ProduceAppender {
   /// out_of_order_sequence.
   protocol::Result<Stored> append(Partition& partition, protocol::ByteView batch,
                                   std::span<const std::int64_t> tag_hashes);
-  /// Notifies `waiter` when the batches without a commit_end are as durable as their topics require.
+  /// Notifies `waiter` when the local copies are as durable as their topics require.
   void await(AckWaiter& waiter) const;
 
  private:

@@ -41,10 +41,16 @@ void ReplicatedProduce::acknowledged(bool reached) {
   advance();
 }
 
+void ReplicatedProduce::disk_is_full() {
+  for (PartWait& part : parts_)
+    if (part.error == protocol::ErrorCode::kRequestTimedOut) part.error = protocol::ErrorCode::kKafkaStorageError;
+  passed();
+}
+
 void ReplicatedProduce::passed() {
+  if (std::exchange(answered_, true)) return;
   for (PartWait& part : parts_) part.CommitHook::unlink();
   commits_left_ = 0;
-  answered_ = true;
   response_.promise.complete(final_reply());
   advance();
 }

@@ -35,6 +35,7 @@ class ReplicatedProduce final : private AckWaiter, private Deadline {
   ReplicatedProduce(Node& node, Response response, std::size_t part_count);
 
   void acknowledged(bool reached) override;
+  void disk_is_full() override;
   void passed() override;
   void advance();
   Reply final_reply();
