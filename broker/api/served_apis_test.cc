@@ -26,6 +26,11 @@
 #include "protocol/messages/21_delete_records.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/23_offset_for_leader_epoch.h"
+#include "protocol/messages/24_add_partitions_to_txn.h"
+#include "protocol/messages/25_add_offsets_to_txn.h"
+#include "protocol/messages/26_end_txn.h"
+#include "protocol/messages/27_write_txn_markers.h"
+#include "protocol/messages/28_txn_offset_commit.h"
 #include "protocol/messages/29_describe_acls.h"
 #include "protocol/messages/30_create_acls.h"
 #include "protocol/messages/31_delete_acls.h"
@@ -50,6 +55,8 @@
 #include "protocol/messages/60_describe_cluster.h"
 #include "protocol/messages/61_describe_producers.h"
 #include "protocol/messages/64_unregister_broker.h"
+#include "protocol/messages/65_describe_transactions.h"
+#include "protocol/messages/66_list_transactions.h"
 #include "protocol/messages/68_consumer_group_heartbeat.h"
 #include "protocol/messages/69_consumer_group_describe.h"
 #include "protocol/messages/74_list_config_resources.h"
@@ -95,6 +102,11 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<DeleteRecordsRequest, DeleteRecordsResponse>(node, asked);
   ask_each_version<InitProducerIdRequest, InitProducerIdResponse>(node, asked);
   ask_each_version<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(node, asked);
+  ask_each_version<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>(node, asked);
+  ask_each_version<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(node, asked);
+  ask_each_version<EndTxnRequest, EndTxnResponse>(node, asked);
+  ask_each_version<WriteTxnMarkersRequest, WriteTxnMarkersResponse>(node, asked);
+  ask_each_version<TxnOffsetCommitRequest, TxnOffsetCommitResponse>(node, asked);
   ask_each_version<DescribeAclsRequest, DescribeAclsResponse>(node, asked);
   ask_each_version<CreateAclsRequest, CreateAclsResponse>(node, asked);
   ask_each_version<DeleteAclsRequest, DeleteAclsResponse>(node, asked);
@@ -119,6 +131,8 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<DescribeClusterRequest, DescribeClusterResponse>(node, asked);
   ask_each_version<DescribeProducersRequest, DescribeProducersResponse>(node, asked);
   ask_each_version<UnregisterBrokerRequest, UnregisterBrokerResponse>(node, asked);
+  ask_each_version<DescribeTransactionsRequest, DescribeTransactionsResponse>(node, asked);
+  ask_each_version<ListTransactionsRequest, ListTransactionsResponse>(node, asked);
   ask_each_version<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(node, asked);
   ask_each_version<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);

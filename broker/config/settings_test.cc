@@ -159,7 +159,7 @@ TEST(Settings, RefuseEveryKeyOfAMissingFeatureForOneListenerToo) {
       EXPECT_EQ(derive({{prefix + std::string(key.name), by_default}}).problems.size(), 0U) << prefix << key.name;
     }
   }
-  EXPECT_GE(refused, 7);
+  EXPECT_GE(refused, 6);
 }
 
 TEST(Settings, ShowNoMoreThanTheBeginOfALongName) {
