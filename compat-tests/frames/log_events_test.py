@@ -3,7 +3,7 @@
 import tempfile
 import unittest
 
-from admin_calls import BROKER, TOPIC, create_partitions, create_topics, request, set_config, string
+from admin_calls import BROKER, TOPIC, create_partitions, create_topics, set_config
 from braid_process import Broker
 from group_calls import GroupClient
 from records_on_the_wire import create_topic, delete_topic

@@ -1,9 +1,9 @@
-# What producers and readers were told while the broker was killed, against rules that hold always. Python and its confluent_kafka.
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+# What producers and readers were told while the broker was killed, against rules that hold always. Debian's Python and its confluent_kafka.
+find_program(SYSTEM_PYTHON python3 HINTS /usr/bin REQUIRED)
 function(braid_history_test name script)
   braid_script_test(history.${name} TIMEOUT 600
     COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests/frames BRAID_PROGRAM=$<TARGET_FILE:braid> ${ARGN}
-      ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+      ${SYSTEM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script})
 endfunction()
 
 braid_history_test(rules rules_test.py)

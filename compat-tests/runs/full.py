@@ -22,6 +22,7 @@ from steps import LOGS, ROOT, Outcome, close, last_line, say, step, tests_of
 ROWS = ROOT / "build/full"  # a file a part, with its last outcomes
 TABLE_HEAD = "| step | result | seconds | revision | detail |\n| --- | --- | --- | --- | --- |\n"
 RELEASE = ROOT / "build/release"
+SYSTEM_PYTHON = "/usr/bin/python3"  # the interpreter that has python3-confluent-kafka
 
 
 def seed_and_counts(text):
@@ -35,7 +36,7 @@ def random_test(name, program, tests):
 
 def script(name, path, loops="1", layout="commitlog"):
     """The long version of a test that starts processes. What it keeps of a failure stays in build/logs."""
-    return [step(name, sys.executable, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
+    return [step(name, SYSTEM_PYTHON, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
                  summary=lambda text: "; ".join([last_line(text), *[f"seed {seed}" for seed in re.findall(r"^BRAID_SEED=(.*)", text, re.MULTILINE)]]),
                  BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_LAYOUT=layout, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
                  BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/frames/libfaulty_machine.so"),
