@@ -22,7 +22,9 @@ std::chrono::milliseconds duration(std::int64_t ms) { return std::chrono::millis
 void refuse_what_is_missing(const Config& config, ConfigProblems& problems) {
   for (const auto& [name, entry] : config.entries()) {
     const ConfigKey* key = find_setting(name).key;
-    if (key == nullptr || key->effect != Effect::kRefused) continue;
+    if (key == nullptr) continue;
+    const bool is_listener_authorizer = key->name == "authorizer.class.name" && find_setting(name).for_one_listener;
+    if (key->effect != Effect::kRefused && !is_listener_authorizer) continue;
     if (entry.value.empty() || entry.value == key->default_value.value_or("")) continue;
     problems.add(problem_text(entry, "is not supported, and ignoring it would be unsafe"));
   }

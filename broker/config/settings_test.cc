@@ -119,6 +119,7 @@ INSTANTIATE_TEST_SUITE_P(
     Settings, Refused,
     testing::Values(
         RefusedCase{"authorizer", {{"authorizer.class.name", "com.example.Authorizer"}}, "unsafe"},
+        RefusedCase{"listener_authorizer", {{"listener.name.plaintext.authorizer.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"policy", {{"create.topic.policy.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"principals", {{"principal.builder.class", "x.Y"}}, "unsafe"},
         RefusedCase{"providers", {{"config.providers", "file"}}, "unsafe"},

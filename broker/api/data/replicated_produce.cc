@@ -10,8 +10,8 @@
 
 namespace braid::broker {
 
-ReplicatedProduce::ReplicatedProduce(Node& node, Response response, std::size_t part_count)
-    : node_(node), response_(std::move(response)), parts_(part_count) {}
+ReplicatedProduce::ReplicatedProduce(Node& serving, Response response, std::size_t part_count)
+    : node_(serving), response_(std::move(response)), parts_(part_count) {}
 
 void ReplicatedProduce::hold(Node& node, Response response, std::span<const ProducePart> parts,
                              const ProduceAppender& appender, protocol::Instant deadline) {
