@@ -21,12 +21,17 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
       co_return context_.arm_timer(*this);
     }
     const protocol::Result<storage::Offset> reached = co_await load_some(next);
-    if (reached.has_value()) next = *reached;
+    if (reached.has_value()) {
+      next = *reached;
+      repair_deadline.reset();
+    }
     if (reached.has_value() || has_resigned() || next < shard().view(*partition_).start) continue;
 
     const protocol::Instant now = shard().clock().now();
     if (!repair_deadline) repair_deadline = now + kCoordinatorRepairWaitMax;
-    if (reached.error() == make_error_code(storage::StorageErrc::not_yet)) {
+    if (reached.error() == make_error_code(storage::StorageErrc::not_yet) ||
+        reached.error() == make_error_code(storage::StorageErrc::stale_read)) {
+      repair_deadline.reset();  // the record is intact
       co_await shard().moved();
     } else if (partition_->has_other_replicas() && now < *repair_deadline) {
       shard().report_read_error(*partition_, next, reached.error());
