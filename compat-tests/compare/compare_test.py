@@ -78,7 +78,7 @@ class Runs(CompareTest):
         if results["machine"]["file_system"] == "ext4":
             self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
             lagging = medians(results, "lagging_disk_reads", 70)
-            self.assertGreater(lagging["commitlog"], lagging["partition"] + 0.5, "only direct writes bypass the page cache")
+            self.assertLess(lagging["commitlog"], lagging["partition"] + 0.9, "async writes stay in the page cache, unless blocks are being zeroed")
 
         page, readme = self.directory / PAGE, self.directory / "README.md"
         page.parent.mkdir()

@@ -29,7 +29,7 @@ TEST_F(InspectCheckpoint, ShowsBothSlotsAndAllThatTheOneSaysThatCounts) {
   const std::vector<std::string> expected = {
       "slot 0: sequence 3, all below position 276080, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 391 "
       "bytes; "
-      "; in use",
+      "in use",
       "slot 1: sequence 2, all below position 204704, incarnation 1, appended until 1970-01-01T00:00:00.000Z, 375 "
       "bytes",
       "",

@@ -126,10 +126,10 @@ INSTANTIATE_TEST_SUITE_P(
                "position 275424: the batch's CRC does not match (656 bytes)"},
         Damage{"last_header", [](auto& s) { s.damage("commitlog/00000000000000262144", 275424 - 262144, "ff"); },
                "position 275424: no valid entry"},
-        Damage{
-            "log_file_in_the_middle", [](auto& s) { s.remove(kSecondLogFile); },
-            "! commitlog/00000000000000131072 at 0, position 131072: the log file is missing, and nothing says that it "
-            "its deletion"},
+        Damage{"log_file_in_the_middle", [](auto& s) { s.remove(kSecondLogFile); },
+               "! commitlog/00000000000000131072 at 0, position 131072: the log file is missing, and the log does not "
+               "record "
+               "its deletion"},
         Damage{"last_log_file", [](auto& s) { s.remove("commitlog/00000000000000262144"); },
                "! checkpoint/0: position 276080 lies beyond the end of the log: not used"},
         Damage{"log_file_cut", [](auto& s) { s.cut(kFirstLogFile, 7000); },
@@ -151,17 +151,16 @@ INSTANTIATE_TEST_SUITE_P(
                "orders-0, offset 10: the unit does not point to an entry"},
         Damage{"unit_beyond_the_log", [](auto& s) { s.damage(kOrdersQueue, 200, "0000000100001048"); },
                "orders-0, offset 10: commitlog/00000000004294967296 at 4168: No such file or directory"},
-        Damage{"queue_cut", [](auto& s) { s.cut(kOrdersQueue, 1010); },
-               "! consumequeue/orders/0/00000000000000000000 at 1000: orders-0, offset 50 to 531: the units are not "
-               "there"},
+        Damage{
+            "queue_cut", [](auto& s) { s.cut(kOrdersQueue, 1010); },
+            "! consumequeue/orders/0/00000000000000000000 at 1000: orders-0, offset 50 to 531: the units are missing"},
         Damage{"queue_gone", [](auto& s) { s.remove(kOrdersQueue); },
                "orders-0, offset 0 to 531: the units are missing: No such"},
         Damage{"topic_id", [](auto& s) { s.damage("consumequeue/orders/topic-id", 0, "66"); },
                "! consumequeue/orders/topic-id: orders-0: not the directory of topic id AAAAAAAAAAEAAAAAAAAAAQ"},
-        Damage{
-            "time", [](auto& s) { s.damage("consumequeue/orders/0-00000000000000000000.times", 14, "ff"); },
-            "! consumequeue/orders/0-00000000000000000000.times at 12: orders-0: the check of the time of the page at "
-            "offset 200 does not match (12 bytes)"}),
+        Damage{"time", [](auto& s) { s.damage("consumequeue/orders/0-00000000000000000000.times", 14, "ff"); },
+               "! consumequeue/orders/0-00000000000000000000.times at 12: orders-0: the time index checksum at "
+               "offset 200 does not match (12 bytes)"}),
     [](const auto& test) { return test.param.name; });
 
 TEST(VerifyShard, TakesATornEndForNoDamage) {

@@ -22,7 +22,7 @@ class ConversionTest : public testing::TestWithParam<Layout> {
     {
       const OpenedStore opened = open_store(source_files_, small(GetParam()), report_).value();
       OfflineStore store(opened.store());
-      for (int i = 0; i < 300; ++i) {
+      for (int i = 0; i < 300 || opened.store().partitions().empty(); ++i) {
         ASSERT_EQ(operations_.step(opened.store()), "");
         ASSERT_TRUE(store.work().has_value());
       }

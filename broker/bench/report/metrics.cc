@@ -65,8 +65,8 @@ constexpr Metric kMetrics[] = {
      "Large batches fill whole pages in both layouts. The shared log also writes its ConsumeQueues, and zeroes new "
      "blocks in advance to keep fsyncs cheap."},
     {"lagging_disk_reads", "lagging", kCause, "Bytes read per byte, lagging", "bytes/byte", kLower,
-     "The shared log is written with direct I/O, so the first consumer that falls behind reads from the disk. Segments "
-     "are written through the page cache and stay there while memory lasts."},
+     "Writes that do not wait for an fsync stay in the page cache while memory lasts. Only the shared log's durable "
+     "writes bypass it, so that the first consumer that falls behind reads them from the disk."},
     {"cold_one_read_amplification", "cold-one", kCause, "Bytes read per byte, one partition", "bytes/byte", kLower,
      "A partition is scattered over the shared log, so reading it takes many small reads that include parts of its "
      "neighbours. A segment is contiguous, though read-ahead may fetch more than is needed."},
