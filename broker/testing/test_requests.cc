@@ -75,6 +75,7 @@ auto with_produce(const std::optional<protocol::ByteView>& records, const Produc
   }
   topic.partition_data = {&partition, 1};
   ProduceRequest request;
+  request.transactional_id = to.transactional_id;
   request.acks = to.acks;
   request.timeout_ms = to.timeout_ms;
   request.topic_data = {&topic, 1};

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -33,6 +34,7 @@ struct ProduceTo {
   std::int16_t acks = -1;
   std::int32_t timeout_ms = 30'000;
   protocol::Uuid id{};  // for versions that have no names
+  std::optional<std::string_view> transactional_id = {};
 };
 
 struct Produced {

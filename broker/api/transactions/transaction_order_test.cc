@@ -7,7 +7,6 @@
 
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/00_produce.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/26_end_txn.h"
@@ -36,9 +35,7 @@ class TransactionOrder : public testing::TestWithParam<const char*> {
     fsync();
     const protocol::Bytes batch =
         batch_of_values({"v"}, {.producer_id = 0, .producer_epoch = 0, .base_sequence = 0, .transactional = true});
-    const protocol::ProduceRequest::PartitionProduceData data{0, protocol::ByteView(batch)};
-    const protocol::ProduceRequest::TopicProduceData topic{"t", {}, {&data, 1}};
-    node->send(frame_of(protocol::ProduceRequest{"id", -1, 600'000, {&topic, 1}}, 12));
+    node->send(produce_frame(batch, {.version = 12, .timeout_ms = 600'000, .transactional_id = "id"}));
   }
   void send_commit() { node->send(frame_of(protocol::EndTxnRequest{"id", protocol::ProducerId{0}, 0, true}, 5)); }
   /// Lets what is appended so far become durable, and nothing more.
