@@ -1,5 +1,7 @@
 #include "broker/broker.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <exception>
@@ -172,6 +174,8 @@ int Broker::Wiring::run() {
   for (const auto& server : http) server->start();
   std::vector<std::jthread> threads;
   for (std::size_t i = 1; i < loops.size(); ++i) threads.emplace_back([&loop = *loops[i]] { loop.run(); });
+  for (std::jthread& thread : threads)
+    static_cast<void>(::pthread_setname_np(thread.native_handle(), "braid-loop"));  // only for profiling
   // Tools that start a broker wait for these words of Kafka's.
   log(LogLevel::kInfo, "broker",
       "[BrokerLifecycleManager id=" + std::to_string(settings.node_id) + "] Transitioning from RECOVERY to RUNNING");

@@ -83,12 +83,13 @@ TEST(Settings, TakeTheOlderNameOfTheNodesId) {
 
 TEST(Settings, ReadLimitsAndBuffers) {
   const BrokerSettings settings = derive({{"max.connections.per.ip.overrides", "10.0.0.1:5, ::1:7"},
-                                          {"socket.send.buffer.bytes", "-1"},
+                                          {"socket.send.buffer.bytes", "4096"},
                                           {"connections.max.idle.ms", "-1"}})
                                       .settings;
   EXPECT_EQ(settings.limits.per_address_overrides.at("10.0.0.1"), 5);
   EXPECT_EQ(settings.limits.per_address_overrides.at("::1"), 7);
-  EXPECT_EQ(settings.connection.send_buffer_bytes, std::nullopt);
+  EXPECT_EQ(settings.connection.send_buffer_bytes, 4096);
+  EXPECT_EQ(derive({}).settings.connection.send_buffer_bytes, std::nullopt);
   EXPECT_EQ(settings.connection.receive_buffer_bytes, 102400);
   EXPECT_EQ(settings.connection.idle_max, std::nullopt);
 }

@@ -19,6 +19,7 @@ SCALE = float(os.environ.get("BRAID_SCALE", 10 if os.environ.get("BRAID_FULL") e
 BATCH = record_batch(value=b"x" * 954)  # 1 KiB
 LONG_MS = 600_000  # a fetch that waits this long fails the test by timeout
 CORRUPT_MESSAGE = 2
+LARGE_RESPONSES = {"fetch.memory.bytes": 128 * MIB}
 
 
 def io_counter(broker, name):
@@ -80,6 +81,13 @@ class ResponseSize(unittest.TestCase):
             self.assertEqual(session_fetch_sizes(client, 16), [MIB // 2] * 16)
             self.assertEqual(session_fetch_sizes(client, 16, bytes_min=12 * MIB), [MIB] * 16)
 
+    def test_a_response_without_a_session_has_at_most_32_mib(self):
+        with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:
+            create_topic(broker.port, "t", 40)
+            interleave(broker, 40, 1024)
+            client.send(fetch_many_request(range(40), bytes_min=36 * MIB))
+            self.assertEqual(receive_fetch(client), [(0, 1024)] * 32 + [(0, 0)] * 8)
+
     def test_batches_larger_than_their_share_still_fill_the_response(self):
         batch = record_batch(value=b"x" * 800_000)
         with Broker({"flush.mode": "async"}) as broker, Client(broker.port) as client:
@@ -93,7 +101,7 @@ class ReadCost(unittest.TestCase):
         rounds = max(2, int(total_bytes) // len(BATCH) // partitions)
         idempotent = record_batch(value=b"x" * 954, producer=7, sequence=0)
         with tempfile.TemporaryDirectory(prefix="braid-") as directory:
-            settings = {"log.dirs": directory, "flush.mode": "async"}
+            settings = {"log.dirs": directory, "flush.mode": "async", **LARGE_RESPONSES}
             with Broker(settings) as broker, Client(broker.port) as client:
                 create_topic(broker.port, "t", partitions)
                 interleave(broker, partitions, rounds)
@@ -119,7 +127,7 @@ class ReadCost(unittest.TestCase):
             self.assertLess(calls, sent_bytes // 65536 + len(partitions), "neighbouring entries are read together")
 
     def test_async_writes_are_read_back_from_the_page_cache(self):
-        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async"}) as broker, Client(broker.port) as client:
+        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async", **LARGE_RESPONSES}) as broker, Client(broker.port) as client:
             create_topic(broker.port, "t", 40)
             interleave(broker, 40, 1024)
             before = io_counter(broker, "read_bytes")

@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""./dev bench lane: the share of the broker's CPU time that only one thread can do, and the speed-up that this allows on more cores.
+
+Two event loops serve equally many connections, and the first also runs the lane. The lane's time is the difference of their CPU times."""
+
+import argparse
+import json
+import pathlib
+import statistics
+import sys
+
+from throughput import ROOT, Target, running
+
+WORKLOADS = {"durable 1 KiB writes": "--no-verify --durable --batch-bytes 1024 --batches-per-request 1 --connections 64 --in-flight 1",
+             "bulk writes": "--no-verify --acks 1 --connections 8",
+             "bulk writes, 4 tailing consumers": "--mode tail --acks 1 --connections 8 --consumers 4",
+             "bulk writes, then 4 catch-up reads": "--mode consume --acks 1 --connections 8 --consumers 4"}
+CORES = (8, 32)
+
+
+def thread_times(pid: int) -> list[tuple[str, int]]:
+    """Name and CPU nanoseconds of each thread, oldest first."""
+    tasks = pathlib.Path(f"/proc/{pid}/task").iterdir()
+    return [((task / "comm").read_text().strip(), int((task / "schedstat").read_text().split()[0])) for task in tasks]
+
+
+def measure(target: Target, workload: str) -> dict[str, float]:
+    before = thread_times(target.pid)
+    target.bench(f"--partitions 128 {workload}", "consumed" if "--consumers" in workload else "produced")
+    used = [(name, end - begin) for (name, begin), (_, end) in zip(before, thread_times(target.pid), strict=True)]
+    total = sum(time for _, time in used)
+    first_loop, second_loop = used[0][1], dict(used)["braid-loop"]
+    return {"lane": max(0, first_loop - second_loop) / total, "connections": 2 * second_loop / total, "writer": dict(used)["braid-writer"] / total}
+
+
+def usable_cores(shares: dict[str, float], cores: int) -> float:
+    """How many cores are busy when the first loop or the writer is saturated, with the default number of loops."""
+    return min(cores, 1 / max(shares["lane"] + shares["connections"] / (cores - 1), shares["writer"]))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--format", choices=("text", "json"), default="text")
+    parser.set_defaults(data=ROOT / "build", mib=512, seconds=3, override=["loop.threads=2"])
+    options = parser.parse_args()
+    results: dict[str, list[dict[str, float]]] = {}
+    with running("Braid", options) as target:
+        for name, workload in WORKLOADS.items():
+            print(f"measuring {name}", file=sys.stderr)
+            results[name] = [measure(target, workload) for _ in range(options.rounds)]
+    if options.format == "json":
+        print(json.dumps(results))
+        return
+    print(f"| workload | lane | log writer | usable cores of {CORES[0]} | of {CORES[1]} |\n| --- | --- | --- | --- | --- |")
+    for name, rounds in results.items():
+        samples = {part: [each[part] for each in rounds] for part in rounds[0]}
+        medians = {part: statistics.median(values) for part, values in samples.items()}
+        shares = [f"{medians[part]:.0%} ({min(samples[part]):.0%}–{max(samples[part]):.0%})" for part in ("lane", "writer")]
+        print("|", " | ".join([name, *shares, *(f"{usable_cores(medians, cores):.1f}" for cores in CORES)]), "|")
+
+
+if __name__ == "__main__":
+    main()
