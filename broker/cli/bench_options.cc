@@ -75,10 +75,10 @@ void add_run_options(CLI::App& command, bench::Quota& quota, double& timeout_sec
   add_number(command, "--seconds", quota.seconds, 0.001, kBenchSecondsMax,
              "a measurement stops writing after this time");
   add_byte_size(command, "--bytes", quota.bytes, 1024 * bench::kMiB * bench::kMiB,
-                "or after this much data, whichever comes first");
+                "a measurement also stops writing after this much data");
   add_number(command, "--timeout", timeout_seconds, 0.001, kBenchSecondsMax,
              "seconds that a step may overrun before it fails");
-  add_choice(command, "-o,--format", {"text", "json"}, "of standard output", [&json](int index) { json = index == 1; });
+  add_choice(command, "-o,--format", {"text", "json"}, "output format", [&json](int index) { json = index == 1; });
 }
 
 void add_workload_options(CLI::App& command, bench::Workload& workload) {
@@ -91,8 +91,9 @@ void add_workload_options(CLI::App& command, bench::Workload& workload) {
   add_byte_size(command, "--batch-bytes", shape.batch.batch_bytes, kBatchBytesMax,
                 "total size of the values in a batch; at least one record");
   add_number(command, "--batches-per-request", shape.batches_per_request, 1, 1024,
-             "at most, each for a different partition");
-  add_choice(command, "--compression", {"none", "gzip", "snappy", "lz4", "zstd"}, "half of each value is compressible",
+             "maximum batches in a Produce request, one per partition");
+  add_choice(command, "--compression", {"none", "gzip", "snappy", "lz4", "zstd"},
+             "codec; half of each value is compressible",
              [&shape](int index) { shape.batch.codec = static_cast<protocol::Codec>(index); });
   add_choice(command, "--acks", {"all", "-1", "0", "1"}, "as in a Kafka producer",
              [&shape](int index) { shape.acks = static_cast<std::int16_t>(std::max(index - 2, -1)); });
@@ -172,8 +173,8 @@ CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
       .add_option("--command-config", options.command_config,
                   "client properties with security.protocol, ssl.* and sasl.*")
       ->type_name("FILE");
-  add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "of the topic");
-  add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "of the topic");
+  add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "partitions of the topic");
+  add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "replicas per partition");
   add_settings(parser, "--topic-config", options.topic.configs, "set a key of the topic");
   add_number(parser, "--warm-up", options.warm_up_seconds, 0, kBenchSecondsMax,
              "seconds of load before the measurement");
@@ -209,7 +210,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
              "partition counts, separated by commas")
       ->delimiter(',');
   add_number(parser, "--lifecycle-partitions", options.lifecycle_partitions, 1, kBenchPartitionsMax,
-             "the same for the cases retention, relocated and index")
+             "partition counts for the cases retention, relocated and index")
       ->delimiter(',');
   parser.add_option("--cases", options.cases, "run only these, separated by commas")
       ->delimiter(',')

@@ -175,7 +175,7 @@ storage::InspectSummary rebuild(storage::FileSystem& files, const Reach& reach, 
   storage::InspectOutput out(format, sink);
   const auto place = find_place(files, reach.path, out);
   if (place && !place->is_shard)
-    out.finding({.what = "only a data directory or a shard's can be rebuilt", .path = reach.path});
+    out.finding({.what = "rebuild needs a data directory or a shard directory", .path = reach.path});
   if (!place || !place->is_shard) return out.summary();
   const auto shard = storage::open_posix_file_system((reach.root / place->shard).string());
   if (shard.has_error()) {

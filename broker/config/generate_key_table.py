@@ -152,9 +152,16 @@ def cell(text):
     return text.replace("|", "\\|")
 
 
+def docs_rule(rule: str) -> str:
+    """The valid values of a key, with the notation for lists spelled out."""
+    if found := re.fullmatch(r"list of (.*); no duplicates; empty=([yn]); null=[yn]", rule):
+        return "distinct items" + ("" if found[1] == "any" else f" of {found[1]}") + (", at least one" if found[2] == "n" else "")
+    return "" if rule == "-" else rule
+
+
 def docs_row(row):
     default = {"(empty)": "empty", "null": "none"}.get(row["default"], f"`{row['default']}`")
-    rule = "" if row["valid_values"] == "-" else row["valid_values"]
+    rule = docs_rule(row["valid_values"])
     return f"| `{row['key']}` | {row['type'].lower()} | {cell(default)} | {cell(rule)} | {cell(row['effect'])} |"
 
 
@@ -174,7 +181,7 @@ def topic_docs_table(rows, acting):
         if row["internal"] == "y" and row["key"] not in OWN_TOPIC_KEYS:
             continue
         brokers = [f"`{re.sub('[(].*', '', name)}`" for name in row["server_synonyms"].split(" > ") if name != "-"]
-        about = row["about"] if row["key"] in acting else "no effect yet: " + row["about"]
+        about = row["about"] if row["key"] in acting else "no effect: " + row["about"]
         lines.append(docs_row({**row, "effect": ", ".join(brokers)}) + f" {cell(about)} |")
     table = "\n".join(lines)
     return f"""{TOPIC_BEGIN_MARK}

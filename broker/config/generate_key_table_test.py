@@ -59,13 +59,19 @@ class Facts(unittest.TestCase):
                 for key, internal, names in (("a.ms", "n", "log.a.ms > log.a.hours(x3600000)"), ("b.ms", "n", "-"), ("c.ms", "y", "-"))]
         text = table.topic_docs_table(rows, table.acting_topic_keys('values.integer("a.ms");'))
         self.assertIn("| `a.ms` | long | `1` |  | `log.a.ms`, `log.a.hours` | goes |\n", text)
-        self.assertIn("| `b.ms` | long | `1` |  |  | no effect yet: goes |\n", text)
+        self.assertIn("| `b.ms` | long | `1` |  |  | no effect: goes |\n", text)
         self.assertNotIn("c.ms", text)
 
     def test_each_key_is_in_one_of_the_two_tables(self):
         keys = self.read(row("a") + row("b"), effects="a\t-\tacts\n")
         self.assertEqual(table.docs_table(keys).splitlines()[3:-1], ["| `a` | int | `1` | [1,...] | acts |"])
         self.assertEqual(table.docs_table(keys, effective=False).splitlines()[3:-1], ["| `b` | int | `1` | [1,...] |"])
+
+    def test_the_broker_defaults_of_an_effective_topic_key_are_effective(self):
+        acting = table.acting_topic_keys(table.TOPIC_SETTINGS.read_text())
+        defaults = {name.partition("(")[0] for key in table.read_rows(table.ROOM / "topic_keys.tsv") if key["key"] in acting
+                    for name in key["server_synonyms"].split(" > ")}
+        self.assertEqual([key["key"] for key in table.read_keys() if key["key"] in defaults and not key["effect"]], [])
 
     def test_the_projects_own_facts_are_consistent(self):
         self.assertGreater(len(table.read_keys()), 380)

@@ -91,7 +91,7 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
   }
   if (!is_loopback(endpoint->host))
     derived.notices.add({true, std::string(kKey),
-                         "is open to anyone who can reach " + excerpt(address) + ": it has no authentication"});
+                         "is open to anyone who can reach " + excerpt(address) + ": metrics need no authentication"});
   return HttpSettings{{"http", endpoint->host, endpoint->port, {}, 0}, config.given(kKey)};
 }
 

@@ -76,12 +76,13 @@ void add_quorum(const MetricsSnapshot& snapshot, const GrowingFigures& before, M
         "epoch of the metadata log; increases when recovery truncates the log", snapshot.quorum.epoch);
   gauge("kafka_server_raftmetrics_high_watermark", "high watermark of the metadata log",
         static_cast<double>(snapshot.quorum.high_watermark));
-  gauge("kafka_server_raftmetrics_log_end_offset", "log end offset", static_cast<double>(snapshot.quorum.end));
+  gauge("kafka_server_raftmetrics_log_end_offset", "end offset of the metadata log",
+        static_cast<double>(snapshot.quorum.end));
   gauge("kafka_server_raftmetrics_append_records_rate", "metadata records appended per second",
         seconds > 0 ? static_cast<double>(now.metadata_end - before.metadata_end) / seconds : 0);
   gauge("kafka_server_raftmetrics_fetch_records_rate", "always 0: metadata from etcd counts as appended", 0);
   gauge(
-      "kafka_server_raftmetrics_commit_latency_avg", "average metadata commit latency (one fsync) in milliseconds",
+      "kafka_server_raftmetrics_commit_latency_avg", "average local fsync time in milliseconds; excludes etcd",
       syncs > 0 ? Milliseconds(std::chrono::microseconds(now.syncs_us.sum - before.syncs_us.sum)).count() / syncs : 0);
 }
 

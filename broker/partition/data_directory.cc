@@ -73,11 +73,11 @@ storage::CommitLogOptions options_from(const StorageSettings& settings) {
 
 std::string explanation(const boost::system::error_code& error, const std::string& cause,
                         const std::string& directory) {
-  std::string what = "the data directory " + directory + " can't be opened: " + cause;
+  std::string what = "the data directory " + directory + " cannot be opened: " + cause;
   if (cause != error.message()) return what;
   if (error == make_error_code(StorageErrc::in_use)) return what + "; is another broker running on it?";
   if (error == make_error_code(StorageErrc::foreign))
-    return what + "; set log.dirs to a directory of this broker's, or to an empty one";
+    return what + "; set log.dirs to this broker's own directory or to an empty one";
   return what;
 }
 
@@ -108,13 +108,13 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   std::error_code looked;
   if (std::filesystem::exists(settings.log_dir + "/meta.properties", looked))
     return "the data directory " + settings.log_dir +
-           " is an Apache Kafka broker's: it holds a meta.properties; set log.dirs to another one";
+           " belongs to an Apache Kafka broker (it has a meta.properties); set log.dirs to another directory";
   if (std::filesystem::exists(settings.log_dir + "/" + storage::kConvertingDirectory, looked))
     return "the data directory " + settings.log_dir +
            " holds an unfinished conversion; delete it and run `braid convert` again";
   std::error_code made;
   std::filesystem::create_directories(shard, made);
-  if (made) return "the data directory " + shard + " can't be made: " + made.message();
+  if (made) return "the data directory " + shard + " cannot be created: " + made.message();
   if (std::string problem = storage::find_inaccessible_path(shard); !problem.empty()) return problem;
   auto files = storage::open_posix_file_system(shard);
   if (files.has_error()) return explanation(files.error(), files.error().message(), shard);

@@ -87,7 +87,7 @@ TEST_F(DataDirectoryTest, IsRefusedWhenItIsKafkas) {
 
 TEST_F(DataDirectoryTest, IsRefusedWhenItIsAFile) {
   std::ofstream(root_ + "/data") << "x";
-  EXPECT_NE(problem(open()).find("can't be made"), std::string::npos);
+  EXPECT_NE(problem(open()).find("cannot be created"), std::string::npos);
 }
 
 /// Both slots of an identity with another number at this place: docs/formats/commit_log.md.

@@ -369,7 +369,7 @@ void Shard::handle(const AckQueue::Entry& entry, bool reached) {
 void Shard::fail() {
   if (failed_) return;
   failed_ = true;
-  log(LogLevel::kError, "storage", "a write or a sync failed: nothing more is acknowledged");
+  log(LogLevel::kError, "storage", "a write or an fsync failed: nothing more is acknowledged");
   for (AckQueue* queue : {&written_queue_, &synced_queue_}) {
     AckQueue::Entry entry;
     while (queue->pop_any(entry)) handle(entry, false);

@@ -334,7 +334,7 @@ class Listening(unittest.TestCase):
 
     def test_all_addresses_are_warned_of(self):
         with Broker({"http.listener": "0.0.0.0:0"}) as broker:
-            broker.logged("it has no authentication")
+            broker.logged("is open to anyone who can reach")
 
 
 if __name__ == "__main__":
