@@ -30,6 +30,12 @@ void Broker::Wiring::open_sets() {
 }
 
 std::string Broker::Wiring::open_listeners() {
+  // As in Kafka, clients that use up the connection limits must not keep the other brokers out.
+  const auto is_set = [this](std::string_view key) {
+    return parts->node.config.given(key) && !parts->node.config.text(key).empty();
+  };
+  const bool has_broker_listener = parts->metadata.clustered() && settings.listeners.size() > 1 &&
+                                   (is_set("inter.broker.listener.name") || is_set("security.inter.broker.protocol"));
   const Listener::Target target{
       .next_loop = [this]() -> asio::io_context& { return loops[next_loop++ % loops.size()]->context(); },
       .hand_over =
@@ -38,7 +44,8 @@ std::string Broker::Wiring::open_listeners() {
               set.add(std::move(moved), std::move(from));
             });
           },
-      .quotas = parts->quotas};
+      .quotas = parts->quotas,
+      .exempt_listener = has_broker_listener ? inter_broker_listener(parts->node.config) : std::string()};
   for (const ListenerSettings& listener : settings.listeners) {
     auto bound = listen(loops.front()->context(), listener, settings.listen_backlog);
     if (auto* problem = std::get_if<std::string>(&bound)) return std::move(*problem);

@@ -9,9 +9,24 @@
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
+namespace {
+
+/// Kafka's first users come from `kafka-storage.sh format`, so a configuration taken from Kafka has none.
+void warn_of_missing_scram_users(const Authentication& authentication, const SecurityImage& security) {
+  if (security.scram_credentials.size() > 0 || !authentication.bootstrap_users().empty()) return;
+  const auto is_scram = [](const auto& enabled) { return as_scram(enabled.first).has_value(); };
+  for (const auto& [name, listener] : authentication.secured_listeners())
+    if (listener.sasl && std::ranges::all_of(listener.sasl->mechanisms, is_scram))
+      log(LogLevel::kWarning, "security",
+          "nobody can log in because no SCRAM user exists; create one with sasl.scram.bootstrap.users",
+          {{"listener", name}});
+}
+
+}  // namespace
 
 std::string Broker::Wiring::open_authentication() {
   if (std::string problem = create_bootstrap_users(); !problem.empty()) return problem;
+  warn_of_missing_scram_users(authentication, *parts->metadata.image()->security);
   authentication.start([&metadata = parts->metadata](std::string_view user, ScramMechanism mechanism) {
     const auto image = metadata.image();
     const ScramCredential* const stored = image->security->find_scram(user, mechanism);

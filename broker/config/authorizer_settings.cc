@@ -32,9 +32,13 @@ void check_authorizer_settings(const Config& config, ConfigProblems& problems, C
   if (config.text("authorizer.class.name") != standard)
     problems.add(problem_with(config, "authorizer.class.name",
                               "is not supported, and ignoring it would be unsafe; use " + standard));
-  for (const std::string_view principal : super_users(config))
+  for (const std::string_view principal : super_users(config)) {
     if (principal.find(':') == std::string_view::npos)
       problems.add(problem_with_part(config, "super.users", principal, "must be a principal such as User:alice"));
+    if (principal.find("User:", 1) != std::string_view::npos)
+      notices.add(
+          {true, "super.users", "is separated by semicolons, but one of its items seems to name several users"});
+  }
 }
 
 }  // namespace braid::broker

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/config/config_providers.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/listeners.h"
@@ -18,6 +19,7 @@ using protocol::check;
 void check_entry(const ConfigEntry& entry, LoadedConfig& loaded) {
   const KnownSetting setting = find_setting(entry.key);
   if (setting.key == nullptr) {
+    if (is_config_provider_key(loaded.config, entry.key)) return;
     loaded.notices.add(
         {true, excerpt(entry.key), "is an unknown configuration key and is ignored (" + entry.where + ")"});
     return;
@@ -115,6 +117,7 @@ LoadedConfig load_config(ConfigLayers layers) {
       loaded.config.set(std::move(entry));
     }
   }
+  resolve_config_providers(loaded.config, loaded.problems);
   for (const auto& [key, entry] : loaded.config.entries()) check_entry(entry, loaded);
   name_the_node_twice(loaded.config);
   derive_container_listeners(loaded.config, loaded.notices);

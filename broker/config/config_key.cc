@@ -12,8 +12,8 @@ const ConfigKey* find_config_key(std::string_view name) {
 
 bool can_be_altered(const ConfigKey& key, AlteredFor whom) {
   // Nobody who may only send requests names Java classes, even where nothing loads them.
-  const bool needs_new_start =
-      key.effect == Effect::kRefused || key.type == ConfigType::kClass || key.name == "metric.reporters";
+  const bool needs_new_start = key.effect == Effect::kRefused || key.type == ConfigType::kClass ||
+                               key.name == "metric.reporters" || key.name == "config.providers";
   if (needs_new_start || key.update_mode == UpdateMode::kReadOnly) return false;
   if (key.update_mode == UpdateMode::kClusterWide) return true;
   return whom == AlteredFor::kOneBroker && key.effect == Effect::kNone && !key.sensitive;

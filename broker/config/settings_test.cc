@@ -123,7 +123,7 @@ INSTANTIATE_TEST_SUITE_P(
         RefusedCase{"listener_authorizer", {{"listener.name.plaintext.authorizer.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"policy", {{"create.topic.policy.class.name", "x.Y"}}, "unsafe"},
         RefusedCase{"principals", {{"principal.builder.class", "x.Y"}}, "unsafe"},
-        RefusedCase{"providers", {{"config.providers", "file"}}, "unsafe"},
+        RefusedCase{"providers", {{"security.providers", "x.Y"}}, "unsafe"},
         RefusedCase{"principals_of_a_listener", {{"listener.name.a.principal.builder.class", "x.Y"}}, "unsafe"},
         RefusedCase{
             "policy_of_a_mechanism", {{"listener.name.a.plain.alter.config.policy.class.name", "x.Y"}}, "unsafe"},
@@ -161,7 +161,7 @@ TEST(Settings, RefuseEveryKeyOfAMissingFeatureForOneListenerToo) {
       EXPECT_EQ(derive({{prefix + std::string(key.name), by_default}}).problems.size(), 0U) << prefix << key.name;
     }
   }
-  EXPECT_GE(refused, 6);
+  EXPECT_GE(refused, 5);
 }
 
 TEST(Settings, ShowNoMoreThanTheBeginOfALongName) {

@@ -104,7 +104,7 @@ void Listener::start() { asio::co_spawn(acceptor_.get_executor(), accept_all(), 
 
 asio::awaitable<void> Listener::accept_all() {
   while (acceptor_.is_open()) {
-    if (!admission_.has_room()) {
+    if (!has_room()) {
       report_full();
       co_await wait_for_room();
       continue;
@@ -112,10 +112,11 @@ asio::awaitable<void> Listener::accept_all() {
     asio::io_context& loop = target_.next_loop();
     auto [error, socket] = co_await acceptor_.async_accept(loop, kAcceptToken);
     // Another listener may have taken the last place meanwhile: this client waits, accepted but not served.
-    while (!error && !admission_.has_room() && acceptor_.is_open()) co_await wait_for_room();
+    while (!error && !has_room() && acceptor_.is_open()) co_await wait_for_room();
     if (!acceptor_.is_open()) co_return;
     if (!error) {
-      const std::chrono::nanoseconds until_next = admission_.accepted(clock_.now());
+      const std::chrono::nanoseconds until_next =
+          is_exempt() ? std::chrono::nanoseconds(0) : admission_.accepted(clock_.now());
       take(loop, std::move(socket));
       if (until_next.count() > 0) co_await pause_for(until_next);
     } else if (error != asio::error::operation_aborted) {

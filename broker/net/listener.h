@@ -45,6 +45,8 @@ class Listener {
     std::function<void(boost::asio::io_context&, boost::asio::ip::tcp::socket, Peer)> hand_over;
     /// For connection_creation_rate. It must outlive the listener.
     ClientQuotas& quotas;
+    /// The listener that max.connections and max.connection.creation.rate do not hold up, if any.
+    std::string exempt_listener = {};
   };
 
   /// `acceptor` comes from listen(), on the loop that accepts.
@@ -63,6 +65,8 @@ class Listener {
 
  private:
   boost::asio::awaitable<void> accept_all();
+  bool is_exempt() const { return name_ == target_.exempt_listener; }
+  bool has_room() const { return is_exempt() ? !admission_.descriptors_ran_out() : admission_.has_room(); }
   void report_full();
   boost::asio::awaitable<void> wait_for_room();
   boost::asio::awaitable<void> pause(const boost::system::error_code& error);

@@ -192,6 +192,8 @@ std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
     const protocol::Split split = protocol::split_frame(bytes.subspan(used), frame_bytes_max_);
     if (const auto* more = std::get_if<protocol::NeedMore>(&split)) {
       missing_bytes_ = more->missing_bytes;
+      // The rest stays in the socket, or throttled clients could hold all request memory while they wait.
+      muted_ = frame_waits_ = used < bytes.size() && now < client_.muted_until;
       break;
     }
     if (const auto* bad = std::get_if<protocol::BadFrame>(&split)) {

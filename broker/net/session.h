@@ -142,7 +142,7 @@ class Session {
   bool draining_ = false;
   bool opens_stream_ = false;
   bool muted_ = false;
-  bool frame_waits_ = false;                     // a whole frame is held back in received_
+  bool frame_waits_ = false;                     // in received_: a whole frame, or the start of one while muted
   std::optional<protocol::Instant> held_since_;  // the first of those
   std::optional<ReplySlot> holds_back_;          // a request that has not had its effect yet
   bool last_overlaps_ = true;                    // the request that was started last

@@ -37,6 +37,7 @@ class TlsContext {
 
   /// Any thread.
   std::shared_ptr<const Loaded> current() const { return loaded_.load(); }
+  const SecurityConfig& config() const { return config_; }
   TlsRole role() const { return role_; }
 
  private:

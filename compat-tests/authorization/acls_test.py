@@ -68,6 +68,17 @@ class Requests(SecuredTest):
             self.assertEqual(self.errors("fetch", 12, **fetch_body("view")), set())
             self.grant("Read Topic", "secret", permission_type=DENY)
 
+    def test_changing_the_tag_header_under_a_view_requires_read(self):
+        def set_header(topic, header):
+            resource = {"resource_type": 2, "resource_name": topic, "configs": [{"name": "tag.header", "value": header}]}
+            return self.errors("alter_configs", 2, resources=[resource]) | self.errors("incremental_alter_configs", 1, resources=[resource])
+
+        require(self.admin, "create_topics", 7, topics=[new_topic("view", VIEW)])
+        self.grant("AlterConfigs Topic", "*")
+        self.assertEqual([set_header("open", "other"), set_header("secret", "kind"), set_header("secret", "other")], [set(), set(), {TOPIC_DENIED}])
+        self.grant("Read Topic", "secret")
+        self.assertEqual(set_header("secret", "other"), set())
+
     def test_read_on_a_source_does_not_cover_its_views(self):
         view, = require(self.admin, "create_topics", 7, topics=[new_topic("view", VIEW)])["topics"]
         self.grant("Read Topic", "secret")

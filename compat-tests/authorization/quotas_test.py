@@ -1,5 +1,7 @@
 """Each kind of quota on a running broker. The tests bound times only from below, so a slow machine passes."""
 
+import contextlib
+import socket
 import time
 import unittest
 
@@ -16,6 +18,7 @@ PRODUCE = produce_body("t", RECORDS)
 class Quotas(unittest.TestCase):
     def setUp(self):
         settings = {"allow.everyone.if.no.acl.found": "true", "quota.window.num": 2}  # a burst of one second
+        settings["queued.max.request.bytes"] = 1 << 20
         self.broker = self.enterContext(Broker(secured(["ann", "bob"]) | settings))
         self.admin = self.connect("admin")
         require(self.admin, "create_topics", 7, topics=[new_topic("t")])
@@ -47,6 +50,24 @@ class Quotas(unittest.TestCase):
         require(self.admin, "produce", 9, **PRODUCE)
         self.assert_muted_by(ann, lambda: require(ann, "fetch", 12, **fetch_body("t")))
         self.assert_muted_by(ann, lambda: require(ann, "create_topics", 7, topics=[new_topic("wide", partitions=45)]))
+
+    def test_throttled_clients_leave_the_request_memory_to_others(self):
+        self.set_quota(producer_byte_rate=1)
+        large = produce_body("t", record_batch(value=bytes(600_000)))
+        ann = self.connect()
+        require(ann, "produce", 9, **PRODUCE)
+        ann.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 20)
+        ann.socket.settimeout(0.3)
+        with contextlib.suppress(TimeoutError):  # the socket buffers may not take it all
+            ann.send("produce", 9, **large)
+        for _ in range(3):
+            require(self.admin, "produce", 9, **large)
+
+    def test_a_large_request_is_read_on_after_the_delay(self):
+        self.set_quota(producer_byte_rate=1_000_000)
+        ann = self.connect()
+        responses = [require(ann, "produce", 9, **produce_body("t", record_batch(value=bytes(600_000)))) for _ in range(3)]
+        self.assertEqual([each["responses"][0]["partition_responses"][0]["base_offset"] for each in responses], [0, 1, 2])
 
     def test_a_fetch_is_limited_to_one_window_and_reconnecting_gains_nothing(self):
         for _ in range(3):

@@ -22,6 +22,7 @@ ENCRYPTED = TLS | {"listener.security.protocol.map": "PLAINTEXT:SSL,CONTROLLER:P
                    "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256"}
 TLS_CLIENT = ["--command-config", str(properties_file(TRUST | {"security.protocol": "SSL"}))]
 JVM_WARM_UP_ROUNDS = 2
+ACL_SAMPLES_PER_ROUND = 5  # each lasts a second, and the cost to be measured is a few percent
 
 
 def braid_from(program: str) -> type:
@@ -87,7 +88,7 @@ def main() -> None:
     ours = {"Braid": braid_from(PROGRAM)}
     results = compare("TLS", ours if options.no_kafka else ours | {"Kafka": kafka.Kafka}, True, options)
     results |= compare("plaintext", ours | {"baseline": braid_from(options.baseline)} if options.baseline else ours, False, options)
-    results |= compare_acls(options.rounds)
+    results |= compare_acls(options.rounds * ACL_SAMPLES_PER_ROUND)
     if options.format == "json":
         print(json.dumps(results))
         return

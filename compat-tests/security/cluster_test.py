@@ -89,6 +89,15 @@ class SecuredCluster(unittest.TestCase):
                        "--warm-up", "0", "--bytes", "8MiB")
             self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_clients_cannot_use_up_the_connections_of_brokers(self):
+        with secured_cluster({"max.connections": 5}, brokers=1) as cluster, contextlib.ExitStack() as clients:
+            broker = cluster.brokers[1]
+            for _ in range(5):
+                self.assertTrue(clients.enter_context(LoginClient(broker.port)).is_served())
+            broker.logged("connection limit reached")
+            for _ in range(2):
+                self.assertEqual(clients.enter_context(LoginClient(broker.internal_port, client_context())).log_in("PLAIN").error, 0)
+
     def test_mutual_tls_carries_replication(self):
         with secured_cluster({"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SSL", "ssl.client.auth": "required"}) as cluster:
             self.assert_replicates(cluster)

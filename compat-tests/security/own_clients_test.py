@@ -1,5 +1,6 @@
 """Braid's own clients on secured listeners: `braid bench` and the explorer."""
 
+import base64
 import json
 import re
 import unittest
@@ -48,6 +49,23 @@ class OwnClients(unittest.TestCase):
                 urllib.request.urlopen(re.search(r"monitoring at (\S+)", broker.log())[1] + "/api/v1/topics", timeout=PATIENCE_SECONDS)
             with refusal.exception as response:
                 self.assertIn(b"PLAIN or SCRAM", response.read())
+
+    def test_the_explorer_takes_no_password_that_needs_a_certificate(self):
+        def status(broker, credentials):
+            request = urllib.request.Request(re.search(r"monitoring at (\S+)", broker.log())[1] + "/api/v1/topics",
+                                             headers={"Authorization": "Basic " + base64.b64encode(credentials).decode()})
+            try:
+                response = urllib.request.urlopen(request, timeout=PATIENCE_SECONDS)
+            except urllib.error.HTTPError as error:
+                response = error
+            with response:
+                return response.status
+
+        both = {"listener.name.sasl_ssl.ssl.client.auth": "required", "listener.name.sasl_ssl.plain.sasl.jaas.config": f"{PLAIN_MODULE} user_carol=hush;"}
+        with SecureBroker(both) as broker:
+            self.assertEqual([status(broker, each) for each in (b"bob:hush-bob", b"carol:hush", b":")], [200, 401, 401])
+        with SecureBroker(both | {"listeners": "SASL_SSL://127.0.0.1:0"}) as broker:
+            self.assertEqual(status(broker, b"carol:hush"), 404)
 
 
 if __name__ == "__main__":

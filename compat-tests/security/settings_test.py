@@ -5,11 +5,23 @@ import unittest
 from braid_process import run
 from certificates import AUTHORITY, FOLDER, SERVER, Identity, file_with, pkcs12_file, properties_file
 from identity_provider import JWKS_URL, PROVIDER_JAAS, IdentityProvider
-from secure_broker import PLAIN_MODULE, SECURED
+from login_client import LoginClient
+from secure_broker import AUTHORIZER, PLAIN_MODULE, SECURED, SecureBroker
 
 STORE, JAAS, USERS = "ssl.keystore.location", "listener.name.sasl_ssl.plain.sasl.jaas.config", "sasl.scram.bootstrap.users"
 CLUSTER = {"cluster.etcd.endpoints": "http://127.0.0.1:2379", "inter.broker.listener.name": "SASL_SSL"}  # --check-config does not connect to it
+PROVIDERS = {"config.providers": "file,dir,env"} | {f"config.providers.{name}.class": f"org.apache.kafka.common.config.provider.{kind}ConfigProvider"
+                                                    for name, kind in (("file", "File"), ("dir", "Directory"), ("env", "EnvVar"))}
+SECRETS = file_with("a=hush-old\na=hush-a\n")
 REFUSED = (
+    ({"config.providers": "vault"}, "config.providers.vault.class must be"),
+    (PROVIDERS | {"config.providers.env.class": "a.B"}, "config.providers.env.class must be"),
+    (PROVIDERS | {JAAS: "hush ${env:BRAID_MISSING}"}, "BRAID_MISSING is not set"),
+    (PROVIDERS | {JAAS: f"${{file:{SECRETS}:b}}"}, "has no key b"),
+    (PROVIDERS | {JAAS: f"${{dir:{FOLDER}:missing}}"}, "cannot open"),
+    (PROVIDERS | {JAAS: f"${{file:{SECRETS}:a}}", "config.providers.file.param.allowed.paths": str(SECRETS)[:-1]}, "allowed.paths"),
+    (PROVIDERS | {JAAS: f"${{dir:{FOLDER}:../missing}}", "config.providers.dir.param.allowed.paths": FOLDER}, "allowed.paths"),
+    (PROVIDERS | {JAAS: "${env:PATH}", "config.providers.env.param.allowlist.pattern": "PAT"}, "allowlist.pattern"),
     ({STORE: None}, "ssl.keystore.location is not set"),
     ({STORE: FOLDER / "missing"}, "No such file"),
     ({STORE: file_with("hush")}, "neither PEM nor PKCS12"),
@@ -73,6 +85,30 @@ class Settings(unittest.TestCase):
 
     def test_a_setting_for_no_listener_is_a_warning(self):
         self.assertRegex(check({"listener.name.typo.ssl.client.auth": "required"}).stderr, "apply to no listener.*keys=listener.name.typo.ssl.client.auth\n")
+
+    def test_likely_mistakes_are_warnings(self):
+        correct = check(AUTHORIZER | {"super.users": "User:CN=a,O=b;User:c", "listener.name.sasl_ssl.scram-sha-256.connections.max.reauth.ms": 1})
+        self.assertEqual(correct.returncode, 0, correct.stderr)
+        for settings, warning in (({"listener.name.sasl_ssl.plain.ssl.client.auth": "required"}, "apply to no listener"),
+                                  ({"listener.name.sasl_ssl.scram.connections.max.reauth.ms": 1}, "apply to no listener"),
+                                  (AUTHORIZER | {"super.users": "User:a,User:b"}, "semicolons"),
+                                  (CLUSTER | {"sasl.mechanism.inter.broker.protocol": "PLAIN"}, "does not use https")):
+            with self.subTest(settings):
+                self.assertIn(warning, check(settings).stderr)
+                self.assertNotIn(warning, correct.stderr)
+        with SecureBroker({USERS: None, "listener.name.sasl_ssl.sasl.enabled.mechanisms": "SCRAM-SHA-512"}) as broker:
+            self.assertEqual(broker.log().count("no SCRAM user exists"), 1)
+
+    def test_config_providers_supply_secrets(self):
+        whole = file_with("hush-b\n")
+        users = f'user_a="${{file:{SECRETS}:a}}" user_b="${{dir:{FOLDER}:{whole.name}}}" user_c="hush${{other:x}}${{env:SECRET}}${{env}}${{"'
+        settings = {"sasl.jaas.config": f"{PLAIN_MODULE} {users};", "node.id": "${env:ID}", "config.providers.dir.param.allowed.paths": f"{FOLDER}/",
+                    "config.providers.file.param.allowed.paths": SECRETS, "config.providers.env.param.allowlist.pattern": "ID|SEC.*"}
+        with SecureBroker(PROVIDERS | settings, environment={"SECRET": "${env:ID}", "ID": "7"}) as broker:
+            for user, password in (("a", "hush-a"), ("b", "hush-b"), ("c", "hush${other:x}${env:ID}${env}${")):
+                with LoginClient(broker.ports["SASL_PLAINTEXT"]) as client:
+                    self.assertEqual(client.log_in("PLAIN", user, password).error, 0, user)
+            self.assertNotIn("unknown configuration key", broker.log())
 
     def test_print_config_hides_secrets(self):
         keys = ("ssl.keystore.key", "ssl.truststore.password", "cluster.etcd.ssl.key.password", "sasl.oauthbearer.client.credentials.client.secret", JAAS)

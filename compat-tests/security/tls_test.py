@@ -11,6 +11,7 @@ import unittest
 from certificates import AUTHORITY, SERVER, Identity, client_context, file_with, pkcs12_file
 from login_client import METADATA, LoginClient
 from records_on_the_wire import create_topic, fetch_request, produce_error, produce_request, record_batch
+from schema_client import call
 from secure_broker import AUTHORIZER, SecureBroker
 from wire import api_versions
 
@@ -104,6 +105,19 @@ class Tls(unittest.TestCase):
             self.assertIn("renewed", str(self.connect(broker, newcomer).socket.getpeercert()))
             self.assertEqual([each.is_served() for each in (established, self.connect(broker, ALICE), self.connect(broker, newcomer))], [True, False, True])
             self.assertEqual(broker.metric("certificate_expiry_timestamp_seconds", "SSL"), int(renewed.expires.timestamp()))
+
+    def test_the_reload_request_of_kafka_checks_the_files_and_changes_no_setting(self):
+        store = pkcs12_file("hush", SERVER)
+        with SecureBroker({"ssl.keystore.location": store, "ssl.keystore.password": "hush"}) as broker:
+            def alter(**values):
+                configs = [{"name": f"listener.name.ssl.ssl.keystore.{key}", "value": str(value)} for key, value in values.items()]
+                response = call(broker.port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 4, "resource_name": "1", "configs": configs}]})
+                return response["responses"][0]["error_message"]
+
+            self.assertIsNone(alter(location=store, password="hush"))
+            self.assertIn("replace its file", alter(location=ALICE.store))
+            Identity("CN=old", AUTHORITY, days=-1).store.replace(store)
+            self.assertIn("the certificate expired on", alter(location=store))
 
     def test_pipelined_records_arrive_intact_through_small_socket_buffers(self):
         source = random.Random(1)

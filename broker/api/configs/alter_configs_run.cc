@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/api/configs/logger_configs.h"
+#include "broker/api/configs/tls_reload.h"
 
 namespace braid::broker {
 
@@ -29,12 +30,16 @@ std::vector<std::optional<ConfigObjection>> wish_objections(const std::vector<Co
 }
 
 boost::asio::awaitable<void> grant(Node& node, const ConfigWish& wish, bool validate_only, ConfigObjection& outcome) {
+  ConfigWish own = wish;
+  if (wish.type == ConfigResource::kBroker && !wish.name.empty()) {
+    outcome = co_await take_tls_reloads(node, own);
+    if (!outcome.none()) co_return;
+  }
   if (wish.type == ConfigResource::kBrokerLogger) {
     outcome = alter_loggers(wish, validate_only);
   } else if (validate_only) {
-    outcome = node.configs.preview(wish);
+    outcome = node.configs.preview(own);
   } else {
-    ConfigWish own = wish;
     outcome = co_await node.configs.alter(std::move(own));
   }
 }

@@ -4,8 +4,20 @@
 #include <string>
 
 #include "broker/api/denials.h"
+#include "broker/config/value.h"
+#include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
+namespace {
+
+/// A source's tag header decides which records its views expose, just as their tags do.
+bool retags_views(const MetadataImage& image, const ConfigWish& change) {
+  const auto header = std::ranges::find(change.changes, std::string_view("tag.header"), &ConfigChange::key);
+  return header != change.changes.end() && !views_of(image, change.name).empty() &&
+         trimmed(header->value.value_or("")) != image.find(change.name)->settings->tag_header;
+}
+
+}  // namespace
 
 std::optional<ConfigObjection> config_denial(const Permissions& permissions, AclOperation operation,
                                              ConfigResource type, std::string_view name) {
@@ -26,12 +38,14 @@ std::optional<ConfigObjection> config_change_denial(const Permissions& permissio
                                                     const ConfigWish& change) {
   using enum protocol::ErrorCode;
   if (auto denial = config_denial(permissions, AclOperation::kAlterConfigs, change.type, change.name)) return denial;
+  if (permissions.unrestricted() || change.type != ConfigResource::kTopic) return std::nullopt;
+  if (retags_views(image, change) && !permissions.authorize(AclOperation::kRead, topic_resource(change.name)))
+    return ConfigObjection{kTopicAuthorizationFailed,
+                           "Changing the tag.header of a topic with views requires Read permission on it."};
   const auto defines_view = [](const ConfigChange& each) {
     return each.key == "view.source" || each.key == "view.tags";
   };
-  if (permissions.unrestricted() || change.type != ConfigResource::kTopic ||
-      std::ranges::none_of(change.changes, defines_view))
-    return std::nullopt;
+  if (std::ranges::none_of(change.changes, defines_view)) return std::nullopt;
   const TopicImage* const topic = image.find(change.name);
   // Fail now, because a view that appears before the commit would escape the check.
   if (topic == nullptr) return ConfigObjection{kUnknownTopicOrPartition, "This server does not host this topic."};

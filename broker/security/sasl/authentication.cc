@@ -29,16 +29,24 @@ SecurityConfig config_of_listener(Config config, const ListenerSettings& listene
   return SecurityConfig::for_listener(config, listener.name);
 }
 
-/// A misspelled listener name in a prefix would otherwise go unnoticed.
+/// Whether the listener looks for `key` under the upper-case `prefix`.
+bool reads_prefix(const ListenerSettings& listener, std::string_view prefix, std::string_view key) {
+  const std::string own = "LISTENER.NAME." + listener.name + ".";
+  if (prefix.empty() || prefix == own) return true;
+  if (!prefix.starts_with(own) || key.starts_with("ssl.")) return false;
+  return find_sasl_mechanism(prefix.substr(own.size(), prefix.size() - own.size() - 1)).has_value();
+}
+
+/// A misspelled listener or mechanism in a prefix would otherwise go unnoticed.
 void warn_of_unused_settings(const Config& config, std::span<const ListenerSettings> listeners) {
   std::vector<std::string_view> unused;
   for (const auto& [name, entry] : config.entries()) {
     const KnownSetting setting = find_setting(name);
     if (setting.key == nullptr || setting.key->effect != Effect::kActs || !is_listener_security_key(setting.key->name))
       continue;
-    const std::string upper = upper_case(name);
+    const std::string prefix = upper_case(name.substr(0, name.size() - setting.key->name.size()));
     const auto uses_it = [&](const ListenerSettings& listener) {
-      if (setting.for_one_listener && !upper.starts_with("LISTENER.NAME." + listener.name + ".")) return false;
+      if (!reads_prefix(listener, prefix, setting.key->name)) return false;
       return (listener.security.tls && !setting.key->name.starts_with("sasl.")) ||
              (listener.security.sasl && !setting.key->name.starts_with("ssl."));
     };
@@ -85,6 +93,7 @@ OrProblem<> Authentication::load_listener(const Config& config, const ListenerSe
     if (rules.has_error()) return own.problem(kRules, rules.error().text);
     listener.principal_rules = *std::move(rules);
     listener.asks_for_certificate = !equal_ignoring_case(own.text("ssl.client.auth"), "none");
+    listener.requires_certificate = equal_ignoring_case(own.text("ssl.client.auth"), "required");
     TRY(listener.tls, TlsContext::load(own, TlsRole::kServer));
     refresher_.add_tls("listener " + settings.name, listener.tls);
   }
@@ -104,6 +113,9 @@ OrProblem<> Authentication::load_cluster_clients(const Config& config, std::span
     for (const auto& [key, entry] : config.entries())
       if (key.starts_with("cluster.etcd.ssl.") && !entry.value.empty())
         return SecurityProblem{problem_text(entry, "needs https:// in every item of cluster.etcd.endpoints")};
+    if (required())
+      log(LogLevel::kWarning, "config",
+          "cluster.etcd.endpoints does not use https: anyone who can reach etcd can change users and ACLs");
   }
   if (endpoints.find("HTTPS://") != std::string::npos) {
     TRY(etcd_tls_, load_client_tls(config, "cluster.etcd."));
@@ -158,14 +170,15 @@ bool Authentication::required() const {
 bool Authentication::has_passwords() const {
   return std::ranges::any_of(listeners_, [](const auto& named) {
     const std::optional<SaslListener>& sasl = named.second.sasl;
-    return sasl && sasl->mechanisms.size() > sasl->mechanisms.count(SaslMechanism::kOAuthBearer);
+    return sasl && !named.second.requires_certificate &&
+           sasl->mechanisms.size() > sasl->mechanisms.count(SaslMechanism::kOAuthBearer);
   });
 }
 
 std::optional<std::string> Authentication::check_password(std::string_view user, std::string_view password) const {
   std::set<ScramMechanism> tried;  // all listeners share the SCRAM credentials
   for (const auto& [name, listener] : listeners_) {
-    if (!listener.sasl) continue;
+    if (!listener.sasl || listener.requires_certificate) continue;
     bool accepted = listener.sasl->has_plain_password(user, password);
     for (const auto& [mechanism, session_max] : listener.sasl->mechanisms)
       if (const auto scram = as_scram(mechanism); !accepted && scram && tried.insert(*scram).second)

@@ -25,6 +25,7 @@ struct ListenerSecurity {
   std::shared_ptr<TlsContext> tls;
   PrincipalRules principal_rules;
   bool asks_for_certificate = false;
+  bool requires_certificate = false;
   std::optional<SaslListener> sasl;
   std::chrono::milliseconds timeout{};  // for the TLS handshake and the SASL login together
   std::chrono::milliseconds failure_delay{};
@@ -57,9 +58,9 @@ class Authentication {
 
   /// Whether any listener authenticates its clients.
   bool required() const;
-  /// Whether any listener has enabled PLAIN or SCRAM.
+  /// Whether any listener accepts a PLAIN or SCRAM password without a client certificate.
   bool has_passwords() const;
-  /// The principal, if any listener would accept this password. Takes milliseconds, so not for an event loop.
+  /// The principal, if such a listener would accept this password. Takes milliseconds, so not for an event loop.
   std::optional<std::string> check_password(std::string_view user, std::string_view password) const;
 
  private:

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/config/config_file.h"
+#include "broker/config/config_providers.h"
 #include "broker/config/listeners.h"
 #include "broker/config/value.h"
 #include "broker/runtime/system_clock.h"
@@ -99,6 +100,9 @@ OrProblem<ClientSecurity> load_client_security(const std::string& path) {
     entry.value = std::string(trimmed(entry.value));
     config.set(std::move(entry));
   }
+  ConfigProblems problems;
+  resolve_config_providers(config, problems);
+  if (!problems.empty()) return SecurityProblem{problems.front()};
   ClientSecurity security;
   if (!config.given("security.protocol")) return security;
   const auto chosen = find_security_protocol(upper_case(config.text("security.protocol")));
