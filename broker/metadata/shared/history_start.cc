@@ -18,15 +18,32 @@ bool hosts_a_partition(const MetadataImage& image, const TopicImage& topic) {
   return false;
 }
 
-/// The state that gives this broker's replica a vote. Nothing if `restored` does so already.
-std::optional<PartitionState> state_keeping_replica(const PartitionState& own, const PartitionState* restored,
-                                                    BrokerId self) {
+bool waits_for_all_replicas(const PartitionState& state) {
+  return state.phase == PartitionPhase::kElecting && state.recovering.size() == state.replicas.size();
+}
+
+/// The state that gives a vote to every replica that may have the newest records. Nothing if `restored` does so.
+///
+/// If the partition moved after the restored copy was made, its former replicas are empty or outdated. They must name
+/// the new ones before they vote, or they would elect one of themselves and the new ones would truncate to its log.
+std::optional<PartitionState> state_keeping_replicas(const PartitionState& own, const PartitionState* restored,
+                                                     BrokerId self) {
   if (restored == nullptr) return restored_partition_state(own, kRestoreEpochMargin);
-  if (!has_broker(own.replicas, self)) return std::nullopt;
-  const bool assigned = has_broker(restored->replicas, self);
-  if (assigned && restored->leader_epoch > own.leader_epoch) return std::nullopt;
+  const bool waiting = waits_for_all_replicas(*restored);
+  // Removing a replica raises the epoch, so a copy whose epoch is not lower names no replica that was removed since.
+  const bool own_is_current = waiting && own.leader_epoch >= restored->leader_epoch - kRestoreEpochMargin;
   PartitionState merged = *restored;
-  if (!assigned) merged.replicas.insert(merged.replicas.end() - std::ssize(merged.removing), self);
+  for (const BrokerId replica : own.replicas) {
+    if ((replica == self || own_is_current) && !has_broker(merged.replicas, replica))
+      merged.replicas.insert(merged.replicas.end() - std::ssize(merged.removing), replica);
+  }
+  const bool epoch_suffices = restored->leader_epoch > own.leader_epoch;
+  if (epoch_suffices && merged.replicas == restored->replicas) return std::nullopt;
+  if (epoch_suffices && waiting) {  // the epoch stays, so that the next broker can make the same comparison
+    merged.recovering = merged.replicas;
+    ++merged.partition_epoch;
+    return merged;
+  }
   merged.leader_epoch = std::max(merged.leader_epoch, own.leader_epoch);
   return restored_partition_state(std::move(merged), kRestoreEpochMargin);
 }
@@ -87,8 +104,8 @@ std::vector<MetadataRecord> records_keeping_replicas(const MetadataState& own, c
 
   PartitionChanges changes;
   for (const auto& topic : local->by_name) {
-    if (!hosts_a_partition(*local, *topic)) continue;
     const TopicImage* const known = shared->find(topic->id);
+    if (topic->settings->view || (known == nullptr && !hosts_a_partition(*local, *topic))) continue;
     if (known == nullptr) {
       std::ranges::move(records_of_topic(topic->id, topic->name, topic->partition_count, topic->configs),
                         std::back_inserter(records));
@@ -99,7 +116,7 @@ std::vector<MetadataRecord> records_keeping_replicas(const MetadataState& own, c
     }
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       const PartitionState* const current = known == nullptr ? nullptr : known->partitions.find(index);
-      if (auto state = state_keeping_replica(*topic->partitions.find(index), current, local->node_id))
+      if (auto state = state_keeping_replicas(*topic->partitions.find(index), current, local->node_id))
         changes.set(*topic, index, *std::move(state));
     }
   }

@@ -17,7 +17,7 @@ std::vector<MetadataRecord> records_of_first_node(const MetadataState& single, c
 /// all brokers are fenced, and every partition elects the longest log of all its replicas.
 std::vector<MetadataRecord> records_of_restore(const MetadataState& copy);
 
-/// What a broker adds to a restored history so that it loses none of the replicas in its `own` metadata.
+/// What a broker adds to a restored history so that none of the replicas in its `own` metadata is lost.
 std::vector<MetadataRecord> records_keeping_replicas(const MetadataState& own, const MetadataState& restored);
 /// A topic that cannot be added in this way, because the restored history has another topic of that name.
 std::optional<std::string> find_topic_name_conflict(const MetadataImage& own, const MetadataImage& restored);
