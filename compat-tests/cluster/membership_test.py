@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+from cluster_admin import Admin
 from cluster_calls import append, await_isr, create, first_partition, live_brokers, metadata
 from local_cluster import ETCD, Cluster
 from records_on_the_wire import produce_error, produce_request, record_batch
@@ -73,6 +74,21 @@ class MembershipTest(unittest.TestCase):
             old.logged("registers again")
             await_isr(new, "t", [1, 2])
             self.assertLess(append(cluster, "t"), 5)
+
+    def test_a_lower_replication_factor_waits_for_a_remaining_replica_that_is_down(self):
+        modes = ("sync", "async", "majority")
+        with Cluster(3, LONG_LEASES) as cluster:
+            one, two, _ = cluster.brokers.values()
+            for mode in modes:
+                create(two, mode, [1, 2, 3], {"replication.mode": mode})
+            two.stop()
+            admin = Admin(one.port)
+            self.assertEqual([admin.reassign(mode, [1, 2]) for mode in modes], [0] * 3)
+            self.assertEqual([append(cluster, mode) for mode in modes], [0] * 3)
+            self.assertCountEqual(admin.reassignments(), modes)
+            two.start()
+            for mode in modes:
+                await_isr(one, mode, [1, 2])
 
     def test_a_duplicate_node_id_is_refused_and_can_be_corrected(self):
         with Cluster(1, LONG_LEASES) as cluster:

@@ -251,6 +251,8 @@ class LeadershipEdit {
     if (is_cancelled()) return !staying.empty();
     if (!brokers_except(brokers_except(state_.adding, state_.removing), staying).empty()) return false;
     const BrokerIds target = target_replicas(state_);
+    // As in Kafka: a lower replication factor must not delete complete replicas in favour of lagging ones.
+    if (state_.removing.size() > state_.adding.size() && staying.size() < target.size()) return false;
     if (changes_voters()) return has_enough_replicas(state_) && is_majority_of(target, staying);
     return std::ssize(staying) >= effective_min_isr(state_.mode, policy_.min_isr, target.size());
   }
