@@ -1,13 +1,15 @@
 #include "broker/etcd/etcd_client.h"
 
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/use_awaitable.hpp>
 #include <boost/system/errc.hpp>
 #include <utility>
 
 #include "broker/etcd/gateway_json.h"
 #include "broker/logging/log.h"
-#include "broker/runtime/delay.h"
 #include "broker/transport/dial.h"
 
 namespace braid::broker {
@@ -119,6 +121,8 @@ void EtcdClient::watch(EtcdRange range, Changed changed) {
 /// A failed watch makes its owner read. That read finds a working endpoint, or reports the error.
 asio::awaitable<void> EtcdClient::keep_watching(Watch& watched) {
   while (true) {
+    // The interval starts with the attempt, so that a watch that has merely been idle is replaced at once.
+    asio::steady_timer next_attempt(loop_, kEtcdRetryInterval);
     const std::size_t endpoint = current_;
     auto connection = co_await connect(endpoint, kEtcdRequestTimeout);
     if (connection.has_value() && endpoint == current_) {
@@ -127,7 +131,7 @@ asio::awaitable<void> EtcdClient::keep_watching(Watch& watched) {
       watched.connection.reset();
     }
     watched.changed(0);
-    co_await delay(kEtcdRetryInterval);
+    static_cast<void>(co_await next_attempt.async_wait(asio::as_tuple(asio::use_awaitable)));
   }
 }
 
