@@ -11,6 +11,7 @@
 #include "broker/http/store_figures.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/applied_metadata.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
 
@@ -101,6 +102,7 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->footprint = data->footprint();
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
   if (replication != nullptr) snapshot->replication.traffic = replication->traffic();
+  snapshot->replication.metadata_available = parts->metadata.applied().backend_available();
   snapshot->growing.at = clock.now();
   asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
                  [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {

@@ -40,7 +40,7 @@ void add_controller_metrics(const MetricsSnapshot& snapshot, MetricFamilies& pag
   const auto gauge = [&](const char* name, const char* help, std::size_t value) {
     page.gauge(prefix + name, help).add(figures.controller == snapshot.node_id ? value : 0);
   };
-  gauge("activecontrollercount", "1 if this node is the active controller", 1);
+  gauge("activecontrollercount", "1 if this node is the active controller", figures.metadata_available ? 1 : 0);
   gauge("activebrokercount", "active brokers", figures.live_brokers);
   gauge("fencedbrokercount", "fenced brokers", figures.fenced_brokers);
   gauge("globaltopiccount", "topics", snapshot.topic_count);
@@ -52,6 +52,8 @@ void add_controller_metrics(const MetricsSnapshot& snapshot, MetricFamilies& pag
       .add(figures.events.unclean_elections);
   page.counter("braid_controller_leader_elections_total", "leader elections and hand-overs")
       .add(figures.events.leader_elections);
+  page.gauge("braid_metadata_available", "0 while this broker cannot read or change the metadata in etcd")
+      .add(figures.metadata_available ? 1 : 0);
 }
 
 }  // namespace

@@ -33,6 +33,9 @@ class AppliedMetadata {
   /// Empty unless the directory has joined a cluster.
   const std::optional<ClusterMembership>& membership() const { return membership_; }
   const MetadataPartition& stored() const { return partition_; }
+  /// False while the back end fails to read or append, so that the metadata may be outdated and a commit would wait.
+  bool backend_available() const { return backend_available_; }
+  void set_backend_available(bool available) { backend_available_ = available; }
   LocalReplicas& replicas() { return replicas_; }
   void listen(MetadataListener listener) { listeners_.push_back(std::move(listener)); }
 
@@ -65,6 +68,7 @@ class AppliedMetadata {
   std::vector<MetadataListener> listeners_;
   bool started_ = false;
   bool copying_ = false;
+  bool backend_available_ = true;
 };
 
 }  // namespace braid::broker

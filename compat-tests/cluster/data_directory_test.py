@@ -57,7 +57,8 @@ class DataDirectoryTest(unittest.TestCase):
             cluster.etcd.start()
             for broker in (one, two):
                 broker.logged("it was emptied, replaced or restored")
-                self.assertIn("etcd lacks metadata that this broker has applied", broker.readiness())
+                self.assertEqual(broker.readiness(), [])
+                self.assertIn("\nbraid_metadata_available 0\n", broker.http_get("/metrics"))
             self.assertEqual(append(cluster, "t"), 1)
             self.assertEqual([one.stop(), two.stop()], [0, 0])
             self.assertEqual(cluster.etcd.keys(), [])
@@ -95,6 +96,30 @@ class DataDirectoryTest(unittest.TestCase):
             self.assertEqual([append(cluster, topic) for topic in (*modes, "unknown")], [2] * 4)
             self.assertGreater(first_partition(one, "sync")["leader_epoch"], epoch)
             self.assertGreater(new_producer_id(one), producer_id + 1000)
+
+    def test_a_restore_from_before_a_reassignment_keeps_the_moved_records(self):
+        modes = ("sync", "async", "majority")
+        with Cluster(3, LONG_LEASES) as cluster:
+            outdated, former, current = cluster.brokers.values()
+            for mode in modes:
+                create(outdated, mode, [former.id], {"replication.mode": mode})
+                append(cluster, mode)
+            create(outdated, "unmoved", [former.id])
+            outdated.stop()
+            for mode in modes:
+                self.assertEqual(Admin(former.port).reassign(mode, [current.id]), 0)
+                await_isr(former, mode, [current.id])
+                self.assertEqual(append(cluster, mode), 1)
+            cluster.etcd.wipe()
+            former.kill()
+            current.kill()
+
+            cluster.etcd.start()
+            self.assertEqual(outdated.run("restore-metadata").returncode, 0)
+            former.start()
+            append(cluster, "unmoved")  # the former replicas, which are empty now, have voted too
+            cluster.start_brokers()
+            self.assertEqual([append(cluster, mode) for mode in modes], [2] * 3)
 
     def test_a_broker_with_a_full_disk_still_applies_the_deletion_of_a_topic(self):
         for layout in ("commitlog", "partition"):

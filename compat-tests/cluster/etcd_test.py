@@ -16,7 +16,7 @@ from server_process import wait_until
 from wire import Client
 
 LONG_LEASES = {"broker.session.timeout.ms": 600_000}
-GROUP_RESOURCE, REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS = 32, 7, 36
+GROUP_RESOURCE, UNKNOWN_TOPIC, REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS = 32, 3, 7, 36
 
 
 def self_signed(directory, name):
@@ -68,19 +68,25 @@ class EtcdTest(unittest.TestCase):
             self.assertEqual(append(cluster, "kept"), 1)
 
     def test_leaders_keep_serving_while_etcd_is_down(self):
-        with Cluster(2, LONG_LEASES, {2: {"cluster.etcd.timeout.ms": 1000}}) as cluster:
+        with Cluster(2, LONG_LEASES, {1: {"cluster.etcd.timeout.ms": 600_000}, 2: {"cluster.etcd.timeout.ms": 1000}}) as cluster:
             one, two = cluster.brokers.values()
             create(one, "t", [1, 2])
             append(cluster, "t")
             before = first_partition(one, "t")
             cluster.etcd.kill()
-            wait_until(lambda: one.readiness() == ["etcd is unavailable"], "the broker to notice")
+            for broker in (one, two):
+                broker.logged("cannot reach etcd")
+                self.assertEqual(broker.readiness(), [])
+                for gauge in ("braid_metadata_available", "kafka_controller_kafkacontroller_activecontrollercount"):
+                    self.assertIn(f"\n{gauge} 0\n", broker.http_get("/metrics"))
+            missing = Admin(one.port).call("metadata", 12, topics=[{"name": "missing"}], allow_auto_topic_creation=True)
+            self.assertEqual(missing["topics"][0]["error_code"], UNKNOWN_TOPIC)
             self.assertEqual(append(cluster, "t"), 1)
             self.assertGreaterEqual(new_producer_id(one), 0)
             self.assertEqual(create(two, "during", [2]), REQUEST_TIMED_OUT)
             cluster.etcd.start()
-            one.await_ready()
             self.assertEqual(create(one, "after", [1]), 0)
+            self.assertIn("\nbraid_metadata_available 1\n", one.http_get("/metrics"))
             self.assertEqual(first_partition(one, "t"), before)
             cluster.etcd.kill()
             self.assertEqual(one.stop(), 0)

@@ -26,6 +26,7 @@
 #include "broker/api/throttling.h"
 #include "broker/api/topics/partition_describer.h"
 #include "broker/logging/warn_once.h"
+#include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/topics.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/03_metadata.h"
@@ -231,7 +232,8 @@ boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptReq
       names_to_make(node, request->client.permissions, request->message, request->head.version);
   const MutationThrottle throttle(node, request->client, request->client_id, /*rejects=*/true);
   const auto make_it = [&](std::size_t i) { return make(node, throttle, names[i]); };
-  co_await together(node.shard.lane().loop(), names.size(), make_it);
+  // Waiting for an etcd that is down would hold up the produce and fetch responses on this connection.
+  if (node.metadata.applied().backend_available()) co_await together(node.shard.lane().loop(), names.size(), make_it);
   request->promise.complete(MetadataAnswer(node, {request->message, request->head, request->client}).build());
 }
 

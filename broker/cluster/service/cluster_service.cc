@@ -206,14 +206,12 @@ void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
 std::vector<std::string_view> ClusterService::unready_reasons() {
   std::vector<std::string_view> reasons;
   const auto image = metadata_.image();
-  if (backend_.error() == make_error_code(MetadataErrc::unavailable)) {
-    reasons.emplace_back("etcd is unavailable");
-  } else if (backend_.error() == make_error_code(MetadataErrc::diverged)) {
-    reasons.emplace_back("etcd lacks metadata that this broker has applied");
-  } else if (backend_.is_stuck()) {
-    reasons.emplace_back("metadata cannot be applied");
-  }
-  if (!holds_lease() || !image->cluster->status(own_.id).alive) reasons.emplace_back("the broker is fenced");
+  // Losing etcd is no reason: it hits all brokers at once, they keep serving, and none of them could be restarted.
+  const bool etcd_is_lost = backend_.error() == make_error_code(MetadataErrc::unavailable) ||
+                            backend_.error() == make_error_code(MetadataErrc::diverged);
+  if (!etcd_is_lost && backend_.is_stuck()) reasons.emplace_back("metadata cannot be applied");
+  if ((!etcd_is_lost && !holds_lease()) || !image->cluster->status(own_.id).alive)
+    reasons.emplace_back("the broker is fenced");
   caught_up_ = caught_up_ || !has_lagging_replica(*image);
   if (!caught_up_) reasons.emplace_back("replicas are catching up");
   return reasons;

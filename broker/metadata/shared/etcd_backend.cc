@@ -230,6 +230,7 @@ asio::awaitable<void> EtcdBackend::write_snapshot() {
 
 void EtcdBackend::report(const boost::system::error_code& outcome) {
   if (!outcome) timed_out_ = false;
+  applied_.set_backend_available(!outcome);
   if (std::exchange(error_, outcome) == outcome) return;
   if (!outcome) {
     log(LogLevel::kInfo, "metadata", "etcd is available again");
