@@ -173,10 +173,10 @@ TEST_F(ApiVersions, ListsNoEpochWithoutAFeature) {
   EXPECT_TRUE(response.supported_features.empty());
 }
 
-// UpdateFeatures stores no level, so none may be raised. Level 0 is the older protocol, which is served too.
-TEST_F(ApiVersions, ListsFeaturesFinalizedAtTheirHighestLevel) {
+// UpdateFeatures stores no level, so it can accept no other.
+TEST_F(ApiVersions, ListsOnlyTheFinalizedLevelOfEachFeature) {
   for (const Feature& feature : served_features()) {
-    EXPECT_EQ(feature.level_min, feature.name == "metadata.version" ? 33 : 0) << feature.name;
+    EXPECT_EQ(feature.level_min, feature.finalized_level) << feature.name;
     EXPECT_EQ(feature.level_max, feature.finalized_level) << feature.name;
   }
   facts_.features = served_features();
