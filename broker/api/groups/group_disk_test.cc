@@ -1,6 +1,8 @@
 // What members and tools are told while the disk is full, slow or stuck: a node in memory on a store that says so.
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <cerrno>
 #include <initializer_list>
 
 #include "broker/testing/narrow_store.h"
@@ -124,6 +126,40 @@ TEST(GroupDisk, WhileTheDiskIsFullNobodyWaitsBehindTheFirst) {
   node.answer();
   node.answer();
   EXPECT_EQ(fetch(node).offset, 2);
+}
+
+/// The next `failures_left` reads of a coordinator's load fail.
+class FlakyReadStore final : public storage::MemoryStore {
+ public:
+  storage::Result<storage::ReadBatches> read(const storage::ReadPlan& plan) override {
+    if (plan.request.bytes_max != kCoordinatorLoadBytes || failures_left == 0) return MemoryStore::read(plan);
+    --failures_left;
+    return failure;
+  }
+
+  boost::system::error_code failure;
+  std::atomic<int> failures_left = 0;
+};
+
+TEST(GroupDisk, ALoadRetriesTransientReadErrorsAndSkipsOnlyDamagedRecords) {
+  const auto of_errno = [](int number) { return boost::system::error_code(number, boost::system::system_category()); };
+  const auto corrupt = make_error_code(storage::StorageErrc::corrupt);
+  for (const auto& failure :
+       {make_error_code(storage::StorageErrc::stale_read), make_error_code(storage::StorageErrc::not_yet),
+        of_errno(EMFILE), of_errno(ENFILE), of_errno(ENOMEM), corrupt}) {
+    FlakyReadStore store;
+    {
+      GroupNode node(kQuick, &store);
+      node.find_coordinator();
+      create_topic(node, "t");
+      commit(node, 5);
+    }
+    store.failure = failure;
+    store.failures_left = 1;
+    GroupNode node(kQuick, &store);
+    node.wait_until_loaded();
+    EXPECT_EQ(fetch(node).offset, failure == corrupt ? -1 : 5) << failure.message();
+  }
 }
 
 ErrorCode delete_offset(TestNode& node) {
