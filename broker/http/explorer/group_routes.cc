@@ -91,6 +91,17 @@ bool groups_are_loading(const ExplorerSources& sources) {
   return !std::ranges::all_of(sources.node.groups.logs(), &GroupLog::is_loaded);
 }
 
+/// Only a group's coordinator knows whether it exists.
+HttpReply missing_group_response(const MetadataImage& image, const std::string& name) {
+  const std::string group = "group '" + name + "'";
+  const TopicImage* const topic = image.find(kOffsetsTopic);
+  const std::int32_t coordinator =
+      topic == nullptr ? image.node_id : image.leader(*topic, coordinator_partition(name, topic->partition_count));
+  if (coordinator == image.node_id) return error_response(HttpStatus::kNotFound, group + " does not exist");
+  if (coordinator < 0) return error_response(HttpStatus::kUnavailable, group + " has no coordinator; try again");
+  return error_response(HttpStatus::kNotFound, group + " is coordinated by broker " + std::to_string(coordinator));
+}
+
 }  // namespace
 
 boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, UrlQuery query) {
@@ -142,7 +153,7 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
   }
   if (groups_are_loading(sources))
     co_return error_response(HttpStatus::kUnavailable, "groups are still loading; try again");
-  co_return error_response(HttpStatus::kNotFound, "group '" + name + "' does not exist");
+  co_return missing_group_response(*sources.node.metadata.image(), name);
 }
 
 }  // namespace braid::broker
