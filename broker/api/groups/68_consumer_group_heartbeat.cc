@@ -6,8 +6,7 @@
 // - INVALID_REQUEST, UNSUPPORTED_ASSIGNOR, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_MEMBER_EPOCH,
 //   FENCED_INSTANCE_ID, UNRELEASED_INSTANCE_ID. Each subscribed topic needs Describe.
 // - 1: the client chooses its member id (KIP-1082), and may subscribe by a regular expression, which selects only
-// topics
-//   that it may describe: INVALID_REGULAR_EXPRESSION.
+//   topics that it may describe: INVALID_REGULAR_EXPRESSION.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
@@ -21,7 +20,9 @@
 #include "broker/api/later.h"
 #include "broker/config/value.h"
 #include "broker/coordinator/consumer/limits.h"
+#include "broker/metadata/security_image.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/security/acl/authorizer.h"
 #include "protocol/messages/68_consumer_group_heartbeat.h"
 
 namespace braid::broker {
@@ -112,10 +113,14 @@ ConsumerHeartbeat heartbeat_of(Request& request) {
   return heartbeat;
 }
 
-boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& pattern,
-                                                const Permissions& permissions) {
+boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& pattern, const ClientFacts& client) {
   const auto image = node.groups.environment().image();
   const std::int64_t version = node.groups.environment().version();
+  // The result is kept for this version, whose ACLs can be newer than the request's.
+  Permissions permissions = client.permissions;
+  if (node.authorizer.enabled())
+    node.authorizer.refresh(permissions, image->security->acls, client.principal, client.host,
+                            "ConsumerGroupHeartbeat");
   ResolvedPattern resolved;
   const auto match = [&] {
     std::vector<std::string_view> names;
@@ -128,7 +133,7 @@ boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& p
 }
 
 boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeartbeat heartbeat,
-                                                       const Permissions& permissions) {
+                                                       const ClientFacts& client) {
   const protocol::Instant deadline = node.groups.deadline();
   const GroupCoordinator::Access access = co_await node.groups.access(heartbeat.group_id, deadline);
   ConsumerHeartbeatResult failure{access.error};
@@ -139,7 +144,7 @@ boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeart
       stale_pattern(machine.find_consumer_group(heartbeat.group_id), heartbeat, node.groups.environment().version());
   ResolvedPattern resolved;
   if (!pattern.empty()) {
-    resolved = co_await resolve(node, pattern, permissions);
+    resolved = co_await resolve(node, pattern, client);
     heartbeat.resolved = &resolved;
     failure.error = co_await access.log->available_by(deadline);
     if (failure.error != ErrorCode::kNone) co_return failure;
@@ -175,7 +180,7 @@ boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request)
   ConsumerHeartbeat heartbeat = heartbeat_of(*request);
   if (request->arena.exhausted()) co_return request->refuse_as_too_large();
   const std::string_view member_id = heartbeat.member_id;
-  result = co_await decide(node, std::move(heartbeat), request->client.permissions);
+  result = co_await decide(node, std::move(heartbeat), request->client);
   respond(*request, result, member_id);
 }
 

@@ -34,6 +34,10 @@ ConsumerGroupSettings consumer_settings_from(const Config& config) {
     }
   }
   if (!assignors.empty()) settings.assignors = std::move(assignors);
+  if (config.integer("group.consumer.session.timeout.ms") <= config.integer("group.consumer.heartbeat.interval.ms"))
+    log(LogLevel::kWarning, "groups",
+        "group.consumer.session.timeout.ms must be greater than group.consumer.heartbeat.interval.ms, or members "
+        "time out between heartbeats");
   return settings;
 }
 
@@ -92,7 +96,7 @@ GroupCoordinator::GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& 
 
 void GroupCoordinator::start() {
   environment_.update(metadata_.image());
-  metadata_.listen([this](const MetadataChange& /*change*/) { environment_.update(metadata_.image()); });
+  metadata_.listen([this](const MetadataChange& change) { environment_.update(metadata_.image(), change.topics); });
   topics_.follow(*this);
   runtime_.start();
   asio::co_spawn(shard_.lane().loop(), run_expiry(), asio::detached);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/config/value.h"
+#include "broker/metadata/security_image.h"
 
 namespace braid::broker {
 namespace {
@@ -25,11 +26,24 @@ std::chrono::milliseconds group_duration(const OwnConfigs* own, const Config& br
   return std::chrono::milliseconds(value);
 }
 
+/// A new version makes every group evaluate its regular expressions over all topics, so frequent changes that cannot
+/// affect a group, such as elections and ISR changes, must not cause one.
+bool affects_groups(const MetadataChange& change) {
+  const auto changes_partition_count = [](const TopicChange& topic) {
+    return topic.before == nullptr || topic.after == nullptr ||
+           topic.before->partition_count != topic.after->partition_count;
+  };
+  // Iterators of two indexes are equal only while they share their root, which any change copies.
+  const bool configs_changed = change.before.resources.begin() != change.after.resources.begin();
+  return configs_changed || change.before.security->acls != change.after.security->acls ||
+         std::ranges::any_of(change.topics, changes_partition_count);
+}
+
 }  // namespace
 
-void MetadataEnvironment::update(std::shared_ptr<const MetadataImage> latest) {
+void MetadataEnvironment::update(std::shared_ptr<const MetadataImage> latest, std::span<const TopicChange> topics) {
+  if (image_ == nullptr || affects_groups({*image_, *latest, topics})) ++update_count_;
   image_ = std::move(latest);
-  ++update_count_;
 }
 
 std::optional<SubscribableTopic> MetadataEnvironment::find_topic(std::string_view name) const {

@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "broker/coordinator/consumer/group_environment.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/metadata_change.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -20,7 +22,7 @@ class MetadataEnvironment final : public GroupEnvironment {
       : clock_(clock), started_(clock.now()), refresh_interval_(refresh_interval) {}
 
   /// Call it before any other function, and after each change.
-  void update(std::shared_ptr<const MetadataImage> latest);
+  void update(std::shared_ptr<const MetadataImage> latest, std::span<const TopicChange> topics = {});
   std::shared_ptr<const MetadataImage> image() const { return image_; }
 
   std::optional<SubscribableTopic> find_topic(std::string_view name) const override;
