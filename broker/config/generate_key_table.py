@@ -122,8 +122,14 @@ def resource_row(row, acting):
             f"      {cpp_string(row['about'])}}},\n     {cpp_string(synonyms)}}},")
 
 
+def acting_overrides(rows: list[dict[str, str]]) -> set[str]:
+    """The keys that override a broker key which has an effect."""
+    effective = {row["key"] for row in read_rows(ROOM / "effects.tsv") if row["effect"]}
+    return {row["key"] for row in rows if row["server_synonyms"] in effective}
+
+
 def resource_table(name, rows):
-    acting = acting_topic_keys(TOPIC_SETTINGS.read_text(encoding="utf-8")) if name == "topic" else set()
+    acting = acting_topic_keys(TOPIC_SETTINGS.read_text(encoding="utf-8")) if name == "topic" else acting_overrides(rows)
     lines = "\n".join(resource_row(row, acting) for row in rows)
     return f"""std::span<const ResourceKey> {name}_keys() {{
   static constexpr std::array<ResourceKey, {len(rows)}> kRows = {{{{

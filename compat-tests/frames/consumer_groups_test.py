@@ -2,20 +2,25 @@
 
 import json
 import re
+import struct
 import tempfile
 import unittest
 import urllib.request
 
 from braid_process import Broker, eventually, run
 from consumer_member import ConsumerMember
-from group_calls import GroupClient
+from group_calls import GroupClient, refusal
 from records_on_the_wire import create_topic
 from schema_client import call
+from transaction_calls import Producer, Session
+from wire import text
 
-SETTINGS = {"offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0}
+SETTINGS = {"offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0, "group.initial.rebalance.delay.ms": 0}
 LOADING, UNKNOWN_MEMBER_ID, TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION = 14, 25, 29, 30, 35
-GROUP_MAX_SIZE_REACHED, UNSUPPORTED_ASSIGNOR = 81, 112
+REBALANCE_IN_PROGRESS, GROUP_MAX_SIZE_REACHED, UNSUPPORTED_ASSIGNOR = 27, 81, 112
 TOPIC, GROUP = 2, 3
+CLASSIC_JOIN = {"session_ms": 600_000, "rebalance_ms": 600_000, "protocol_type": "consumer",
+                "metadata": struct.pack(">hi", 0, 1) + text("t") + struct.pack(">i", -1)}
 
 
 def describe(port):
@@ -25,6 +30,18 @@ def describe(port):
 def deny(port, resource_type, name):
     acl = {"resource_type": resource_type, "resource_name": name, "principal": "User:*", "host": "*", "operation": 2, "permission_type": 2}
     assert call(port, "create_acls", 3, {"creations": [acl]})["results"][0]["error_code"] == 0
+
+
+def start_classic_group(client, group):
+    """Its only member, the instance "a", owns t-0 and t-1."""
+    member_id, generation, _ = client.join(group, "", instance="a", **CLASSIC_JOIN)
+    client.sync(group, generation, member_id, {member_id: struct.pack(">hi", 0, 1) + text("t") + struct.pack(">4i", 2, 0, 1, -1)})
+    return member_id, generation
+
+
+def grow_topic(port, count):
+    response = call(port, "create_partitions", 3, {"topics": [{"name": "t", "count": count, "assignments": None}], "timeout_ms": 60_000})
+    assert response["results"][0]["error_code"] == 0
 
 
 class ConsumerGroups(unittest.TestCase):
@@ -69,6 +86,62 @@ class ConsumerGroups(unittest.TestCase):
         self.assertEqual(member.heartbeat(port)["heartbeat_interval_ms"], 10)
         eventually(lambda: describe(port)["group_state"] == "Empty", "the session to time out")
         self.assertEqual(member.heartbeat(port)["error_code"], UNKNOWN_MEMBER_ID)
+
+    def test_only_settings_that_do_not_work_cause_a_warning(self):
+        broker = self.start({"group.consumer.session.timeout.ms": 5000})
+        acting = {"consumer.assignment.interval.ms": "1", "consumer.heartbeat.interval.ms": "6000", "consumer.session.timeout.ms": "50000"}
+        ignored = {"consumer.assignor.offload.enable": "false", "share.session.timeout.ms": "50000", "streams.num.standby.replicas": "1"}
+        configs = [{"name": name, "value": value} for name, value in (acting | ignored).items()]
+        call(broker.port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 32, "resource_name": "g", "configs": configs}]})
+        broker.stop()
+        self.assertCountEqual(re.findall(r"group key (\S+), which is accepted but has no effect", broker.log()), ignored)
+        self.assertIn("members time out between heartbeats", broker.log())
+
+    def test_a_static_member_that_upgrades_its_group_does_not_inherit_an_outdated_assignment(self):
+        port = self.start().port
+        create_topic(port, "t", 2)
+
+        def upgrade(group):
+            member = ConsumerMember(group, "new", instance_id="a", subscribed_topic_names=["t"])
+            member.heartbeat(port)
+            return member.epoch, member.partition_count()
+
+        with GroupClient(port) as client, GroupClient(port) as joiner:
+            for group in ("stable", "grown", "rebalancing"):
+                member_id, generation = start_classic_group(client, group)
+            joiner.send_join("rebalancing", "", instance="b", **CLASSIC_JOIN)
+            eventually(lambda: refusal(client.heartbeat, "rebalancing", generation, member_id) == REBALANCE_IN_PROGRESS, "the rebalance")
+            results = [upgrade("stable"), upgrade("rebalancing")]
+        grow_topic(port, 3)
+        self.assertEqual([*results, upgrade("grown")], [(1, 2), (2, 1), (2, 3)])
+
+    def test_an_upgraded_group_with_only_classic_members_assigns_new_partitions(self):
+        port = self.start({"group.consumer.migration.policy": "upgrade"}).port
+        create_topic(port, "t", 2)
+        ConsumerMember("g", "new", instance_id="a", subscribed_topic_names=["t"]).heartbeat(port)
+        with GroupClient(port) as client:
+            member_id, generation = start_classic_group(client, "g")
+            client.heartbeat("g", generation, member_id)
+            grow_topic(port, 3)
+            self.assertEqual(refusal(client.heartbeat, "g", generation, member_id), REBALANCE_IN_PROGRESS)
+            client.join("g", member_id, instance="a", **CLASSIC_JOIN)
+        self.assertEqual(describe(port)["members"][0]["assignment"]["topic_partitions"][0]["partitions"], [0, 1, 2])
+
+    def test_aborted_offsets_are_trimmed(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
+        broker = self.start({"log.dirs": directory, "transaction.state.log.num.partitions": 1})
+        session, group = Session(broker.port), "g" * 1000
+        self.addCleanup(session.close)
+        session.create("t")
+        producer = Producer(session, "x")
+        for offset in range(30):
+            producer.send_offset(group, "t", offset)
+            producer.end(commit=offset == 1)
+        self.assertGreater(session.offset_at("__consumer_offsets", timestamp=-2), 40)
+        broker.kill()
+        restarted = Session(self.start({"log.dirs": directory}).port)
+        self.addCleanup(restarted.close)
+        self.assertEqual(restarted.committed(group, "t", stable=False), 1)
 
     def test_the_broker_configuration_limits_assignors_members_and_protocols(self):
         port = self.start({"group.consumer.assignors": "range", "group.consumer.max.size": 1}).port

@@ -70,7 +70,7 @@ ConsumerMember& ConsumerGroup::admit(std::string_view member_id, std::optional<s
 bool ConsumerGroup::update(ConsumerMember& member, ConsumerProfile profile, const ResolvedPattern* resolved,
                            const OwnedPartitions& owned, const ConsumerStep& step) {
   const std::string_view assignor_before = assignor().name;
-  bool resubscribed = profile.topics != member.profile.topics || profile.pattern != member.profile.pattern;
+  bool resubscribed = !profile.subscribes_like(member.profile);
   set_profile(member, std::move(profile), step);
   if (resolved != nullptr && set_pattern(*resolved, step)) resubscribed = true;
   const bool topics_changed = follow_environment();
@@ -109,8 +109,9 @@ void ConsumerGroup::remove(const std::set<std::string>& member_ids, const Consum
 
 // -- records
 
-void ConsumerGroup::write_all(const ConsumerStep& step) {
-  stored_.metadata_hash = metadata_hash();
+void ConsumerGroup::write_all(bool was_rebalancing, const ConsumerStep& step) {
+  // Without the hash, the subscribed topics count as new.
+  if (!was_rebalancing && holds_all_partitions()) stored_.metadata_hash = metadata_hash();
   step.records.push_back(group_epoch_record(stored_));
   for (const auto& [id, member] : stored_.members) write_member(member, step.records);
   step.records.push_back(target_epoch_record(stored_));

@@ -86,8 +86,12 @@ class ConsumerGroup {
 
   // -- the group as a whole
 
-  /// Adds all records, for a group that is new to the log.
-  void write_all(const ConsumerStep& step);
+  /// Reads the group's configuration. Returns true if a subscribed topic was created, deleted or enlarged since the
+  /// group epoch last rose.
+  bool follow_environment();
+  /// Adds all records, for a group that is new to the log. The next update() replaces the targets of a converted
+  /// classic group if it was rebalancing, or if they leave out a subscribed partition.
+  void write_all(bool was_rebalancing, const ConsumerStep& step);
   void write_tombstones(std::vector<CoordinatorRecord>& records) const;
 
   // -- timeouts
@@ -115,7 +119,7 @@ class ConsumerGroup {
   // consumer_group_assignment.cc
   std::int64_t metadata_hash() const;
   std::set<protocol::Uuid> topic_ids_of(const ConsumerMember& member) const;
-  bool follow_environment();
+  bool holds_all_partitions() const;
   void raise_epoch(const ConsumerStep& step);
   void compute_target(const ConsumerStep& step);
   bool reconcile(ConsumerMember& member, const OwnedPartitions& owned, const ConsumerStep& step);

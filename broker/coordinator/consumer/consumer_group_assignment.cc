@@ -46,12 +46,21 @@ std::int64_t ConsumerGroup::metadata_hash() const {
   return static_cast<std::int64_t>(hash);
 }
 
-/// Returns true if a subscribed topic was created, deleted or enlarged.
+bool ConsumerGroup::holds_all_partitions() const {
+  for (const std::string& name : subscribed_topics()) {
+    const auto topic = environment_.find_topic(name);
+    for (std::int32_t index = 0; topic && index < topic->partition_count; ++index)
+      if (!held_.contains({topic->id, index})) return false;
+  }
+  return true;
+}
+
 bool ConsumerGroup::follow_environment() {
   if (environment_version_ == environment_.version()) return false;
-  environment_version_ = environment_.version();
   timing_ = environment_.timing(stored_.id);
-  return metadata_hash() != stored_.metadata_hash;
+  if (metadata_hash() != stored_.metadata_hash) return true;
+  environment_version_ = environment_.version();
+  return false;
 }
 
 void ConsumerGroup::raise_epoch(const ConsumerStep& step) {
@@ -76,9 +85,14 @@ void ConsumerGroup::compute_target(const ConsumerStep& step) {
 
   AssignorInput input;
   std::map<protocol::Uuid, std::vector<std::size_t>> subscribers;
+  std::vector<std::vector<std::size_t>*> lists;  // of the current member's topics; most members subscribe alike
   for (std::size_t i = 0; i < members.size(); ++i) {
     input.previous.push_back(members[i]->target);
-    for (const protocol::Uuid& topic : topic_ids_of(*members[i])) subscribers[topic].push_back(i);
+    if (i == 0 || !members[i]->profile.subscribes_like(members[i - 1]->profile)) {
+      lists.clear();
+      for (const protocol::Uuid& topic : topic_ids_of(*members[i])) lists.push_back(&subscribers[topic]);
+    }
+    for (std::vector<std::size_t>* const list : lists) list->push_back(i);
   }
   for (auto& [topic, indexes] : subscribers)
     input.topics.push_back({topic, environment_.find_topic(topic)->partition_count, std::move(indexes)});

@@ -42,6 +42,9 @@ struct ConsumerProfile {
   std::optional<std::string> assignor;
   std::optional<ClassicProfile> classic;
 
+  bool subscribes_like(const ConsumerProfile& other) const {
+    return topics == other.topics && pattern == other.pattern;
+  }
   bool operator==(const ConsumerProfile&) const = default;
 };
 

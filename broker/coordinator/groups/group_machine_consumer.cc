@@ -74,7 +74,7 @@ ConsumerHeartbeatResult GroupMachine::begin_consumer_group(const ConsumerHeartbe
   if (classic != nullptr) records.push_back(record_of_no_group(request.group_id));
   const ConsumerStep step{time.now, time.wall, records};
   auto group = std::make_unique<ConsumerGroup>(std::move(stored), settings_.consumer, environment_, time.now);
-  group->write_all(step);
+  group->write_all(upgrades && classic->state() != GroupState::kStable, step);
   ConsumerHeartbeatResult result = apply_heartbeat(*group, request, step);
   if (result.error != ErrorCode::kNone) return result;
 

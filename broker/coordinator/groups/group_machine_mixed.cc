@@ -109,7 +109,8 @@ ErrorCode GroupMachine::heartbeat_mixed(ConsumerGroup& group, const MemberClaim&
   ConsumerMember& member = *group.find(claim.member_id);
   group.restart_session(member, time.now);
   // Only a join or a heartbeat of the new protocol computes a target.
-  const bool must_compute = group.classic_member_count() == group.size() && group.target_is_due(time.wall);
+  const bool must_compute =
+      group.classic_member_count() == group.size() && (group.follow_environment() || group.target_is_due(time.wall));
   return must_compute || group.can_progress(member) ? ask_to_rejoin(group, member, time) : ErrorCode::kNone;
 }
 

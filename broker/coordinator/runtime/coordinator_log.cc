@@ -87,6 +87,8 @@ void CoordinatorLog::append(std::vector<CoordinatorRecord> records) {
 bool CoordinatorLog::try_append(std::span<const CoordinatorRecord> records,
                                 const protocol::BatchProperties& properties) {
   if (!is_available() || !has_enough_replicas()) return false;
+  // The records that a transaction replaces cannot be rewritten while it is open, and stay live if it aborts.
+  if (properties.transactional) keep_small();
   if (!records.empty() && append_batch(records, properties, storage::Purpose::kEssential).has_error()) return false;
   keep_small();
   context_.arm_timer(*this);
