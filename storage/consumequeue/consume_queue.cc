@@ -145,10 +145,12 @@ void ConsumeQueue::truncate(Offset end) {
 void ConsumeQueue::trim(Offset begin) {
   check(begin_ <= begin && begin <= end_, "a queue is trimmed within itself");
   begin_ = begin;
-  if (begin <= written_end_) return;
-  drop_front(begin);
-  written_end_ = begin;
-  page_timestamp_ = kNoTimestamp;
+  if (begin > written_end_) {
+    drop_front(begin);
+    written_end_ = begin;
+    page_timestamp_ = kNoTimestamp;
+  }
+  if (memory_bytes() > kQueueMemoryBytes) release();
 }
 
 void ConsumeQueue::reset(Offset begin) {

@@ -91,7 +91,7 @@ class ConsumeQueue {
   void written();
   /// What was taken is not, for want of space: the next take() starts there again.
   void give_back();
-  /// Gives back the memory of a queue that has nothing to write. Maintenance asks now and then, not after each write,
+  /// Gives back the memory of a queue that has little to write. Maintenance asks now and then, not after each write,
   /// so that a busy queue keeps its own.
   void release() { runs_.release(); }
 

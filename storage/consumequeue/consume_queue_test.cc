@@ -253,6 +253,14 @@ TEST(ConsumeQueue, ThatIsWrittenOutCostsNothingBesidesItself) {
   EXPECT_EQ(sizeof(QueueRun), 40U);
 }
 
+TEST(ConsumeQueue, ATrimFreesTheMemoryOfDeletedUnits) {
+  ConsumeQueue queue;
+  for (int i = 0; i < 1000; ++i) queue.append(entry_at(4096 + 200 * i), 1);
+  queue.trim(Offset{997});
+  EXPECT_EQ(queue.memory_bytes(), 4 * sizeof(QueueRun));
+  EXPECT_EQ(queue.run(2).run.position, LogPosition{4096 + 200 * 999});
+}
+
 TEST(ConsumeQueue, StopsOnWhatOnlyABugCanAsk) {
   ConsumeQueue queue;
   QueueWrite write;

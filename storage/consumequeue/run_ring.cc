@@ -11,12 +11,12 @@ namespace braid::storage {
 using protocol::check;
 
 void RunRing::reserve(std::uint32_t runs) {
-  if (runs > capacity_) grow(std::bit_ceil(runs));
+  if (runs > capacity_) reallocate(std::bit_ceil(runs));
 }
 
 void RunRing::push_back(const QueueRun& run) {
   check(size_ == 0 || back().first < run.first, "runs rise");
-  if (size_ == capacity_) grow(capacity_ == 0 ? kQueueRunsMin : capacity_ * 2);
+  if (size_ == capacity_) reallocate(capacity_ == 0 ? kQueueRunsMin : capacity_ * 2);
   ++size_;
   (*this)[size_ - 1] = run;
 }
@@ -33,7 +33,9 @@ void RunRing::pop_back() {
 }
 
 void RunRing::release() {
-  if (size_ != 0) return;
+  constexpr std::uint32_t kSparseRatio = 8;
+  if (size_ > capacity_ / kSparseRatio) return;
+  if (size_ != 0) return reallocate(std::bit_ceil(size_));
   runs_.reset();
   capacity_ = 0;
   head_ = 0;
@@ -54,7 +56,7 @@ std::uint32_t RunRing::find(Offset offset) const {
   return low;
 }
 
-void RunRing::grow(std::uint32_t capacity) {
+void RunRing::reallocate(std::uint32_t capacity) {
   check(capacity <= kQueueRunsMax, "a queue is written out before it has this many runs");
   auto runs = std::make_unique_for_overwrite<QueueRun[]>(capacity);
   for (std::uint32_t i = 0; i < size_; ++i) runs[i] = (*this)[i];

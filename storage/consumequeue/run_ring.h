@@ -35,7 +35,7 @@ class RunRing {
   void pop_front();
   void pop_back();
   void clear() { size_ = 0; }
-  /// Gives the memory back when it is empty.
+  /// Frees the unused memory if the ring is empty or mostly so.
   void release();
 
   /// Index of the run that holds `offset`: the last one that begins at or before it. O(log size). Precondition: the
@@ -43,7 +43,7 @@ class RunRing {
   std::uint32_t find(Offset offset) const;
 
  private:
-  void grow(std::uint32_t capacity);
+  void reallocate(std::uint32_t capacity);
 
   std::unique_ptr<QueueRun[]> runs_;
   std::uint32_t capacity_ = 0;  // a power of two, or 0

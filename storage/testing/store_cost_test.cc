@@ -130,6 +130,18 @@ TEST_P(StoreCost, QueueWriteOutKeepsPaceWithBatchesOfManyRecords) {
   EXPECT_LE(files_.units.bytes - before_close, kQueueRoundFileBytes) << "a backlog does not delay the shutdown";
 }
 
+TEST_P(StoreCost, AQueueThatWasBusyFreesItsMemory) {
+  options_.queue_round_bytes = 200 * sizeof(QueueRun);
+  open(2, 1 << 30);
+  const Bytes batch = make_batch({.body_bytes = 3});
+  const PartitionId idle = ids_.back();
+  for (std::int64_t i = 0; i < 400 * GetParam(); ++i) append(batch);
+  ASSERT_GT(store_->state().partition(idle)->queue.memory_bytes(), 0U);
+  ids_.pop_back();
+  for (int i = 0; i < 400; ++i) append(batch);
+  EXPECT_EQ(store_->state().partition(idle)->queue.memory_bytes(), 0U);
+}
+
 TEST_P(StoreCost, ACheckpointDoesNotGrowWithTheSlicesOfSealedFiles) {
   constexpr std::int32_t kPartitions = 2000;
   constexpr std::int64_t kFileBytes = 320 << 10;  // just over one batch of each partition

@@ -57,6 +57,9 @@ void QueueWriteOut::begin_round_if_due() {
   if (!round_.empty() || (gathered_bytes_ < options_.round_bytes && gathered_units_ < kRoundUnits)) return;
   round_.assign(full_.begin(), full_.end());
   full_.clear();
+  // Before the write-out, so that a queue that is still busy keeps its memory.
+  for (const PartitionId id : round_)
+    if (ShardPartition* const partition = state_.partition(id)) partition->queue.release();
   gathered_bytes_ = 0;
   gathered_units_ = 0;
 }
@@ -101,11 +104,10 @@ void QueueWriteOut::finish(const WriteQueues& chore, bool disk_full) {
     } else {
       partition->queue.written();
     }
-    if (!is_full(partition->queue)) continue;
-    if (disk_full || item.is_partial) {
+    if (is_full(partition->queue) && (disk_full || item.is_partial)) {
       round_.push_back(item.partition);
     } else {
-      full_.insert(item.partition);
+      full_.insert(item.partition);  // if it stays idle, the next round frees its memory
     }
   }
 }

@@ -49,7 +49,7 @@ class QueueWriteOut {
   const LogProgress& progress_;
   ShardState& state_;
   const Options options_;
-  std::set<PartitionId> full_;      // for the next round; may name removed partitions
+  std::set<PartitionId> full_;      // for the next round; may name removed partitions, and those just written
   std::vector<PartitionId> round_;  // what is left of the current round
   // Appended since the last round began.
   std::size_t gathered_bytes_ = 0;
