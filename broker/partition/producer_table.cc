@@ -22,6 +22,12 @@ std::int32_t sequence_after(std::int32_t sequence) {
   return sequence == std::numeric_limits<std::int32_t>::max() ? 0 : sequence + 1;
 }
 
+/// A version 1 producer's sequence continues across markers, and a replica may have seen only a marker: the batches
+/// before it had been deleted when the state was rebuilt.
+bool knows_sequence(const ProducerEntry* entry, const ProducerBatch& batch) {
+  return entry != nullptr && (entry->batch_count > 0 || entry->epoch != batch.epoch || !batch.transactional);
+}
+
 }  // namespace
 
 std::optional<ProducerBatch> ProducerBatch::of(const protocol::RecordBatch& batch) {
@@ -120,7 +126,7 @@ void ProducerTable::clear() { known_.reset(); }
 protocol::Result<std::optional<RememberedBatch>> ProducerTable::judge(const ProducerBatch& batch) const {
   if (known_ == nullptr) return std::optional<RememberedBatch>{};
   const ProducerEntry* const entry = find(batch.producer);
-  if (entry == nullptr) {
+  if (!knows_sequence(entry, batch)) {
     const auto retry = known_->retries.find(batch.producer);
     if (retry != known_->retries.end() && retry->second.epoch == batch.epoch &&
         retry->second.sequence < batch.first_sequence)
@@ -144,7 +150,7 @@ protocol::Result<std::optional<RememberedBatch>> ProducerTable::judge(const Prod
 }
 
 void ProducerTable::expect_retry(const ProducerBatch& batch, WallTime now) {
-  if (find(batch.producer) != nullptr) return;
+  if (knows_sequence(find(batch.producer), batch)) return;
   auto& retries = known().retries;
   if (retries.size() >= kProducersPerPartitionMax) retries.erase(retries.begin());
   const Known::Retry refused{batch.epoch, batch.first_sequence, now.milliseconds};

@@ -4,8 +4,9 @@ import random
 import unittest
 
 from braid_process import LAYOUT, eventually, run
-from transaction_calls import Producer
-from transaction_case import TransactionCase, metric
+from local_cluster import Cluster
+from transaction_calls import Producer, Session
+from transaction_case import QUICK, TransactionCase, metric
 
 CLEANING = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50, "log.cleaner.grace.ms": 0}
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
@@ -110,6 +111,33 @@ class Storage(TransactionCase):
         self.finish(self.open, False)
         self.expect_across_restarts([])
         self.assertEqual(self.session.offset_at("t"), start + 2)
+
+    def test_a_producer_continues_when_only_its_marker_is_left(self):
+        self.start().create("t")
+        producer = Producer(self.session, "id", 1)
+        producer.send("t", "deleted")
+        self.finish(producer, True)
+        self.session.call(None, "delete_records", 1, timeout_ms=60_000, topics=[{"name": "t", "partitions": [{"offset": 1}]}])
+        self.restart()
+        producer.send("t", "next")
+        self.finish(producer, True)
+        self.expect(["next"])
+
+    def test_an_abort_that_a_replica_replays_after_compaction_hides_no_committed_record(self):
+        broker = self.enterContext(Cluster(brokers=1, settings=QUICK | CLEANING | {"http.listener": ""})).brokers[1]
+        self.session = Session(broker.port)
+        self.addCleanup(self.session.close)
+        self.session.create("t", 1, COMPACTED)
+        producer = Producer(self.session, "id", 1)
+        producer.send("t", "aborted")
+        self.finish(producer, False)
+        eventually(lambda: not self.session.values("t", committed=False), "compaction to leave an empty batch")
+        broker.kill()
+        broker.start()
+        producer.send("t", "committed")
+        self.finish(producer, True)
+        eventually(lambda: all(each.marker != "abort" for each in self.session.batches("t")), "the removal of the marker")
+        self.expect(["committed"])
 
     def test_a_view_serves_the_committed_records_of_its_tag(self):
         tagged = [value for value in self.fill({"tag.header": "tag"}) if value.endswith("a")]

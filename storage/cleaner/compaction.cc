@@ -105,7 +105,9 @@ Result<void> PartitionCompaction::run_pass(Offset end, std::size_t key_bytes_max
       .now_ms = now_ms_,
       .delete_horizon_ms = later_by(now_ms_, std::min(policy_.delete_retention_ms, INT64_MAX / 2))};
   CleanerHost& host = access_.host();
-  TRY_DO(host.on_lane([&] { options.constraints = host.constraints(partition_.entry.key, dirty_begin(), end); }));
+  // A replay after a restart can list aborted transactions of the clean part again. This pass drops them too.
+  const Offset start = partition_.entry.start;
+  TRY_DO(host.on_lane([&] { options.constraints = host.constraints(partition_.entry.key, start, end); }));
   const bool removes_aborted = !options.constraints.aborted.empty();
   Compactor compactor(std::move(options));
   const auto scan = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {

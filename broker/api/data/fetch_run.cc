@@ -226,7 +226,9 @@ void FetchRun::list_aborted(Found& found) const {
     found.memory.clear();
     found.stale = true;
   } else if (partition->producers().transaction_counts().aborted > 0) {
-    for (const auto& each : partition->producers().find_aborted(from, end_of_batches(found.memory)))
+    // If a listed transaction has lost its marker to compaction, consumers skip its producer's committed records.
+    const storage::Offset begin = std::max(from, found.compacted_end);
+    for (const auto& each : partition->producers().find_aborted(begin, end_of_batches(found.memory)))
       found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
 }

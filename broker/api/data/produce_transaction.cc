@@ -5,6 +5,7 @@
 #include "broker/api/data/produce_run.h"
 #include "broker/api/error_map.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/partition/producer_entry.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -73,9 +74,9 @@ ErrorCode ProduceRun::admit_transactional(const ProducePart& part) const {
                                      : ErrorCode::kNotLeaderOrFollower;
   if (error == ErrorCode::kNotLeaderOrFollower) expect_retry(node_->shard, *part.partition, part);
   if (error != ErrorCode::kNone || head_.version < kImplicitAddFrom || batch.base_sequence() == 0) return error;
-  // Every version 2 transaction begins with sequence 0, so an unknown producer has lost a batch.
-  const bool is_known = part.partition->producers().find(protocol::ProducerId{batch.producer_id()}) != nullptr;
-  return is_known ? ErrorCode::kNone : ErrorCode::kOutOfOrderSequenceNumber;
+  // Every version 2 transaction begins with sequence 0, so a producer without an earlier batch has lost one.
+  const ProducerEntry* const entry = part.partition->producers().find(protocol::ProducerId{batch.producer_id()});
+  return entry != nullptr && entry->batch_count > 0 ? ErrorCode::kNone : ErrorCode::kOutOfOrderSequenceNumber;
 }
 
 }  // namespace braid::broker
