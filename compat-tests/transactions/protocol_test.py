@@ -66,7 +66,7 @@ class Version2(TransactionCase):
         slow.send("t", "never")
         self.restart(settings={"transaction.abort.timed.out.transaction.cleanup.interval.ms": 10})
         eventually(lambda: self.session.offset_at("t") == 2, "the abort")
-        self.assert_refused(FENCED if self.version == 1 else INVALID_STATE, slow.end, True)
+        self.assert_refused(FENCED, slow.end, True)
         self.assertEqual((self.session.values("t"), metric(self.broker, "braid_transaction_timeouts_total")), ([], 1))
 
     def test_a_write_that_arrives_after_the_abort_opens_no_transaction(self):
@@ -123,8 +123,17 @@ class Operations(TransactionCase):
     def test_a_version_2_transaction_begins_with_sequence_zero(self):
         self.start().create("t")
         producer = Producer(self.session, "id")
-        producer.sequences["t", 0] = 1
-        self.assert_refused(OUT_OF_ORDER, producer.send, "t", "second")
+        for _ in range(2):  # the second time, the partition knows the producer from a marker
+            producer.sequences["t", 0] = 1
+            self.assert_refused(OUT_OF_ORDER, producer.send, "t", "second")
+            self.finish(producer, False)
+
+    def test_the_state_log_is_trimmed_rarely_where_a_trim_costs_an_fsync(self):
+        producer = Producer(self.start(), "x" * 2000)
+        while not self.session.offset_at("__transaction_state", 0, -2):
+            producer = Producer(self.session, producer.name)
+            self.assertLess(producer.epoch, 40)
+        self.assertEqual(producer.epoch > 20, LAYOUT == "partition")
 
     def test_an_operator_can_abort_a_transaction_that_hangs_without_verification(self):
         self.start({"transaction.partition.verification.enable": "false"}).create("t")

@@ -2,6 +2,7 @@
 //
 // - The response follows once the decision is durable. Its markers may still be on their way.
 // - A retry gets the same response. The opposite decision, or one without a transaction, is INVALID_TXN_STATE.
+//   A commit after an abort that raised the epoch, as a timeout does, is PRODUCER_FENCED.
 // - 2 PRODUCER_FENCED. 5 is transaction protocol 2: it bumps the epoch, returns the producer's next id and epoch, and
 //   allows an abort without a transaction.
 #include "broker/api/handlers.h"

@@ -121,6 +121,8 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   /// Copies of the first live records, about `bytes_max` but at least one. Empty if the first must not be rewritten
   /// now.
   virtual std::vector<CoordinatorRecord> oldest(std::int64_t bytes_max) const = 0;
+  /// How far the partition may exceed twice its live size before it is trimmed.
+  virtual std::int64_t slack_bytes() const;
   /// The whole partition has been replayed, but its end may not be committed yet. May append.
   virtual void loaded() = 0;
   /// The decision that waited for space was appended. May append.

@@ -9,12 +9,14 @@
 
 namespace braid::broker {
 
+std::int64_t CoordinatorLog::slack_bytes() const { return kCoordinatorSlackBytes; }
+
 /// Keeps the partition within twice its live size, rewriting at most one batch per decision.
 void CoordinatorLog::keep_small() {
-  const std::int64_t allowed_bytes = 2 * live_records().bytes() + kCoordinatorSlackBytes;
+  const std::int64_t allowed_bytes = 2 * live_records().bytes() + slack_bytes();
   if (written_bytes_ - trimmed_bytes_ <= allowed_bytes) return;
   // Without the margin, the start would have to move again with the next record.
-  if (written_bytes_ - first_needed().bytes_before > allowed_bytes - kCoordinatorSlackBytes / 2) {
+  if (written_bytes_ - first_needed().bytes_before > allowed_bytes - slack_bytes() / 2) {
     const std::vector<CoordinatorRecord> copies = oldest(kCoordinatorRewriteBytes);
     if (!copies.empty()) static_cast<void>(append_some(copies, storage::Purpose::kProduce));  // the next call retries
   }

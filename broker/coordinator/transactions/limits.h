@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 /// Bounds of the transaction coordinator, with their reasons.
 namespace braid::broker {
@@ -25,6 +26,10 @@ inline constexpr std::size_t kTransactionPartitionsMax = 100'000;
 
 /// Transactions that one tick aborts, or ids that it expires: a few milliseconds of the lane.
 inline constexpr std::size_t kTransactionsPerTickMax = 1000;
+
+/// On the partition layout, a trim of __transaction_state takes an fsync of its own, for which all writes wait. This
+/// allows about a hundred transactions between two trims, and a load still takes one read.
+inline constexpr std::int64_t kPartitionLayoutSlackBytes = std::int64_t{64} << 10;
 
 /// Kafka counts a transaction as late this long after transaction.max.timeout.ms.
 inline constexpr std::chrono::milliseconds kLateTransactionMargin{300'000};

@@ -129,9 +129,10 @@ void TransactionLog::report_retry(std::string_view id, const TransactionTarget& 
 // Nobody waits for this record: if it is lost, the next coordinator repeats the markers.
 void TransactionLog::finish(std::string_view id, TransactionMetadata prepared) {
   ++(prepared.commits() ? shared_.counters.committed : shared_.counters.aborted);
-  write(id, complete_transaction(std::move(prepared), shard().age_now().milliseconds));
+  // Waiters resume after this job. Waking them before the writer lets the next transaction share this record's fsync.
   const auto [first, end] = completion_waiters_.equal_range(id);
   for (auto waiter = first; waiter != end; ++waiter) waiter->second->cancel();
+  write(id, complete_transaction(std::move(prepared), shard().age_now().milliseconds));
 }
 
 asio::awaitable<void> TransactionLog::completion(std::string_view id, std::chrono::milliseconds timeout) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/coordinator/runtime/limits.h"
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_rules.h"
 #include "broker/logging/log.h"
@@ -84,6 +85,10 @@ std::vector<CoordinatorRecord> TransactionLog::oldest(std::int64_t bytes_max) co
     bytes_max -= entry.bytes;
   }
   return records;
+}
+
+std::int64_t TransactionLog::slack_bytes() const {
+  return shared_.has_commit_log ? kCoordinatorSlackBytes : kPartitionLayoutSlackBytes;
 }
 
 void TransactionLog::loaded() {

@@ -76,6 +76,7 @@ class TransactionLog final : public CoordinatorLog {
   protocol::Result<void> replay(const ReplayedRecord& record) override;
   const LiveRecords& live_records() const override { return live_; }
   std::vector<CoordinatorRecord> oldest(std::int64_t bytes_max) const override;
+  std::int64_t slack_bytes() const override;
   void loaded() override;
   std::optional<protocol::Instant> next_due() const override;
   void tick() override;

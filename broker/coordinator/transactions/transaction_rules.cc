@@ -142,7 +142,11 @@ TransactionDecision decide_end(const TransactionInput& input, ProducerIdentity p
   const TransactionMetadata* const current = input.current;
   if (version == TransactionVersion::kV2 && current != nullptr && (current->is_prepared() || current->is_complete())) {
     const bool was_bumped = producer.id == current->producer.id && producer.epoch + 1 == current->producer.epoch;
-    if (was_bumped || was_rotated(*current, producer)) return repeat_end(input, commit);
+    if (was_bumped || was_rotated(*current, producer)) {
+      // The coordinator has aborted it. INVALID_TXN_STATE would end a Kafka Streams thread (KAFKA-20785).
+      if (commit && !current->commits()) return {.error = ErrorCode::kProducerFenced};
+      return repeat_end(input, commit);
+    }
     if (current->is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
   }
   if (const ErrorCode error = check_producer(current, producer); error != ErrorCode::kNone) return {.error = error};
