@@ -16,11 +16,12 @@ import unittest
 if importlib.util.find_spec("confluent_kafka") is None:
     print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
     sys.exit(77)
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "cluster/harness"))
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("cluster/harness", "security")]
 
 from braid_process import Broker, eventually  # noqa: E402
 from local_cluster import Cluster  # noqa: E402
 from schema_client import call  # noqa: E402
+from secure_broker import AUTHORIZER, SASL, TLS  # noqa: E402
 from transaction_rules import findings  # noqa: E402
 from transaction_workload import Workload  # noqa: E402
 
@@ -28,6 +29,10 @@ KILLS = int(os.environ.get("BRAID_KILLS") or (200 if os.environ.get("BRAID_FULL"
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 SETTINGS = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3,
             "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50}
+SECURED = TLS | SASL | AUTHORIZER | {
+    "listeners": "PLAINTEXT://127.0.0.1:{port},INTERNAL://127.0.0.1:{internal_port}", "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL",
+    "inter.broker.listener.name": "INTERNAL", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS"}
+CLUSTER_ACTION = {"resource_type": 4, "resource_name": "kafka-cluster", "principal": "User:alice", "host": "*", "operation": 9, "permission_type": 3}
 WRITERS = ("writer-1", "writer-2")
 EVERYONE = (*WRITERS, "copier", "librdkafka", "librdkafka reader")
 
@@ -38,11 +43,11 @@ def is_in_sync(port):
 
 
 class Transactions(unittest.TestCase):
-    def judge(self, ports, fault):
-        print(f"BRAID_SEED={SEED} BRAID_KILLS={KILLS}", flush=True)
+    def judge(self, ports, fault, kills=KILLS):
+        print(f"BRAID_SEED={SEED} BRAID_KILLS={kills}", flush=True)
         chance = random.Random(SEED)
         with Workload(ports, SEED) as workload:
-            for number in range(KILLS):
+            for number in range(kills):
                 workload.await_commits(*(WRITERS if number % 10 else EVERYONE))
                 time.sleep(chance.expovariate(500))
                 fault(workload, chance)
@@ -54,7 +59,7 @@ class Transactions(unittest.TestCase):
         outcomes = collections.Counter(each.outcome for each in history.transactions if each.writes)
         print(f"{dict(outcomes)}, {len(history.polls)} polls, {workload.retried_ends} retried EndTxn requests")
         self.assertTrue(any(poll.aborted for poll in history.polls), "no fetch met an aborted transaction")
-        self.assertGreaterEqual(workload.retried_ends, KILLS // 40, "too few faults met an EndTxn")
+        self.assertGreaterEqual(workload.retried_ends, kills // 40, "too few faults met an EndTxn")
 
     def test_the_rules_hold_over_kills_of_a_single_broker(self):
         settings = {**SETTINGS, "log.dirs": self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))}
@@ -69,8 +74,16 @@ class Transactions(unittest.TestCase):
         self.judge([self.broker.port], restart)
 
     def test_the_rules_hold_over_failovers(self):
-        cluster = self.enterContext(Cluster(brokers=3, settings=SETTINGS))
+        self.judge_failovers(self.enterContext(Cluster(brokers=3, settings=SETTINGS)), KILLS)
 
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "security/cluster_test.py covers a transaction without faults")
+    def test_the_rules_hold_between_brokers_that_log_in_and_have_only_cluster_action(self):
+        cluster = self.enterContext(Cluster(brokers=3, settings=SETTINGS | SECURED))
+        cluster.brokers[1].await_ready()
+        self.assertEqual(call(cluster.brokers[1].port, "create_acls", 3, {"creations": [CLUSTER_ACTION]})["results"][0]["error_code"], 0)
+        self.judge_failovers(cluster, min(KILLS, 20))
+
+    def judge_failovers(self, cluster, kills):
         def fail_over(workload, chance):
             broker = chance.choice(list(cluster.brokers.values()))
             chance.choice((broker.kill, broker.kill, broker.kill, broker.stop))()
@@ -80,7 +93,7 @@ class Transactions(unittest.TestCase):
             broker.start()
             eventually(lambda: is_in_sync(broker.port), "all replicas to be in sync")
 
-        self.judge([broker.port for broker in cluster.brokers.values()], fail_over)
+        self.judge([broker.port for broker in cluster.brokers.values()], fail_over, kills)
 
 
 if __name__ == "__main__":
