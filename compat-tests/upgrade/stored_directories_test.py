@@ -18,6 +18,7 @@ import tempfile
 import time
 import unittest
 
+import version_3_state
 from altered_test import BROKER, TOPIC, alter, describe
 from braid_process import Broker, eventually, run
 from faults import Faults
@@ -102,6 +103,7 @@ def write_round(client, port, group):
     delete_topic(client, f"deleted-{group}")
     await_coordinator(client, group)
     client.commit(group, "orders", {0: len(group), 2: 100})
+    version_3_state.write(port, group)
     producer = new_producer_id(client)
     idempotent_write(client, producer, 0)
     return [producer, idempotent_write(client, producer, 2)]
@@ -109,7 +111,8 @@ def write_round(client, port, group):
 
 def write_fixture(name, *overrides):
     """The first run ends with a checkpoint and the second with a kill, so opening needs both the checkpoint and a replay."""
-    settings = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 2, **dict(item.split("=", 1) for item in overrides)}
+    settings = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 2, **version_3_state.SETTINGS,
+                **dict(item.split("=", 1) for item in overrides)}
     with tempfile.TemporaryDirectory() as directory:
         with Broker({**settings, "log.dirs": directory}) as broker, GroupClient(broker.port) as client:
             create_topic(broker.port, "orders", 4, [("max.message.bytes", "500000")])
@@ -123,7 +126,8 @@ def write_fixture(name, *overrides):
             delete_records(client, "trimmed", 7)
             create_topic(broker.port, "deleted-early", 1)  # the same name, but none of the old records
             assert alter(client, TOPIC, "orders", "retention.ms", "-1") == alter(client, BROKER, "", "message.max.bytes", "600000") == 0
-            expected = {"written_at": int(time.time()), "settings": settings, "producers": producers, "contents": contents(client)}
+            expected = {"written_at": int(time.time()), "settings": settings, "producers": producers, "contents": contents(client),
+                        "version_3": version_3_state.read(broker.port)}
         subprocess.run(["tar", "-cJf", FIXTURES / f"{name}.tar.xz", "--owner=0", "--group=0", "-C", directory, "."], check=True)
     (FIXTURES / f"{name}.json").write_text(json.dumps(expected, indent=1) + "\n")
 
@@ -140,7 +144,7 @@ class StoredDirectories(unittest.TestCase):
             subprocess.run(["tar", "-xf", FIXTURES / f"{name}.tar.xz", "--no-same-owner", "-C", directory], check=True)
             yield name, directory, json.loads((FIXTURES / f"{name}.json").read_text())
 
-    def expect_contents(self, directory, expected, clean_stop):
+    def expect_contents(self, directory, expected, clean_stop, is_last):
         faults = self.enterContext(Faults())
         faults.begin("clock-seconds", expected["written_at"] + 60 - int(time.time()))  # producers and offsets must not expire as the fixture ages
         with Broker({**expected["settings"], "log.dirs": directory}, environment=faults.environment) as broker, GroupClient(broker.port) as client:
@@ -148,14 +152,18 @@ class StoredDirectories(unittest.TestCase):
             for producer, result in expected["producers"]:
                 self.assertEqual(idempotent_write(client, producer, 2), result, "a retry is recognised as a duplicate")
                 self.assertGreater(new_producer_id(client), producer)
+            if "version_3" in expected:
+                self.assertEqual(version_3_state.read(broker.port), expected["version_3"])
+                if is_last:
+                    version_3_state.expect_clients_to_continue(self, broker.port)
             if clean_stop:
                 self.assertEqual(broker.stop(), 0)
 
     def test_contents_are_identical_at_the_first_start_and_after_restarts(self):
         for name, directory, expected in self.fixtures():
             with self.subTest(name):
-                for clean_stop in (False, True, True):
-                    self.expect_contents(directory, expected, clean_stop)
+                for start in range(3):
+                    self.expect_contents(directory, expected, clean_stop=start > 0, is_last=start == 2)
                 verified = run("inspect", "verify", directory)
                 self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
 
@@ -165,7 +173,7 @@ class StoredDirectories(unittest.TestCase):
                 with self.subTest(name):
                     for derived in ("checkpoint", "consumequeue"):
                         shutil.rmtree(pathlib.Path(directory, "shard-0", derived))
-                    self.expect_contents(directory, expected, clean_stop=True)
+                    self.expect_contents(directory, expected, clean_stop=True, is_last=True)
 
 
 if __name__ == "__main__":
