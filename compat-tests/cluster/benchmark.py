@@ -1,10 +1,12 @@
 """Measures three Braid brokers on etcd, then three Apache Kafka nodes, on the loopback interface with replication factor 3.
 
-  throughput  `braid bench` with acks=all and min.insync.replicas=2, with and without an fsync before each acknowledgement
+  throughput  `braid bench` with acks=all and min.insync.replicas=2, with and without an fsync before each acknowledgement, and with single records
   paused      p99 of durable writes to one partition, with healthy followers and with one of them under SIGSTOP
   rolling     records that an idempotent kcat fails to deliver while each broker restarts in turn
   idle        CPU and resident memory of the busiest broker, with the largest of --failover-partitions
   failover    time from kill -9 of a broker that is not the controller until a sample of its partitions accepts writes again
+
+The first two are repeated in the same cluster, and reported as the median and the range.
 """
 
 import argparse
@@ -13,6 +15,7 @@ import contextlib
 import json
 import os
 import pathlib
+import statistics
 import subprocess
 import sys
 import time
@@ -27,6 +30,7 @@ from server_process import wait_until
 Row = tuple[str, float]
 MEASURES = ("throughput", "paused", "rolling", "idle", "failover")
 SYSTEMS = {"braid": braid_cluster, "kafka": kafka_cluster}
+SINGLE_RECORDS = ("--batch-bytes=1024", "--batches-per-request=1", "--connections=64", "--in-flight=1")
 PROBED_PARTITIONS = 32  # few enough that probing them does not load the brokers
 
 
@@ -41,11 +45,16 @@ def bench(cluster: ComparedCluster, seconds: int, *arguments: str) -> Any:
 
 
 def throughput(cluster: ComparedCluster, options: argparse.Namespace) -> Iterator[Row]:
+    def run(partitions: int, config: str, *shape: str) -> Any:
+        return bench(cluster, options.seconds, f"--partitions={partitions}", f"--topic-config={config}", f"--warm-up={options.warm_up}",
+                     f"--bytes={options.bytes}", *shape)
+
     for partitions in options.partitions:
         for label, config in (("no fsync (Kafka's default)", cluster.buffered_topic), ("durable", cluster.durable_topic)):
-            result = bench(cluster, options.seconds, f"--partitions={partitions}", f"--topic-config={config}", f"--warm-up={options.warm_up}",
-                           f"--bytes={options.bytes}", f"--batch-bytes={options.batch_bytes}")
+            result = run(partitions, config, f"--batch-bytes={options.batch_bytes}")
             yield f"acks=all, {label}, {partitions:,} partitions: MiB/s", result["mib_per_second"]
+        result = run(partitions, cluster.durable_topic, *SINGLE_RECORDS)
+        yield f"acks=all, durable single records, {partitions:,} partitions: records/s", result["records_per_second"]
 
 
 def pause_a_follower(cluster: ComparedCluster, run: Callable[[], float], seconds: int) -> float:
@@ -72,11 +81,11 @@ def pause_a_follower(cluster: ComparedCluster, run: Callable[[], float], seconds
 
 def paused(cluster: ComparedCluster, options: argparse.Namespace) -> Iterator[Row]:
     for mode, configs in cluster.modes.items():
-        def p99(configs: list[str] = configs) -> float:
-            # A warm-up would wait until the paused follower has left the ISR, and so hide the stall.
-            arguments = ["--warm-up=0", *(f"--topic-config={config}" for config in (cluster.durable_topic, *configs))]
+        def p99(warm_up: int = 0, configs: list[str] = configs) -> float:
+            arguments = [f"--warm-up={warm_up}", *(f"--topic-config={config}" for config in (cluster.durable_topic, *configs))]
             return float(bench(cluster, options.seconds, "--mode=latency", "--partitions=1", f"--rate={options.rate}", *arguments)["latency_ms"]["p99"])
-        yield f"{mode}, healthy: p99 ms", p99()
+        yield f"{mode}, healthy: p99 ms", p99(options.warm_up)
+        # A warm-up would wait until the paused follower has left the ISR, and so hide the stall.
         yield f"{mode}, one follower paused: p99 ms", pause_a_follower(cluster, p99, options.seconds)
 
 
@@ -167,7 +176,8 @@ def measure(system: str, options: argparse.Namespace) -> Iterator[Row]:
         for step in (throughput, paused, rolling):
             if step.__name__ in options.measures:
                 cluster = cluster or fresh_cluster()
-                yield from step(cluster, options)
+                for _ in range(1 if step is rolling else options.rounds):
+                    yield from step(cluster, options)
         for partitions in sorted(options.failover_partitions):
             if "idle" in options.measures and partitions == max(options.failover_partitions):
                 cluster = fresh_cluster()
@@ -188,7 +198,8 @@ def parse_options() -> argparse.Namespace:
     for flag, kind, default, text in (("--partitions", counts, "128,1024", "for throughput"),
                                       ("--failover-partitions", counts, "100,10000", "for failover and idle"),
                                       ("--seconds", int, "10", "of each measurement"),
-                                      ("--warm-up", int, "5", "seconds before each throughput measurement"),
+                                      ("--rounds", int, "3", "for throughput and paused"),
+                                      ("--warm-up", int, "5", "seconds before each measurement of healthy brokers under load"),
                                       ("--bytes", str, "1024MiB", "limit of a throughput measurement"),
                                       ("--batch-bytes", str, "16384", "for throughput"),
                                       ("--rate", int, "200", "records per second for paused"),
@@ -198,17 +209,24 @@ def parse_options() -> argparse.Namespace:
     options = parser.parse_args()
     if not set(options.measures) <= set(MEASURES):
         parser.error(f"the measures are {', '.join(MEASURES)}")
-    if options.seconds < 1 or min(options.failover_partitions) < 3:
-        parser.error("--seconds must be at least 1, and --failover-partitions at least 3")
+    if min(options.seconds, options.rounds) < 1 or min(options.failover_partitions) < 3:
+        parser.error("--seconds and --rounds must be at least 1, and --failover-partitions at least 3")
     return options
+
+
+def cell(row: dict[str, float], system: str) -> str:
+    if system not in row:
+        return "–"
+    digits = 0 if isinstance(row[system], int) else 2
+    median, low, high = (f"{row[system + suffix]:,.{digits}f}" for suffix in ("", "_min", "_max"))
+    return median if low == high else f"{median} ({low} to {high})"
 
 
 def print_table(rows: dict[str, dict[str, float]]) -> None:
     print("| measurement | Braid | Kafka | Braid / Kafka |\n| --- | --- | --- | --- |")
     for label, row in rows.items():
-        ratio = row["braid"] / row["kafka"] if "braid" in row and row.get("kafka") else None
-        cells = ["–" if value is None else f"{value:,.{0 if isinstance(value, int) else 2}f}" for value in (row.get("braid"), row.get("kafka"), ratio)]
-        print("|", " | ".join([label, *cells]), "|")
+        ratio = f"{row['braid'] / row['kafka']:,.2f}" if "braid" in row and row.get("kafka") else "–"
+        print("|", " | ".join([label, cell(row, "braid"), cell(row, "kafka"), ratio]), "|")
 
 
 def main() -> None:
@@ -217,9 +235,12 @@ def main() -> None:
     rows: dict[str, dict[str, float]] = {}
     try:
         for system in [options.only] if options.only else SYSTEMS:
+            samples: dict[str, list[float]] = {}
             for label, value in measure(system, options):
                 print(f"{system}: {label} {value:,.2f}", file=sys.stderr)
-                rows.setdefault(label, {})[system] = value
+                values = samples.setdefault(label, [])
+                values.append(value)
+                rows.setdefault(label, {}).update({system: statistics.median(values), f"{system}_min": min(values), f"{system}_max": max(values)})
     finally:  # a failure keeps the results so far
         if options.format == "json":
             print(json.dumps(rows, indent=1))
