@@ -72,6 +72,7 @@ class MembershipTest(unittest.TestCase):
                 self.assertNotEqual(produce_error(client.round_trip(produce_request("t", 0, record_batch(5), timeout_ms=200)))[0], 0)
             cluster.heal()
             old.logged("registers again")
+            new.logged("the broker has registered again")  # its stream is replaced
             await_isr(new, "t", [1, 2])
             self.assertLess(append(cluster, "t"), 5)
 

@@ -24,6 +24,10 @@ inline constexpr std::chrono::milliseconds kStreamRedialMin{5};
 inline constexpr std::chrono::milliseconds kStreamRedialMax{200};
 /// A message for which the log had no space is offered again at the latest after this.
 inline constexpr std::chrono::milliseconds kStreamStallRetry{100};
+/// Truncating or resetting a log may block the lane. A stream that has done so for this long pauses, so that requests
+/// are served and the lease is renewed while thousands of partitions are reset.
+inline constexpr std::chrono::milliseconds kStreamSliceMax{10};
+inline constexpr std::chrono::milliseconds kStreamSlicePause{1};
 
 /// After a metadata commit has failed.
 inline constexpr std::chrono::milliseconds kProposalRetryPause{100};

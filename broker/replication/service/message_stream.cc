@@ -50,6 +50,11 @@ boost::asio::awaitable<void> MessageStream::finish_write(std::shared_ptr<Message
   self->flush();
 }
 
+void MessageStream::reset_on_close() {
+  boost::system::error_code ignored;  // the peer then finds out with its next heartbeat
+  stream_.socket().set_option(boost::asio::socket_base::linger(true, 0), ignored);
+}
+
 void MessageStream::fail(const boost::system::error_code& error) {
   write_error_ = error;
   close();

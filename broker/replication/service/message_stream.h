@@ -32,6 +32,8 @@ class MessageStream : public std::enable_shared_from_this<MessageStream> {
   boost::asio::awaitable<protocol::Result<void>> read(Stream::Timeout timeout);
 
   void close() { stream_.close(); }
+  /// Makes close() notify the peer at once instead of after the unsent bytes.
+  void reset_on_close();
   bool is_open() const { return stream_.is_open(); }
 
  private:

@@ -36,6 +36,10 @@ asio::awaitable<Result<StreamHello>> read_hello(MessageStream& stream, const pro
   co_return make_error_code(asio::error::timed_out);
 }
 
+bool may_wait_for_disk(const StreamMessage& message) {
+  return std::holds_alternative<StreamOpen>(message) || std::holds_alternative<StreamReset>(message);
+}
+
 }  // namespace
 
 PeerStreams::PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options)
@@ -46,11 +50,17 @@ PeerStreams::PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Opt
 }
 
 void PeerStreams::set_live_brokers(std::map<BrokerId, LiveBroker> brokers) {
+  for (const auto& [peer, live] : live_)
+    if (!brokers.contains(peer)) links_[peer].was_fenced = true;
   live_ = std::move(brokers);
   for (const auto& [peer, live] : live_) {
     if (Link& link = links_[peer]; link.epoch < live.epoch) {
       if (link.stream != nullptr) disconnect(peer, "the broker has restarted");
       link.broke = false;
+    } else if (std::exchange(link.was_fenced, false) && link.stream != nullptr) {
+      // After a pause or a network partition, TCP may back off for as long again before it retransmits.
+      link.stream->reset_on_close();
+      disconnect(peer, "the broker has registered again");
     }
     dial_if_needed(peer);
   }
@@ -146,7 +156,7 @@ asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId 
   if (link.stream != nullptr) link.stream->close();
   link.stream = stream;
   link.epoch = hello->sender_epoch;
-  link.broke = false;
+  link.broke = link.was_fenced = false;
   log(LogLevel::kInfo, "replication", "stream established", {{"broker", std::to_string(peer)}});
   replicator_.connected(peer, link.epoch);
   asio::co_spawn(shard_.lane().loop(), receive(stream, peer), asio::detached);
@@ -184,6 +194,7 @@ asio::awaitable<void> PeerStreams::receive(std::shared_ptr<MessageStream> stream
 /// Ends without an error once the stream has been closed or replaced.
 asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& stream, BrokerId peer) {
   const Link& link = links_[peer];
+  protocol::Instant yielded_at = shard_.clock().now();
   while (link.stream.get() == &stream) {
     const auto message = stream.next(kStreamFrameBytesMax);
     if (message.has_error()) co_return message.error();
@@ -191,11 +202,17 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
       options_.on_events();
       const Result<void> read = co_await stream.read(Stream::kNoTimeout);  // the Replicator closes a silent stream
       if (read.has_error()) co_return read;
+      yielded_at = shard_.clock().now();
       continue;
     }
     while (link.stream.get() == &stream && !replicator_.receive(peer, **message)) {
       options_.on_events();
       co_await shard_.moved_by(shard_.clock().now() + kStreamStallRetry);
+    }
+    if (may_wait_for_disk(**message) && shard_.clock().now() - yielded_at >= kStreamSliceMax) {
+      options_.on_events();
+      co_await delay(kStreamSlicePause);
+      yielded_at = shard_.clock().now();
     }
   }
   co_return protocol::ok();

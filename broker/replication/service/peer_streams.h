@@ -39,7 +39,7 @@ class PeerStreams {
   /// The references must outlive this object, which must outlive the last job of the lane.
   PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options);
 
-  /// The other brokers that hold a lease. An existing stream outlasts its peer's lease.
+  /// The other brokers that hold a lease. An existing stream outlasts its peer's lease, until it gets a new one.
   void set_live_brokers(std::map<BrokerId, LiveBroker> brokers);
   /// Null if there is no stream.
   MessageStream* find(BrokerId peer) const;
@@ -52,7 +52,8 @@ class PeerStreams {
     std::shared_ptr<MessageStream> stream;
     BrokerEpoch epoch = 0;  // of the peer's last hello
     bool dialing = false;
-    bool broke = false;  // and it is not known yet whether the peer still runs
+    bool broke = false;       // and it is not known yet whether the peer still runs
+    bool was_fenced = false;  // since the stream was established
     LogRate warnings;
   };
 
