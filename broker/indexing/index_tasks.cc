@@ -102,7 +102,7 @@ std::unique_ptr<IndexTask> next_index_task(const IndexTaskContext& context, cons
   OffsetSpan span{state.ends().begin, partition.high_watermark()};
   if (span.empty() || (state.checksums && context.tags->backlog() >= kTagBacklogMax)) return nullptr;
   const storage::PartitionView view = context.shard.view(partition);
-  const std::int64_t record_bytes = 1 + view.size_bytes / (view.end.value - view.start.value);
+  const std::int64_t record_bytes = 1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value);
   span.end.value =
       std::min(span.end.value, span.begin.value + std::min(1 + kIndexStepBytes / record_bytes, kIndexStepOffsetsMax));
   auto plan = context.shard.plan_read(partition, {span.begin, span.end, 2 * kIndexStepBytes});

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import partition_calls as calls
 from admin_calls import set_config
 from braid_process import eventually, run
+from cluster_admin import Admin
 from local_cluster import Cluster
 from records_on_the_wire import record_batch
 from schema_client import call
@@ -211,6 +212,24 @@ class DataPath(unittest.TestCase):
         topic = self.create("expiring", [1, 2, 3], {"retention.ms": 1, "segment.ms": 1})
         self.produce(1, topic, batch("a", "b"))
         eventually(lambda: [calls.fetch(port, topic, 2).start for port in self.port.values()] == [2, 2, 2], "every replica has expired them")
+
+    def test_a_follower_that_is_catching_up_deletes_what_the_leader_has_deleted(self):
+        topic = self.create("lagging", [1, 2], {"follower.replication.throttled.replicas": "0:2"})
+        megabyte = batch("a", value=bytes(1_000_000))
+        for _ in range(8):
+            self.produce(1, topic, megabyte)
+        self.configure(2, BROKER, "2", "follower.replication.throttled.rate", 1)
+        with self.killed(2):
+            for _ in range(12):
+                self.produce(1, topic, batch("b", value=bytes(200_000)))
+            self.assertEqual(calls.delete_records(self.port[1], topic, 4), (0, 4))
+        follower = Admin(self.port[2])
+        eventually(lambda: follower.stored(topic)[0]["partition_size"] < 7_000_000, "the follower has the log start of the session's beginning")
+        self.assertEqual(calls.delete_records(self.port[1], topic, 8), (0, 8))
+        eventually(lambda: follower.stored(topic)[0]["partition_size"] < 3_000_000, "the follower has the later log start")
+        self.assertEqual(calls.leadership(self.port[1], topic).isr, [1])
+        self.configure(2, BROKER, "2", "follower.replication.throttled.rate", 1 << 40)
+        self.await_state(topic, 1, [1, 2])
 
     def test_a_corrupt_batch_is_copied_again(self):
         for damaged, other in BOTH_DIRECTIONS:

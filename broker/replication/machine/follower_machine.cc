@@ -26,6 +26,7 @@ bool may_repair(const TrackedReplica& replica, BrokerId self) {
 void FollowerMachine::step(TrackedReplica& replica) {
   TrackedReplica::Term& term = replica.term;
   const BrokerId leader = replica.state.leader;
+  move_high_watermark(replica, replica.watermarks.fully_replicated);
   if (!context_.peers.contains(leader)) return;  // the leader opens a session on every new stream
   if (term.reopen_due) {
     if (context_.now < term.reopen_at) return context_.table.push(ReplicaTable::List::kTimed, replica);
@@ -115,19 +116,30 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   TrackedReplica::Term& term = replica.term;
   if (term.reset_due) return protocol::ok();
   if (commit.start > term.leader_start) {
-    TRY_DO(require_fit(commit.start <= term.end));
-    if (commit.start > context_.logs.view(replica.key).start) {
-      TRY_DO(context_.logs.trim(replica.key, commit.start));
-      request_fsync(replica);
-    }
+    TRY_DO(receive(replica, StreamTrim{commit.session, commit.start}));
     term.leader_start = commit.start;
     term.ack_due = true;
     context_.table.changed(replica);
   }
   term.leader_high_watermark = commit.high_watermark;
-  context_.publish(replica, {std::max(replica.watermarks.high_watermark, std::min(commit.high_watermark, term.end)),
-                             std::min(commit.fully_replicated, term.end)});
+  move_high_watermark(replica, std::min(commit.fully_replicated, term.end));
   return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamTrim& trim) {
+  TRY_DO(require_fit(!replica.term.reset_due && trim.start <= replica.term.end));
+  if (trim.start <= context_.logs.view(replica.key).start) return protocol::ok();
+  TRY_DO(context_.logs.trim(replica.key, trim.start));
+  request_fsync(replica);
+  context_.publish(replica,
+                   {std::max(replica.watermarks.high_watermark, trim.start), replica.watermarks.fully_replicated});
+  return protocol::ok();
+}
+
+// Fetches and the indexer would mistake unwritten records below the high watermark for a gap left by compaction.
+void FollowerMachine::move_high_watermark(TrackedReplica& replica, storage::Offset fully_replicated) const {
+  const storage::Offset readable = std::min(replica.term.leader_high_watermark, replica.term.durable_end);
+  context_.publish(replica, {std::max(replica.watermarks.high_watermark, readable), fully_replicated});
 }
 
 void FollowerMachine::restart_from_log(TrackedReplica& replica) {

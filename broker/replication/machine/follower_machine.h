@@ -10,7 +10,7 @@ class FollowerMachine {
  public:
   explicit FollowerMachine(ReplicatorContext& context) : context_(context) {}
 
-  /// Sends what is due to the leader.
+  /// Moves the high watermark over what has become durable, and sends what is due to the leader.
   void step(TrackedReplica& replica);
   /// Ends the session after an error. A new one is requested after a delay.
   void abandon_session(TrackedReplica& replica);
@@ -23,8 +23,10 @@ class FollowerMachine {
   protocol::Result<void> receive(TrackedReplica& replica, const StreamReset& reset);
   protocol::Result<void> receive(TrackedReplica& replica, const StreamProducers& producers);
   protocol::Result<void> receive(TrackedReplica& replica, const StreamCommit& commit);
+  protocol::Result<void> receive(TrackedReplica& replica, const StreamTrim& trim);
 
  private:
+  void move_high_watermark(TrackedReplica& replica, storage::Offset fully_replicated) const;
   /// Acknowledges nothing more until the log, as it is now, is fsynced.
   void restart_from_log(TrackedReplica& replica);
   void request_fsync(const TrackedReplica& replica);

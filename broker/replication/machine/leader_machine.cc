@@ -95,15 +95,16 @@ void LeaderMachine::close_session(TrackedReplica& replica, BrokerId peer) {
 
 void LeaderMachine::trimmed(TrackedReplica& replica) {
   replica.term.start = context_.logs.view(replica.key).start;
-  for (FollowerProgress& follower : replica.term.followers)
-    if (follower.stage == FollowerProgress::Stage::kLive) follower.commit_due = true;
+  for (FollowerProgress& follower : replica.term.followers) announce_log_start(replica, follower);
   context_.table.changed(replica);
 }
 
 void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const StreamOpened& opened) {
   FollowerProgress* follower = replica.find_follower(peer);
   if (follower == nullptr || follower->session != opened.session.number) return;
-  if (follower->stage == FollowerProgress::Stage::kOpening) shipper_.start(replica, *follower, opened.end);
+  if (follower->stage != FollowerProgress::Stage::kOpening) return;
+  shipper_.start(replica, *follower, opened.end);
+  announce_log_start(replica, *follower);
 }
 
 void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const StreamReopen& /*reopen*/) {
@@ -126,6 +127,14 @@ void LeaderMachine::open_session(const TrackedReplica& replica, FollowerProgress
   context_.host.send(
       follower.broker,
       StreamOpen{replica.session(follower.session), log.start, log.end, {log.epochs.begin(), log.epochs.end()}});
+}
+
+void LeaderMachine::announce_log_start(const TrackedReplica& replica, FollowerProgress& follower) {
+  if (follower.stage == FollowerProgress::Stage::kLive) {
+    follower.commit_due = true;
+  } else if (replica.term.start <= follower.sent_end && !context_.host.rewrites_records(replica.key)) {
+    context_.host.send(follower.broker, StreamTrim{replica.session(follower.session), replica.term.start});
+  }
 }
 
 void LeaderMachine::move_watermarks(TrackedReplica& replica) {

@@ -27,6 +27,7 @@ class LeaderMachine {
 
  private:
   void open_session(const TrackedReplica& replica, FollowerProgress& follower);
+  void announce_log_start(const TrackedReplica& replica, FollowerProgress& follower);
   void move_watermarks(TrackedReplica& replica);
   void send_commit(const TrackedReplica& replica, FollowerProgress& follower);
   void review_isr(TrackedReplica& replica);

@@ -104,6 +104,8 @@ class ReplicatorHost {
   /// Closes the stream. The Replicator already regards it as disconnected.
   virtual void close(BrokerId peer, std::string_view reason) = 0;
   virtual ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const = 0;
+  /// Whether the leader copies live records to the end of the log before it trims them, as a coordinator does.
+  virtual bool rewrites_records(const ReplicaKey& key) const = 0;
   /// These two may call Replicator::appended() and trimmed().
   virtual void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) = 0;
   virtual void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) = 0;

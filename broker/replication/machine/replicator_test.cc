@@ -75,6 +75,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   std::size_t unsent_bytes(BrokerId) const override { return unsent; }
   void close(BrokerId, std::string_view) override { closed = true; }
   ThrottledSides throttled(const ReplicaKey&, BrokerId) const override { return {}; }
+  bool rewrites_records(const ReplicaKey&) const override { return false; }
   void role_changed(const ReplicaKey&, const ReplicaDuty& changed) override { duty = changed; }
   void watermarks_changed(const ReplicaKey&, const ReplicaWatermarks& changed) override {
     high_watermark = changed.high_watermark;
@@ -101,6 +102,8 @@ TEST(Replicator, AFollowerAppliesOnlyWhatFitsItsSessionAndLog) {
       {"a batch of another epoch", StreamAppend{kSession, {Offset{10}, Offset{11}, LeaderEpoch{4}}}, 0, 1},
       {"an advance backwards", StreamAdvance{kSession, {kEpoch, Offset{9}}}, 0, 1},
       {"a reset to a future epoch", StreamReset{kSession, {LeaderEpoch{6}, Offset{20}}}, 0, 1},
+      {"a trim", StreamTrim{kSession, Offset{4}}, 1, 0},
+      {"a trim beyond the end", StreamTrim{kSession, Offset{11}}, 0, 1},
       {"a log start beyond the end", StreamCommit{kSession, Offset{11}}, 0, 1}};
   for (const Case& each : cases) {
     Fixture broker;

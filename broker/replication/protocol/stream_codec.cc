@@ -44,6 +44,7 @@ auto fields(OneOf<StreamCommit> auto& m) { return std::tie(m.session, m.start, m
 auto fields(OneOf<StreamAck> auto& m) { return std::tie(m.session, m.start, m.end); }
 auto fields(OneOf<StreamChunkEnd> auto& m) { return std::tie(m.traffic, m.throttled_bytes); }
 auto fields(OneOf<StreamChunkAck> auto& m) { return std::tie(m.traffic); }
+auto fields(OneOf<StreamTrim> auto& m) { return std::tie(m.session, m.start); }
 
 // What must hold for a decoded structure, beyond what holds for its fields.
 bool is_valid(const auto&) { return true; }

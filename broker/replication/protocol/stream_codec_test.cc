@@ -55,7 +55,8 @@ TEST(StreamCodec, DecodesEachTypeOnlyAtItsExactLength) {
       {StreamCommit{kSession, Offset{1}, Offset{3}, Offset{2}}, 53},
       {StreamAck{kSession, Offset{1}, Offset{2}}, 45},
       {StreamChunkEnd{CatchUpClass::kThrottled, 100}, 6},
-      {StreamChunkAck{CatchUpClass::kLagging}, 2}};
+      {StreamChunkAck{CatchUpClass::kLagging}, 2},
+      {StreamTrim{kSession, Offset{7}}, 37}};
   ASSERT_EQ(by_type.size(), std::variant_size_v<StreamMessage>);
   for (std::size_t type = 0; type < by_type.size(); ++type) {
     SCOPED_TRACE(type);
@@ -76,7 +77,7 @@ TEST(StreamCodec, RejectsImpossibleValues) {
   Bytes huge_count = body_of(open_with({}));
   huge_count[huge_count.size() - 4] = std::byte{0xff};
   const std::vector<std::pair<const char*, Bytes>> cases{
-      {"unknown type", {std::byte{13}}},
+      {"unknown type", {std::byte{14}}},
       {"unknown class", {std::byte{12}, std::byte{3}}},
       {"more epochs than bytes", huge_count},
       {"no epoch", body_of(open_with({}))},

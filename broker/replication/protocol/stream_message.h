@@ -112,9 +112,15 @@ struct StreamChunkAck {
   CatchUpClass traffic = CatchUpClass::kInSync;
 };
 
+/// Leader: its log start, for a follower that is catching up. One with a full disk may need the space to continue.
+struct StreamTrim {
+  ReplicaSession session = {};
+  storage::Offset start = {};
+};
+
 /// The index of an alternative is its type on the wire.
 using StreamMessage =
     std::variant<StreamHello, StreamHeartbeat, StreamOpen, StreamOpened, StreamReopen, StreamAppend, StreamAdvance,
-                 StreamReset, StreamProducers, StreamCommit, StreamAck, StreamChunkEnd, StreamChunkAck>;
+                 StreamReset, StreamProducers, StreamCommit, StreamAck, StreamChunkEnd, StreamChunkAck, StreamTrim>;
 
 }  // namespace braid::broker

@@ -138,6 +138,10 @@ ThrottledSides ReplicationService::throttled(const ReplicaKey& key, BrokerId fol
           settings.follower_throttled.contains(key.index, follower)};
 }
 
+bool ReplicationService::rewrites_records(const ReplicaKey& key) const {
+  return is_internal_topic(logs_.replica(key).partition().topic().name);
+}
+
 asio::awaitable<void> ReplicationService::commit_proposals() {
   const std::vector<ReplicaProposal> proposals = replicator_->take_proposals(kPartitionChangesPerCommitMax);
   if (!proposals.empty()) {

@@ -49,6 +49,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::size_t unsent_bytes(BrokerId peer) const override;
   void close(BrokerId peer, std::string_view reason) override { streams_->close(peer, reason); }
   ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
+  bool rewrites_records(const ReplicaKey& key) const override;
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override { logs_.replica(key).set_duty(duty); }
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
   BrokerStatus status(BrokerId broker) const override;

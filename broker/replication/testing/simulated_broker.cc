@@ -200,7 +200,7 @@ void SimulatedBroker::clean(std::size_t partition) {
   storage::Offset offset{world_.random.between(log(partition).start.value + 1, high_watermark.value)};
   if (world_.random.percent(25)) offset = high_watermark;
   if (replicas_[partition].duty.writable && world_.random.percent(40)) {
-    world_.checkers[partition].leader_trimmed(offset, high_watermark);
+    if (rewrites_records(key_of(partition))) world_.checkers[partition].leader_trimmed(offset, high_watermark);
     submit({Operation::kTrim, partition, {{}, offset}});
     replicator_->trimmed(key_of(partition));
   } else {
@@ -309,6 +309,8 @@ void SimulatedBroker::watermarks_changed(const ReplicaKey& key, const ReplicaWat
   const PartitionState& state = world_.metadata[version_].partitions[partition];
   if (replicas_[partition].duty.leads) checker.committed(log(partition), state, watermarks);
   checker.exposed(log(partition), old, watermarks.high_watermark);
+  checker.require(watermarks.high_watermark <= std::max(disk_.written().logs[partition].end, log(partition).start),
+                  "a high watermark passed records that cannot be read yet");
   checker.require(
       watermarks.high_watermark >= old || has_broker(state.recovering, id_) || log(partition).batches.empty(),
       "a high watermark fell");

@@ -87,6 +87,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   std::size_t unsent_bytes(BrokerId peer) const override { return world_.links[id_][peer].size_bytes; }
   void close(BrokerId peer, std::string_view reason) override;
   ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
+  bool rewrites_records(const ReplicaKey& key) const override { return key.index == 0; }
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override;
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
 
