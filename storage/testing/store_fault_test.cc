@@ -304,6 +304,19 @@ void each_unreadable_page_of_the_log(Use use) {
   }
 }
 
+TEST(StoreFaultOfReads, LackOfDescriptorsOrMemoryIsNotReportedAsCorruption) {
+  for (const char* folder : {"commitlog", "consumequeue"}) {
+    for (const auto& [operation, error] : {std::pair(Operation::kOpen, EMFILE), std::pair(Operation::kRead, ENOMEM)}) {
+      ColdStore cold;
+      CommitLogStore& store = cold.store.store();
+      cold.store.files().plan({.operation = operation, .path_prefix = folder, .error = error});
+      const auto read = store.read(*store.plan_read(cold.store.named("a"), {Offset{0}, Offset{2}, 1}));
+      EXPECT_EQ(read.error().value(), error) << folder;
+      EXPECT_EQ(cold.unreadable(), std::set<std::int64_t>{});
+    }
+  }
+}
+
 TEST(StoreFaultOfReads, AnUnreadablePageOfTheLogCostsOnlyTheBatchesInIt) {
   each_unreadable_page_of_the_log([](ColdStore& cold, const std::set<std::int64_t>& /*lost*/) {
     cold.store.append(cold.store.named("a"));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/commitlog/read/limits.h"
+#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {
@@ -105,6 +106,7 @@ bool EntryLoader::read_file(LogPosition at, MutableBytes into) {
   File* const file = file_at(at);
   if (file == nullptr) return false;
   const auto read = file->read(static_cast<std::uint64_t>(geometry_.place_in_file(at)), into);
+  if (read.has_error() && is_resource_shortage(read.error())) shortage_ = read.error();
   return read.has_value() && *read == into.size();
 }
 
@@ -112,6 +114,7 @@ File* EntryLoader::file_at(LogPosition at) {
   if (file_ == nullptr || file_begin_ != geometry_.file_of(at)) {
     file_begin_ = geometry_.file_of(at);
     auto opened = files_.open_to_read(log_file_path(file_begin_));
+    if (opened.has_error() && is_resource_shortage(opened.error())) shortage_ = opened.error();
     file_ = opened.has_value() ? *std::move(opened) : nullptr;
   }
   return file_.get();

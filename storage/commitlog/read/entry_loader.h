@@ -32,6 +32,8 @@ class EntryLoader {
   /// The bytes read from files, and those of them that belong to wanted entries.
   std::uint64_t read_bytes() const { return read_bytes_; }
   std::uint64_t wanted_bytes() const { return wanted_bytes_; }
+  /// Set if a read failed for lack of descriptors or memory. A failed collector then proves no corruption.
+  const boost::system::error_code& shortage() const { return shortage_; }
 
  private:
   using Entries = std::span<const WantedEntry>;
@@ -53,6 +55,7 @@ class EntryLoader {
   protocol::RecycledBytes merged_;
   std::uint64_t read_bytes_ = 0;
   std::uint64_t wanted_bytes_ = 0;
+  boost::system::error_code shortage_;
 };
 
 }  // namespace braid::storage

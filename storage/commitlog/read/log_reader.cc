@@ -8,6 +8,7 @@
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
+#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {
@@ -70,6 +71,10 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
   ReadResults results;
   results.reserve(plans.size());
   for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (collectors[i].failed() && loader.shortage()) {
+      results.emplace_back(loader.shortage());
+      continue;
+    }
     Result<ReadBatches>& result = results.emplace_back(finish(plans[i], selections[i], collectors[i]));
     if (result.has_value()) apply_budget(*result, plans[i].request.bytes_max, budget);
   }
@@ -148,7 +153,8 @@ Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedR
   while (at < planned.files_end) {
     const std::size_t count = std::min(count_max, static_cast<std::size_t>(planned.files_end.value - at.value));
     const auto some = std::span(units).first(count);
-    if (queues_.read(name, at, some).has_error()) {
+    if (const auto loaded = queues_.read(name, at, some); loaded.has_error()) {
+      if (is_resource_shortage(loaded.error())) return loaded.error();
       // One bad unit fails all: halved until it stands alone, what comes before it is served.
       if (count == 1) {
         doubt_unless_trimmed(plan, planned);
