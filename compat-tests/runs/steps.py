@@ -13,6 +13,7 @@ import tally
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOGS = ROOT / "build/logs"
 JOBS = str(os.cpu_count())
+TEST_JOBS = str(int(JOBS) + 1)  # process tests spend much of their time waiting
 NOT_RUN = 77  # the exit code of what can't run on this machine
 HUGE_PAGES = "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"  # for the heap: they make the compiler faster
 NOT_BUILT = "it does not build"
@@ -84,8 +85,8 @@ def tests_of(preset, *selection, **environment):
     if not build(preset, "all", "-DBRAID_TESTS=ON"):
         return Outcome(name, 0, 1, 0, round(time.monotonic() - begin), NOT_BUILT)
     say(f"running the tests of build/{preset}")
-    run("ctest", "--test-dir", f"build/{preset}", "-j", JOBS, "--output-on-failure", "--test-output-truncation", "head", "--output-junit", str(report),
-        *selection, **environment)
+    run("ctest", "--test-dir", f"build/{preset}", "-j", TEST_JOBS, "--output-on-failure", "--test-output-truncation", "head",
+        "--output-junit", str(report), *selection, **environment)
     seconds = round(time.monotonic() - begin)
     text = report.read_text(encoding="utf-8") if report.exists() else "<none/>"
     passed, failed, skipped, names = tally.tally(text)
