@@ -7,17 +7,9 @@
 #include "broker/logging/log.h"
 #include "protocol/records/record_iterator.h"
 #include "storage/errors.h"
+#include "storage/resource_shortage.h"
 
 namespace braid::broker {
-namespace {
-
-bool is_resource_shortage(const boost::system::error_code& error) {
-  namespace errc = boost::system::errc;
-  return error == errc::too_many_files_open || error == errc::too_many_files_open_in_system ||
-         error == errc::not_enough_memory;
-}
-
-}  // namespace
 
 boost::asio::awaitable<void> CoordinatorLog::load() {
   storage::Offset next{0};
@@ -42,7 +34,8 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
         reached.error() == make_error_code(storage::StorageErrc::stale_read)) {
       repair_deadline.reset();  // the record is intact
       co_await shard().moved();
-    } else if (is_resource_shortage(reached.error()) || (partition_->has_other_replicas() && now < *repair_deadline)) {
+    } else if (storage::is_resource_shortage(reached.error()) ||
+               (partition_->has_other_replicas() && now < *repair_deadline)) {
       shard().report_read_error(*partition_, next, reached.error());
       co_await shard().moved();
     } else {
