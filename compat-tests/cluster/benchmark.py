@@ -44,6 +44,13 @@ def bench(cluster: ComparedCluster, seconds: int, *arguments: str) -> Any:
     return json.loads(result.stdout)["produced"]
 
 
+def warm_up_jvms(cluster: ComparedCluster, seconds: int) -> None:
+    """Small requests reach the JIT compiler's thresholds soonest."""
+    print(f"kafka: warming up for {seconds} s", file=sys.stderr)
+    if seconds > 0:
+        bench(cluster, seconds, "--warm-up=0", "--no-verify", "--batch-bytes=2048", "--batches-per-request=2", "--connections=2")
+
+
 def throughput(cluster: ComparedCluster, options: argparse.Namespace) -> Iterator[Row]:
     def run(partitions: int, config: str, *shape: str) -> Any:
         return bench(cluster, options.seconds, f"--partitions={partitions}", f"--topic-config={config}", f"--warm-up={options.warm_up}",
@@ -173,6 +180,9 @@ def measure(system: str, options: argparse.Namespace) -> Iterator[Row]:
             return stack.enter_context(SYSTEMS[system](options.data))
 
         cluster = None
+        if system == "kafka" and "throughput" in options.measures:
+            cluster = fresh_cluster()
+            warm_up_jvms(cluster, options.jvm_warm_up)
         for step in (throughput, paused, rolling):
             if step.__name__ in options.measures:
                 cluster = cluster or fresh_cluster()
@@ -200,6 +210,7 @@ def parse_options() -> argparse.Namespace:
                                       ("--seconds", int, "10", "of each measurement"),
                                       ("--rounds", int, "3", "for throughput and paused"),
                                       ("--warm-up", int, "5", "seconds before each measurement of healthy brokers under load"),
+                                      ("--jvm-warm-up", int, "120", "seconds of load on Kafka before the first throughput round"),
                                       ("--bytes", str, "1024MiB", "limit of a throughput measurement"),
                                       ("--batch-bytes", str, "16384", "for throughput"),
                                       ("--rate", int, "200", "records per second for paused"),

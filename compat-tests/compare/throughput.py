@@ -26,6 +26,7 @@ import kafka  # noqa: E402
 import servers  # noqa: E402
 
 STEP_SECONDS = 600
+OPTIMISING_JIT = "-XX:TieredStopAtLevel=4"
 KAFKA_SETTINGS = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "num.io.threads": 16, "log.index.size.max.bytes": 65536,
                   "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 100, "offsets.topic.replication.factor": 1}
 COMMON_SETTINGS = {"num.partitions": 16, "group.initial.rebalance.delay.ms": 0}
@@ -98,7 +99,7 @@ def clients(target: Target) -> Samples:
 
     def tool(name: str, arguments: str) -> str:
         words = f"--bootstrap-server {target.address} --topic {topic} --num-records {records} {arguments}".split()
-        return output_of(kafka.java(f"org.apache.kafka.tools.{name}", *words)).strip().splitlines()[-1]
+        return output_of(kafka.java(OPTIMISING_JIT, f"org.apache.kafka.tools.{name}", *words)).strip().splitlines()[-1]
 
     payload = target.folder / "payload"
     payload.write_text("x" * 1024)
