@@ -13,6 +13,7 @@ STOPPING = RECIPE.with_suffix(".js")  # says why it is needed
 BUILD_SECONDS = 1800
 LIST_SECONDS = 60
 TOPICS = ("test", "test2")
+SEQUENTIAL = "producer-transaction"  # each test in this file continues from the state that the previous one left
 CREATE = """
 const client = require('.').AdminClient.create({'metadata.broker.list': process.argv[1]});
 let left = process.argv.slice(2);
@@ -46,6 +47,7 @@ class NodeRdkafka(Suite):
             told = subprocess.run(self._mocha("--dry-run", file), capture_output=True, text=True, timeout=LIST_SECONDS, check=True,
                                   cwd=self.folder, stdin=subprocess.DEVNULL)
             names += [f"{file.name.removesuffix('.spec.js')}: {test['fullTitle'].strip()}" for test in json.loads(told.stdout)["tests"]]
+        self.sequence = [name.split(": ", 1)[1] for name in names if name.startswith(f"{SEQUENTIAL}: ")]
         return names
 
     def furnish(self, broker):
@@ -53,9 +55,11 @@ class NodeRdkafka(Suite):
 
     def run(self, test, broker, log):
         file, title = test.split(": ", 1)
+        titles = self.sequence[:self.sequence.index(title) + 1] if file == SEQUENTIAL else [title]
+        pattern = "|".join(map(re.escape, titles))
         report = pathlib.Path(log).with_suffix(".json")
         report.unlink(missing_ok=True)
-        code = call(self._mocha("--reporter-option", f"output={report}", "--grep", f"^{re.escape(title)}\\s*$", f"e2e/{file}.spec.js"), log,
+        code = call(self._mocha("--reporter-option", f"output={report}", "--grep", f"^({pattern})\\s*$", f"e2e/{file}.spec.js"), log,
                     self.limit(test), environment={"KAFKA_HOST": broker}, folder=self.folder)
         if code is None:
             return FAIL, f"not ended after {self.limit(test)} s"
@@ -64,4 +68,4 @@ class NodeRdkafka(Suite):
         told = json.loads(report.read_text())
         if told["failures"]:
             return FAIL, " ".join(told["failures"][0]["err"].get("message", "").split())[:300]
-        return (PASS, "") if told["passes"] else (SKIP, "the suite leaves it out")
+        return (PASS, "") if len(told["passes"]) >= len(titles) else (SKIP, "the suite leaves it out")
