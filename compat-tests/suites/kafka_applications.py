@@ -53,7 +53,11 @@ class Workspace:
         return int(self.broker.rpartition(":")[2])
 
     def topic(self, suffix: str) -> str:
-        create_topic(self.port, f"{self.name}-{suffix}", 2)
+        """With the broker's default replication factor, so that a kill in a cluster causes a failover."""
+        topic = {"name": f"{self.name}-{suffix}", "num_partitions": 2, "replication_factor": -1}
+        created, = call(self.port, "create_topics", 5, {"topics": [topic], "timeout_ms": 60_000})["topics"]
+        if created["error_code"]:
+            raise CheckFailed(f"cannot create a topic: {created}")
         return f"{self.name}-{suffix}"
 
     def properties(self, settings: dict[str, Any], base: str = "") -> pathlib.Path:
@@ -85,7 +89,7 @@ def connect(work: Workspace) -> Iterator[Pipeline]:
     worker = {**WORKER, "bootstrap.servers": work.broker, "group.id": work.name, "listeners": f"http://127.0.0.1:{rest_port}",
               "exactly.once.source.support": "enabled", "key.converter": STRINGS, "value.converter": STRINGS}
     for store in ("config", "offset", "status"):
-        worker |= {f"{store}.storage.topic": f"{work.name}-{store}", f"{store}.storage.replication.factor": 1}
+        worker |= {f"{store}.storage.topic": f"{work.name}-{store}", f"{store}.storage.replication.factor": -1}
     connector = {"connector.class": "FileStreamSource", "file": str(source), "topic": output, "exactly.once.support": "required",
                  "transaction.boundary": "interval", "transaction.boundary.interval.ms": "3000"}
 
@@ -110,7 +114,10 @@ def group_is_migrated(work: Workspace, source_port: int) -> bool:
     ends = [{"partition_index": index, "committed_offset": len(kcat(source, *read, "-p", str(index)).split())} for index in (0, 1)]
     call(source_port, "find_coordinator", 3, {"key": name})
     call(source_port, "offset_commit", 8, {"group_id": name, "topics": [{"name": name, "partitions": ends}]})
-    migrated = [each for topic in call(work.port, "offset_fetch", 7, {"group_id": name, "topics": None})["topics"] for each in topic["partitions"]]
+    coordinator = call(work.port, "find_coordinator", 3, {"key": name})
+    if coordinator["error_code"]:
+        return False
+    migrated = [each for topic in call(coordinator["port"], "offset_fetch", 7, {"group_id": name, "topics": None})["topics"] for each in topic["partitions"]]
     unread = [kcat(work.broker, *read, "-p", str(each["partition_index"]), "-o", str(each["committed_offset"])) for each in migrated]
     return unread == ["", ""]
 

@@ -26,7 +26,9 @@ NO_AUTO_CREATION = ("0045_subscribe_update_topic_remove", "0045_subscribe_update
                     "0111_delay_create_topics")
 # These create topics with three replicas.
 ON_THREE_BROKERS = ("0098_", "0101_", "0103_", "0107_", "0111_", "0135_", "0142_")
-WITH_SASL = ("0135_", "0142_")
+# These check authorized operations only if they log in, and then restrict their own user with ACLs.
+WITH_OWN_ACLS = ("0081_admin/DescribeCluster", "0081_admin/DescribeConsumerGroups", "0081_admin/DescribeTopics")
+WITH_SASL = ("0135_", "0142_", *WITH_OWN_ACLS)
 LOGIN = f"security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.username={sasl_profiles.PLAIN_USER}\nsasl.password={sasl_profiles.PLAIN_PASSWORD}\n"
 # Seconds, where more than usual are needed.
 LONG = {"0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
@@ -63,7 +65,8 @@ class Librdkafka(Suite):
     version = "2.15.1"
     streams = 4
     seconds_max = 240
-    with_authorizer = ("0081_admin/Acls", "0109_", "0115_", "0119_")
+    with_authorizer = ("0081_admin/Acls", "0109_", "0115_", "0119_", *WITH_OWN_ACLS)
+    with_own_broker = ("0081_admin/DescribeCluster",)
     group_protocol = "classic"
 
     def prepare(self):
@@ -94,12 +97,14 @@ class Librdkafka(Suite):
         return [test for name in names for test in ([f"{name}/{part}" for part in PARTS[name]] if name in PARTS else [name])]
 
     def profile(self, test):
+        if test in WITH_OWN_ACLS:
+            return sasl_profiles.on_only_listener() | {"super.users": "User:ANONYMOUS"}  # a Kafka broker's principal at its controller
         if test.startswith(WITH_SASL):
             return sasl_profiles.on_only_listener() | {"connections.max.reauth.ms": "10000"}
         if test in NO_AUTO_CREATION:
             return {"auto.create.topics.enable": "false"}
         # Their members come up to 50 ms apart and expect one rebalance. At a delay of 0 that is luck on Kafka too; its default is this.
-        if test.startswith(("0089_", "0102_", "0113_")):
+        if test.startswith(("0089_", "0102_", "0113_", "0118_")):
             return {"group.initial.rebalance.delay.ms": "3000"}
         return {}
 
@@ -129,7 +134,7 @@ class Librdkafka(Suite):
             return ran(told["log"]) if part else (PASS, "")
         if state["state"] == "SKIPPED":
             return SKIP, state["extra"]
-        failure = re.search(r'### (Test ".*) at \w{3} ', told["log"].read_text(errors="replace"))
+        failure = re.search(rf'### (Test "{name}\b.*) at \w{{3}} ', told["log"].read_text(errors="replace"))
         return FAIL, failure[1] if failure else last_line(told["log"])
 
     def _run_number(self, test, scenario, broker, log):

@@ -33,7 +33,7 @@ import rust_rdkafka
 import scope
 import servers
 import whole_run
-from suite import FAIL, Result
+from suite import FAIL, PASS, Result
 
 SUITES = {suite.name: suite for suite in (librdkafka.Librdkafka, go.FranzGo, go.KafkaGo, node_rdkafka.NodeRdkafka, rust_rdkafka.RustRdkafka,
                                           kafka_tools.KafkaTools, librdkafka.ConsumerProtocol, kafka_applications.KafkaApplications)}
@@ -70,8 +70,9 @@ def run_suite(suite, kind, tests, brokers_min=1):
     profiles = {}
     for test in tests:
         own = suite.profile(test) | (AUTHORIZER_SETTINGS if test.startswith(suite.with_authorizer) else {})
-        profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(own.items()))), []).append(test)
-    for number, ((count, profile), sharing) in enumerate(profiles.items()):
+        owner = test if test in suite.with_own_broker else None
+        profiles.setdefault((max(suite.brokers(test), brokers_min), tuple(sorted(own.items())), owner), []).append(test)
+    for number, ((count, profile, _), sharing) in enumerate(profiles.items()):
         folder = whole_run.WORK / kind.name / suite.name / f"broker-{number}"
         servers.stop(folder)  # of a run that was cut off
         settings = {**SETTINGS, **(CLUSTER_SETTINGS if count > 1 else {}), **suite.broker_settings("{port}"), **dict(profile)}
@@ -104,7 +105,8 @@ def run_tests(suite, tests, broker, logs):
     for first in failed:
         result = one(suite, first.test, broker, logs, ".again")
         result.repeated = True
-        result.detail = result.detail or f"passed when it ran alone; before: {first.detail}"
+        if result.outcome == PASS:
+            result.detail = f"passed when it ran alone; before: {first.detail}"
         yield result
 
 

@@ -34,6 +34,7 @@ class Suite:
     node_id = 1  # of its broker
     settings = {}  # of the broker, beside those of all suites
     with_authorizer: tuple[str, ...] = ()  # prefixes of the tests that need ACLs
+    with_own_broker: tuple[str, ...] = ()  # tests that would disturb others on the same broker
     restart_broker: Callable[[], None]  # set by the runner: kills the current broker and starts it again
 
     def prepare(self):
