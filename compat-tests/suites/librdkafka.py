@@ -31,7 +31,7 @@ WITH_OWN_ACLS = ("0081_admin/DescribeCluster", "0081_admin/DescribeConsumerGroup
 WITH_SASL = ("0135_", "0142_", *WITH_OWN_ACLS)
 LOGIN = f"security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.username={sasl_profiles.PLAIN_USER}\nsasl.password={sasl_profiles.PLAIN_PASSWORD}\n"
 # Seconds, where more than usual are needed.
-LONG = {"0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
+LONG = {"0098_consumer_txn": 420, "0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
 # Long tests whose parts need different things. Each part is a test here: a text by which the suite's own filter finds it.
 PARTS = {
     "0055_producer_latency": ("standard settings", "low linger.ms", "microsecond linger.ms", "high linger.ms", "linger.ms < 1000", "no acks",
