@@ -21,6 +21,12 @@ bool may_repair(const TrackedReplica& replica, BrokerId self) {
   return replica.damaged_at != kNoReplicaOffset && !replica.term.started && has_broker(replica.state.recovering, self);
 }
 
+/// Skipped batches leave the producer state incomplete. Acknowledging no log start keeps the replica from joining the
+/// ISR until the leader sends one again, which it does after the producer snapshot.
+void note_gap_before(storage::Offset next, TrackedReplica::Term& term) {
+  if (next > term.end) term.leader_start = kNoReplicaOffset;
+}
+
 }  // namespace
 
 void FollowerMachine::step(TrackedReplica& replica) {
@@ -79,6 +85,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   TrackedReplica::Term& term = replica.term;
   TRY_DO(require_fit(!term.reset_due && append.batch.base >= term.end && append.batch.epoch == term.log_epoch));
   TRY(const storage::LogPosition position, context_.logs.append(replica.key, append.batch, replica.state.fsync));
+  note_gap_before(append.batch.base, term);
   term.end = append.batch.end;
   context_.table.await_write(replica, position);
   return protocol::ok();
@@ -90,6 +97,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   TRY_DO(require_fit(!term.reset_due && next.start >= term.end));
   TRY_DO(require_fit(next.epoch >= term.log_epoch && next.epoch <= replica.epoch()));
   TRY_DO(context_.logs.advance(replica.key, next));
+  note_gap_before(next.start, term);
   term.end = next.start;
   term.log_epoch = next.epoch;
   request_fsync(replica);

@@ -117,6 +117,21 @@ TEST(Replicator, AFollowerAppliesOnlyWhatFitsItsSessionAndLog) {
   }
 }
 
+TEST(Replicator, AFollowerThatSkipsOffsetsWithdrawsItsReadinessForTheIsr) {
+  const std::vector<StreamMessage> gaps{StreamAppend{kSession, {Offset{14}, Offset{15}, kEpoch}},
+                                        StreamAdvance{kSession, {kEpoch, Offset{15}}}};
+  for (const StreamMessage& gap : gaps) {
+    Fixture broker;
+    broker.start(kPeer, {kPeer});
+    broker.deliver(StreamOpen{kSession, Offset{0}, broker.end, broker.epochs});
+    broker.deliver(StreamCommit{kSession, Offset{0}});
+    EXPECT_EQ(std::get<StreamAck>(broker.sent.back()).start, Offset{0});
+    broker.deliver(gap);
+    EXPECT_EQ(std::get<StreamAck>(broker.sent.back()).end, Offset{15});
+    EXPECT_EQ(std::get<StreamAck>(broker.sent.back()).start, kNoReplicaOffset);
+  }
+}
+
 TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {
   Fixture broker;
   broker.start(kSelf);
