@@ -78,14 +78,14 @@ struct Broker::Wiring final : StatusSource {
   Authentication& authentication;
   const protocol::Clock& clock;
   BrokerFacts facts;  // constant once it serves
-  // What is left in a loop at its end still holds shares of these.
+  // The budgets and stores outlive the loops, whose pending handlers hold memory shares and read plans.
   ByteBudget request_bytes;
   ByteBudget fetch_bytes;
-  std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<DataDirectory> data;
   std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
+  std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<NodeParts> parts;
-  std::unique_ptr<LogCleaner> cleaner;               // likewise
+  std::unique_ptr<LogCleaner> cleaner;               // null for a store in memory
   std::unique_ptr<ReplicationService> replication;   // null on a single broker
   std::unique_ptr<ClusterService> cluster;           // null on a single broker
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only

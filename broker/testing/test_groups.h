@@ -65,7 +65,7 @@ struct Membership {
 };
 
 struct Joining {
-  std::string member_id = "";
+  std::string member_id = {};
   std::int16_t version = 9;
   std::optional<std::string_view> instance = std::nullopt;
   std::int32_t session_timeout_ms = 30'000;

@@ -3,7 +3,7 @@
 import random
 import unittest
 
-from braid_process import LAYOUT, eventually, run
+from braid_process import LAYOUT, Broker, eventually, run
 from local_cluster import Cluster
 from transaction_calls import Producer, Session
 from transaction_case import QUICK, TransactionCase, metric
@@ -53,6 +53,16 @@ class Storage(TransactionCase):
         target, layout = self.directory / "converted", "commitlog" if LAYOUT == "partition" else "partition"
         self.offline("convert", "--from", self.settings["log.dirs"], "--to", target, "--layout", layout,
                      settings={"log.dirs": target, "storage.layout": layout})
+
+    def test_a_shutdown_while_coordinators_load_exits_cleanly(self):
+        """A read that outlives the store shows under AddressSanitizer."""
+        self.start({"transaction.state.log.num.partitions": 50})
+        for number in range(200):
+            Producer(self.session, f"id {number}", 2)
+        self.assertEqual(self.broker.stop(), 0)
+        for _ in range(5):
+            with Broker(self.settings) as broker:
+                self.assertEqual(broker.stop(), 0)
 
     def test_relocation_a_rebuild_and_a_conversion_keep_aborted_and_open_transactions(self):
         committed = self.fill({"commitlog.relocate.after.ms": 0})
