@@ -87,7 +87,7 @@ void LeaderMachine::close_session(TrackedReplica& replica, BrokerId peer) {
   FollowerProgress* follower = replica.find_follower(peer);
   if (follower == nullptr) return;
   *follower = {.broker = peer,
-               .needs_producers = follower->needs_producers,
+               .needs_producers = follower->needs_producers || follower->producers_at != kNoReplicaOffset,
                .lag_target = follower->lag_target,
                .lag_since = follower->lag_since};
   context_.table.changed(replica);
@@ -116,6 +116,7 @@ void LeaderMachine::receive(TrackedReplica& replica, BrokerId peer, const Stream
   if (follower == nullptr || follower->session != ack.session.number || ack.end > follower->sent_end) return;
   follower->acked_start = ack.start;
   follower->acked_end = ack.end;
+  if (ack.start != kNoReplicaOffset && ack.end >= follower->producers_at) follower->producers_at = kNoReplicaOffset;
   context_.table.changed(replica);
 }
 

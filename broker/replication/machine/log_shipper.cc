@@ -90,6 +90,7 @@ void LogShipper::proceed(TrackedReplica& replica, FollowerProgress& follower) {
   follower.stage = FollowerProgress::Stage::kLive;
   follower.commit_due = true;
   if (!std::exchange(follower.needs_producers, false)) return;
+  follower.producers_at = follower.sent_end;
   const protocol::Bytes snapshot = context_.logs.producer_snapshot(replica.key);
   context_.host.send(follower.broker, StreamProducers{replica.session(follower.session), snapshot});
 }

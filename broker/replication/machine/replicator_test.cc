@@ -132,6 +132,22 @@ TEST(Replicator, AFollowerThatSkipsOffsetsWithdrawsItsReadinessForTheIsr) {
   }
 }
 
+TEST(Replicator, AProducerSnapshotIsSentAgainUnlessItWasAcknowledged) {
+  for (const bool acknowledged : {false, true}) {
+    Fixture broker;
+    broker.start(kSelf);
+    broker.deliver(StreamOpened{kSession, Offset{4}});
+    std::vector<CatchUpBatches> compacted_away(1);
+    compacted_away.front().complete = true;
+    broker.replicator.read_finished(broker.last_read, compacted_away);
+    EXPECT_EQ(broker.count_sent(StreamProducers{}), 1);
+    broker.deliver(StreamAck{kSession, acknowledged ? Offset{0} : kNoReplicaOffset, broker.end});
+    broker.deliver(StreamReopen{kSession});
+    broker.deliver(StreamOpened{{{}, kEpoch.value, 2}, broker.end});
+    EXPECT_EQ(broker.count_sent(StreamProducers{}), acknowledged ? 1 : 2);
+  }
+}
+
 TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {
   Fixture broker;
   broker.start(kSelf);

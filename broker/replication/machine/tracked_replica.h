@@ -35,6 +35,7 @@ struct FollowerProgress {
   bool commit_due = false;
   storage::LeaderEpoch sent_epoch = {};
   storage::Offset sent_end = kNoReplicaOffset;
+  storage::Offset producers_at = kNoReplicaOffset;  // the log end of a snapshot that is not acknowledged yet
   storage::Offset acked_start = kNoReplicaOffset;
   storage::Offset acked_end = kNoReplicaOffset;
   storage::Offset lag_target = kNoReplicaOffset;  // the leader's log end at `lag_since`, until it is acknowledged
