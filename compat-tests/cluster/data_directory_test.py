@@ -61,7 +61,7 @@ class DataDirectoryTest(unittest.TestCase):
                 self.assertIn("\nbraid_metadata_available 0\n", broker.http_get("/metrics"))
             self.assertEqual(append(cluster, "t"), 1)
             self.assertEqual([one.stop(), two.stop()], [0, 0])
-            self.assertEqual(cluster.etcd.keys(), [])
+            self.assertIn(cluster.etcd.keys(), ([], ["braid/pause"]), "a failed compare-and-swap leaves that hint, and no metadata")
             self.assertEqual(json.loads(two.run("restore-metadata", "--format=json").stdout)["topics"], 1)
             self.assert_refused(one, "already been restored", command="restore-metadata")
             cluster.start_brokers()

@@ -86,8 +86,8 @@ class FaultRun:
         self._at_coordinator(mode, lambda connection: connection.commit(mode, mode, {0: number}))
         self.recorders[mode].say(f="commit", type="ok", v=[number])
 
-        self._inject(fault, f"{number + 1}/{count}")
         is_first_round = number < len(FAULTS)
+        self._inject(fault, f"{number + 1}/{count}", hit_every_mode=is_first_round)
         if fault.stays_writable and (is_first_round or self.chance.random() < 0.5):
             self._await_writes(["sync", "majority"], f"during {fault.name}")
         else:
@@ -102,8 +102,11 @@ class FaultRun:
         self._at_coordinator(mode, lambda connection: self.recorders[mode].say(f="committed", type="ok", v=[connection.committed(mode, mode, [0])[0]]))
         print(f"  recovered after {time.monotonic() - began:.1f} s", flush=True)
 
-    def _inject(self, fault: Fault, label: str) -> None:
+    def _inject(self, fault: Fault, label: str, hit_every_mode: bool = False) -> None:
         leaders = [each["leader_id"] for each in self.described.values()]
+        if hit_every_mode:  # otherwise a short run can hit the same broker each time, after it has lost its partitions
+            led = {(topic, each["leader_id"]) for (topic, _), each in self.described.items()}
+            leaders = [leader for leader in leaders if all((mode, leader) in led for mode in MODES)] or leaders
         victim = self.cluster.brokers[self.chance.choice(leaders)]
         print(f"{label} {fault.name} (broker {victim.id})", flush=True)
         since = time.monotonic()
