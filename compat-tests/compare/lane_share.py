@@ -4,6 +4,7 @@
 Two event loops serve equally many connections, and the first also runs the lane. The lane's time is the difference of their CPU times."""
 
 import argparse
+import collections
 import json
 import pathlib
 import statistics
@@ -18,19 +19,20 @@ WORKLOADS = {"durable 1 KiB writes": "--no-verify --durable --batch-bytes 1024 -
 CORES = (8, 32)
 
 
-def thread_times(pid: int) -> list[tuple[str, int]]:
-    """Name and CPU nanoseconds of each thread, oldest first."""
-    tasks = pathlib.Path(f"/proc/{pid}/task").iterdir()
-    return [((task / "comm").read_text().strip(), int((task / "schedstat").read_text().split()[0])) for task in tasks]
+def thread_times(pid: int) -> collections.Counter[str]:
+    """CPU nanoseconds by thread name. The main thread runs the first loop."""
+    times: collections.Counter[str] = collections.Counter()
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        times["main" if task.name == str(pid) else (task / "comm").read_text().strip()] += int((task / "schedstat").read_text().split()[0])
+    return times
 
 
 def measure(target: Target, workload: str) -> dict[str, float]:
     before = thread_times(target.pid)
     target.bench(f"--partitions 128 {workload}", "consumed" if "--consumers" in workload else "produced")
-    used = [(name, end - begin) for (name, begin), (_, end) in zip(before, thread_times(target.pid), strict=True)]
-    total = sum(time for _, time in used)
-    first_loop, second_loop = used[0][1], dict(used)["braid-loop"]
-    return {"lane": max(0, first_loop - second_loop) / total, "connections": 2 * second_loop / total, "writer": dict(used)["braid-writer"] / total}
+    used = thread_times(target.pid) - before
+    parts = {"lane": max(0, used["main"] - used["braid-loop"]), "connections": 2 * used["braid-loop"], "writer": used["braid-writer"]}
+    return {part: time / used.total() for part, time in parts.items()}
 
 
 def usable_cores(shares: dict[str, float], cores: int) -> float:
