@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """./dev bench lane: the share of the broker's CPU time that only one thread can do, and the speed-up that this allows on more cores.
 
-Two event loops serve equally many connections, and the first also runs the lane. The lane's time is the difference of their CPU times."""
+Two event loops serve equally many connections, and the first also runs the lane. The lane's time is at most the first loop's, and at least
+the difference of the two. The difference understates it, because the second loop also pays for handing requests over."""
 
 import argparse
 import collections
@@ -31,13 +32,15 @@ def measure(target: Target, workload: str) -> dict[str, float]:
     before = thread_times(target.pid)
     target.bench(f"--partitions 128 {workload}", "consumed" if "--consumers" in workload else "produced")
     used = thread_times(target.pid) - before
-    parts = {"lane": max(0, used["main"] - used["braid-loop"]), "connections": 2 * used["braid-loop"], "writer": used["braid-writer"]}
+    parts = {"lane": max(0, used["main"] - used["braid-loop"]), "first_loop": used["main"], "second_loop": used["braid-loop"],
+             "writer": used["braid-writer"]}
     return {part: time / used.total() for part, time in parts.items()}
 
 
-def usable_cores(shares: dict[str, float], cores: int) -> float:
+def usable_cores(shares: dict[str, float], lane: float, cores: int) -> float:
     """How many cores are busy when the first loop or the writer is saturated, with the default number of loops."""
-    return min(cores, 1 / max(shares["lane"] + shares["connections"] / (cores - 1), shares["writer"]))
+    connections = shares["first_loop"] + shares["second_loop"] - lane
+    return min(cores, 1 / max(lane + connections / (cores - 1), shares["writer"]))
 
 
 def main() -> None:
@@ -56,10 +59,10 @@ def main() -> None:
         return
     print(f"| workload | lane | log writer | usable cores of {CORES[0]} | of {CORES[1]} |\n| --- | --- | --- | --- | --- |")
     for name, rounds in results.items():
-        samples = {part: [each[part] for each in rounds] for part in rounds[0]}
-        medians = {part: statistics.median(values) for part, values in samples.items()}
-        shares = [f"{medians[part]:.0%} ({min(samples[part]):.0%}–{max(samples[part]):.0%})" for part in ("lane", "writer")]
-        print("|", " | ".join([name, *shares, *(f"{usable_cores(medians, cores):.1f}" for cores in CORES)]), "|")
+        shares = {part: statistics.median(each[part] for each in rounds) for part in rounds[0]}
+        low, high = shares["lane"], shares["first_loop"]
+        ceilings = [f"{usable_cores(shares, high, cores):.1f} to {usable_cores(shares, low, cores):.1f}" for cores in CORES]
+        print("|", " | ".join([name, f"{low:.0%} to {high:.0%}", f"{shares['writer']:.0%}", *ceilings]), "|")
 
 
 if __name__ == "__main__":
