@@ -49,6 +49,8 @@ def main() -> None:
     parser.add_argument("--format", choices=("text", "json"), default="text")
     parser.set_defaults(data=ROOT / "build", mib=512, seconds=3, override=["loop.threads=2"])
     options = parser.parse_args()
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
     results: dict[str, list[dict[str, float]]] = {}
     with running("Braid", options) as target:
         for name, workload in WORKLOADS.items():

@@ -164,6 +164,8 @@ def main() -> None:
     parser.add_argument("--data", default=ROOT / "build", help="a directory on the disk to measure")
     parser.add_argument("--format", choices=("text", "json"), default="text")
     options = parser.parse_args()
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
     if not set(options.cases.split(",")) <= set(CASES) or any("=" not in each for each in options.override):
         parser.error(f"--cases takes {', '.join(CASES)}, and --override takes KEY=VALUE")
     results = measure(options)

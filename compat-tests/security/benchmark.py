@@ -85,6 +85,8 @@ def main() -> None:
     parser.add_argument("--data", default="build", help="an existing folder for the brokers' temporary data (default: %(default)s)")
     parser.add_argument("--format", choices=("text", "json"), default="text")
     options = parser.parse_args()
+    if options.rounds < 1:
+        parser.error("--rounds must be at least 1")
     ours = {"Braid": braid_from(PROGRAM)}
     results = compare("TLS", ours if options.no_kafka else ours | {"Kafka": kafka.Kafka}, True, options)
     results |= compare("plaintext", ours | {"baseline": braid_from(options.baseline)} if options.baseline else ours, False, options)
