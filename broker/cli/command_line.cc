@@ -12,11 +12,15 @@
 #include "broker/config/excerpt.h"
 #include "broker/runtime/build_info.h"
 #include "protocol/base/printable.h"
+#include "storage/commitlog/format/identity.h"
 
 namespace braid::broker {
 namespace {
 
-std::string version_text() { return "braid " + std::string(version()) + " (commit " + std::string(revision()) + ")"; }
+std::string version_text() {
+  return "braid " + std::string(version()) + " (commit " + std::string(revision()) + "), format version " +
+         std::to_string(storage::kFormatVersion);
+}
 
 /// Texts that CLI11 fills in; kept apart from ServeOptions, which has types.
 struct Texts {
@@ -55,7 +59,7 @@ const CLI::App* add_restore_command(CLI::App& app, ServeOptions& options, Texts&
 }
 
 void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
-  serve.set_version_flag("--version", version_text(), "print version and commit, and exit");
+  serve.set_version_flag("--version", version_text(), "print version, commit and format version, and exit");
   add_config_options(serve, options, texts);
   serve.add_flag("--dev", options.dev, "development mode: all data is deleted at shutdown");
   serve.add_flag("--check-config", options.check_config, "validate the configuration and exit (0 if valid, 2 if not)");
@@ -118,7 +122,7 @@ bool take_texts(const CLI::App& serve, const Texts& texts, ServeOptions& options
 
 CommandLine parse_command_line(int argument_count, const char* const* arguments) {
   CLI::App app("Braid: a broker for Kafka clients", "braid");
-  app.set_version_flag("--version", version_text(), "print version and commit, and exit");
+  app.set_version_flag("--version", version_text(), "print version, commit and format version, and exit");
   app.require_subcommand(1);
   ServeOptions options;
   Texts texts;
@@ -135,7 +139,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const bench_command = add_bench_command(app, benchmark);
   CompareCommand compare;
   const CLI::App* const compare_command = add_compare_command(app, compare);
-  CLI::App* const show_version = app.add_subcommand("version", "print version and commit");
+  CLI::App* const show_version = app.add_subcommand("version", "print version, commit and format version");
 
   try {
     app.parse(argument_count, arguments);
