@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import Any
 
-from schema_client import Fields
-from user_client import UserClient, password_of
+from authorization.user_client import UserClient, password_of
+from harness.schema_client import Fields
 
 OPERATIONS = "Unknown Any All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs AlterConfigs IdempotentWrite".split()
 RESOURCE_TYPES = "Unknown Any Topic Group Cluster TransactionalId".split()

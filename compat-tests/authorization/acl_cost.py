@@ -5,9 +5,9 @@ import json
 import statistics
 import sys
 
-from access_calls import AUTHORIZER, PREFIXED, acl, require
-from braid_process import Broker, run
-from user_client import UserClient
+from authorization.access_calls import AUTHORIZER, PREFIXED, acl, require
+from authorization.user_client import UserClient
+from harness.broker import Broker, run
 
 # Small requests are the worst case, because each one is authorized.
 SMALL = ["--record-bytes", "100", "--batch-bytes", "100", "--batches-per-request", "1", "--in-flight", "32"]

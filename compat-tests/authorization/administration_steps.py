@@ -3,7 +3,7 @@
 from typing import Any
 
 from access_calls import DENY, LITERAL, MATCH, PREFIXED, acl, acl_filter, quota
-from schema_client import Fields
+from harness.schema_client import Fields
 
 EXACT, DEFAULT, ANY_NAME = 0, 1, 2
 

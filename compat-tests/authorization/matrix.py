@@ -16,9 +16,9 @@ from typing import Any
 
 from access_calls import acl, acl_filter, errors_in, new_topic, require, secured
 from administration_steps import STEPS
-from braid_process import eventually
+from harness.broker import eventually
+from harness.schema_client import Fields, api_named
 from matrix_cases import CASES, Case, Fixture, commit
-from schema_client import Fields, api_named
 from user_client import UserClient
 
 RECORDED = pathlib.Path(__file__).with_name("kafka_4_4.tsv")

@@ -4,8 +4,8 @@ import dataclasses
 from collections.abc import Callable
 
 from access_calls import acl, acl_filter, fetch_body, new_topic, produce_body, quota
-from odd_batches import batch
-from schema_client import Fields
+from harness.odd_batches import batch
+from harness.schema_client import Fields
 
 TRANSACTIONAL = 0x10
 CONFIG_TOPIC, CONFIG_BROKER, CONFIG_LOGGER, CONFIG_METRICS, CONFIG_GROUP = 2, 4, 8, 16, 32

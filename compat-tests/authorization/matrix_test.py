@@ -4,10 +4,10 @@ import os
 import re
 import unittest
 
-from braid_process import Broker
+from harness.broker import Broker
+from harness.schema_client import PROTOCOL, api_named, call
 from matrix import RECORDED, apache_kafka, settings, transcript
 from matrix_cases import CASES
-from schema_client import PROTOCOL, api_named, call
 
 
 class AuthorizationMatrix(unittest.TestCase):

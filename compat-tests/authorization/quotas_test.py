@@ -6,8 +6,8 @@ import time
 import unittest
 
 from access_calls import errors_in, fetch_body, new_topic, produce_body, quota, require, secured
-from braid_process import Broker
-from records_on_the_wire import record_batch
+from harness.broker import Broker
+from harness.records_on_the_wire import record_batch
 from user_client import UserClient
 
 THROTTLING_QUOTA_EXCEEDED, TOPIC_ALREADY_EXISTS = 89, 36

@@ -4,9 +4,9 @@ import io
 import socket
 from typing import Any, Self
 
-from braid_process import PATIENCE_SECONDS
-from schema_client import Codec, Fields, api_named
-from wire import frame, header
+from harness.broker import PATIENCE_SECONDS
+from harness.schema_client import Codec, Fields, api_named
+from harness.wire import frame, header
 
 
 def password_of(user: str) -> str:

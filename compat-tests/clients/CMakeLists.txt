@@ -1,26 +1,14 @@
 # Real clients against the program. A client that the machine has not, and that no registry gives, is skipped.
-find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
-function(braid_clients_test name loops script)
-  braid_script_test(clients.${name}_with_${loops}_loops TIMEOUT 900
-    COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests/frames BRAID_PROGRAM=$<TARGET_FILE:braid>
-      BRAID_LOOPS=${loops} BRAID_SANITIZED=${BRAID_SANITIZE} BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARGN}
-      ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${script})
-endfunction()
-
 foreach(client kcat confluent_debian confluent_pypi kafka_python aiokafka java franz_go sarama kafka_go kafkajs node_rdkafka)
-  braid_clients_test(${client} 1 client_test.py BRAID_CLIENT=${client})
-endforeach()
-foreach(client kcat confluent_debian confluent_pypi kafka_python aiokafka java franz_go sarama kafka_go kafkajs node_rdkafka)
-  braid_clients_test(groups_${client} 1 group_test.py BRAID_CLIENT=${client})
+  braid_python_test(clients.${client} client_test.py TIMEOUT 900 ENV BRAID_CLIENT=${client})
+  braid_python_test(clients.groups_${client} group_test.py TIMEOUT 900 ENV BRAID_CLIENT=${client})
 endforeach()
 foreach(client confluent_pypi java)
-  braid_clients_test(consumer_protocol_${client} 1 consumer_protocol_test.py BRAID_CLIENT=${client})
+  braid_python_test(clients.consumer_protocol_${client} consumer_protocol_test.py TIMEOUT 900 ENV BRAID_CLIENT=${client})
 endforeach()
-foreach(client kcat confluent_debian)
-  braid_clients_test(${client} 3 client_test.py BRAID_CLIENT=${client})
-endforeach()
-braid_clients_test(crosswise 3 crosswise_test.py)
-braid_clients_test(kcat_that_ends 1 kcat_test.py)
-braid_clients_test(quick_start 1 quick_start_test.py)
+braid_python_test(clients.confluent_debian_with_one_loop client_test.py TIMEOUT 900 ENV BRAID_CLIENT=confluent_debian BRAID_LOOPS=1)
+braid_python_test(clients.crosswise crosswise_test.py TIMEOUT 900)
+braid_python_test(clients.kcat_that_ends kcat_test.py TIMEOUT 900)
+braid_python_test(clients.quick_start quick_start_test.py TIMEOUT 900)
 # It compiles librdkafka first, so only ./dev full runs it.
-set_tests_properties(clients.node_rdkafka_with_1_loops clients.groups_node_rdkafka_with_1_loops PROPERTIES LABELS full)
+set_tests_properties(clients.node_rdkafka clients.groups_node_rdkafka PROPERTIES LABELS full)

@@ -8,8 +8,8 @@ import subprocess
 import sys
 import threading
 
-import fetched
-from fetched import NotRun
+from harness import fetched
+from harness.fetched import NotRun
 from records import Record
 
 HERE = pathlib.Path(__file__).resolve().parent

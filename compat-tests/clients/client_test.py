@@ -6,11 +6,11 @@ import unittest
 
 import features
 import raw
-from braid_process import Broker, eventually
 from client_program import ClientProgram, chosen, enter
+from harness.broker import Broker, eventually
+from harness.records_on_the_wire import create_topic, produce, record_batch
+from harness.wire import Client
 from records import START_MS, Record, numbered, odd
-from records_on_the_wire import create_topic, produce, record_batch
-from wire import Client
 
 NAME = chosen()
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")

@@ -3,7 +3,7 @@
 import unittest
 
 import group_test
-from schema_client import call
+from harness.schema_client import call
 
 
 class Sharing(group_test.Sharing, group_test.Offsets, group_test.Views):

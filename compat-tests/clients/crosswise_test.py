@@ -4,8 +4,8 @@ import sys
 import unittest
 
 import raw
-from braid_process import Broker
 from client_program import ClientProgram, available, enter
+from harness.broker import Broker
 from records import odd
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")

@@ -7,10 +7,10 @@ import tempfile
 import unittest
 
 import raw
-from braid_process import Broker, eventually
 from client_program import ClientProgram, chosen, enter
+from harness.broker import Broker, eventually
+from harness.records_on_the_wire import create_topic
 from records import START_MS, Record, numbered
-from records_on_the_wire import create_topic
 
 NAME = chosen()
 PARTITIONS = 4

@@ -5,9 +5,9 @@ import subprocess
 import sys
 import unittest
 
-from braid_process import PATIENCE_SECONDS, Broker
-from records_on_the_wire import create_topic, produce, record_batch
-from wire import Client
+from harness.broker import PATIENCE_SECONDS, Broker
+from harness.records_on_the_wire import create_topic, produce, record_batch
+from harness.wire import Client
 
 START_MS = 1_600_000_000_000
 

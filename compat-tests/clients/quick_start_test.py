@@ -11,9 +11,9 @@ import sys
 import tempfile
 import unittest
 
-import fetched
-from braid_process import Broker
 from client_program import CLIENTS
+from harness import fetched
+from harness.broker import Broker
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/quick_start.md"
 ADDRESS = "127.0.0.1:9092"

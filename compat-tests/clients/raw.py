@@ -5,8 +5,8 @@ import re
 import struct
 import urllib.request
 
-from braid_process import PATIENCE_SECONDS
-from wire import Client, frame, header
+from harness.broker import PATIENCE_SECONDS
+from harness.wire import Client, frame, header
 
 FETCH, API_VERSIONS, CREATE_TOPICS = 1, 18, 19
 DELETE_RECORDS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS = 21, 32, 44

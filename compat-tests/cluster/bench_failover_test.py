@@ -4,8 +4,8 @@ import json
 import subprocess
 import unittest
 
-from braid_process import PATIENCE_SECONDS, PROGRAM
-from local_cluster import Cluster
+from harness.broker import PATIENCE_SECONDS, PROGRAM
+from harness.cluster import Cluster
 
 
 class BenchOnACluster(unittest.TestCase):

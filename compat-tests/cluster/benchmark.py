@@ -22,10 +22,10 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from cluster_admin import Admin
 from compared_clusters import ComparedCluster, braid_cluster, kafka_cluster
-from local_cluster import PROGRAM
-from server_process import wait_until
+from harness.broker import PROGRAM
+from harness.cluster_admin import Admin
+from harness.server_process import wait_until
 
 Row = tuple[str, float]
 MEASURES = ("throughput", "paused", "rolling", "idle", "failover")

@@ -7,11 +7,10 @@ import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
-import kafka
-import servers
-from cluster_admin import Admin
-from local_cluster import Cluster
-from server_process import ServerProcess
+from harness import kafka, servers
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.server_process import ServerProcess, reserve_port
 
 TOPIC_ALREADY_EXISTS = 36
 SETTLE_SECONDS_MAX = 900  # Kafka creates a directory and several files for each replica
@@ -61,28 +60,16 @@ def braid_cluster(parent_directory: str) -> Iterator[ComparedCluster]:
                               "flush.mode=sync", "flush.mode=async", {"majority": ["replication.mode=majority"], "sync": []})
 
 
-class KafkaNode(ServerProcess):
-    def __init__(self, directory: pathlib.Path, node_id: int) -> None:
-        super().__init__(directory)
-        directory.mkdir()
-        self.node = servers.Node(node_id, self.reserve_port(), directory)
-
-    def command(self) -> list[str]:
-        return list(kafka.Kafka.command(self.node))
-
-    def is_started(self) -> bool:
-        return kafka.Kafka.ready in self.log()
-
-
 @contextlib.contextmanager
 def kafka_cluster(parent_directory: str) -> Iterator[ComparedCluster]:
     with contextlib.ExitStack() as stack:
         directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kafka-cluster-", dir=parent_directory))).resolve()
-        brokers = {node_id: stack.enter_context(contextlib.closing(KafkaNode(directory / f"node-{node_id}", node_id))) for node_id in (1, 2, 3)}
-        nodes = [broker.node for broker in brokers.values()]
+        nodes = [servers.Node(node_id, reserve_port(), directory / f"node-{node_id}") for node_id in (1, 2, 3)]
         for node, own in zip(nodes, kafka.Kafka.settings(nodes), strict=True):
+            node.folder.mkdir()
             servers.write_config(node, {**own, **SETTINGS, **KAFKA_TUNING})
             kafka.Kafka.format(node)
+        brokers = {node.id: stack.enter_context(contextlib.closing(servers.NodeProcess(kafka.Kafka, node))) for node in nodes}
         for broker in brokers.values():
             broker.start(wait=False)
         for broker in brokers.values():

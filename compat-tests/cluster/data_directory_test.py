@@ -4,14 +4,15 @@ import json
 import subprocess
 import unittest
 
-from cluster_admin import Admin
-from cluster_calls import append, await_isr, create, first_partition, metadata, new_producer_id
-from disk_test import BATCH, STORAGE_ERROR, fill, small_disk
-from local_cluster import PROGRAM, Cluster
-from records_on_the_wire import produce
-from schema_client import call
-from server_process import wait_until
-from wire import Client
+from harness.broker import PROGRAM
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.cluster_calls import append, await_isr, create, first_partition, metadata, new_producer_id
+from harness.disks import BATCH, STORAGE_ERROR, fill, small_disk
+from harness.records_on_the_wire import produce
+from harness.schema_client import call
+from harness.server_process import wait_until
+from harness.wire import Client
 
 LONG_LEASES = {"broker.session.timeout.ms": 600_000}
 ALONE = {"cluster.etcd.endpoints": None}

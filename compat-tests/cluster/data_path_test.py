@@ -8,15 +8,15 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-import partition_calls as calls
-from admin_calls import set_config
-from braid_process import eventually, run
-from cluster_admin import Admin
-from local_cluster import Cluster
-from records_on_the_wire import record_batch
-from schema_client import call
-from tagged_batches import Row, decode, encode
-from wire import Client, frame, header
+from harness import partition_calls as calls
+from harness.admin_calls import set_config
+from harness.broker import eventually, run
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.records_on_the_wire import record_batch
+from harness.schema_client import call
+from harness.tagged_batches import Row, decode, encode
+from harness.wire import Client, frame, header
 
 CORRUPT_MESSAGE, NOT_LEADER, TIMED_OUT, NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND, OUT_OF_ORDER_SEQUENCE = 2, 6, 7, 19, 20, 45
 BROKER = 4

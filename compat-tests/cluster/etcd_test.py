@@ -6,14 +6,14 @@ import subprocess
 import tempfile
 import unittest
 
-from admin_calls import set_config
-from cluster_admin import TOPIC, Admin
-from cluster_calls import append, await_isr, create, first_partition, new_producer_id
-from local_cluster import Cluster
-from local_etcd import EtcdTls
-from schema_client import call
-from server_process import wait_until
-from wire import Client
+from harness.admin_calls import set_config
+from harness.cluster import Cluster
+from harness.cluster_admin import TOPIC, Admin
+from harness.cluster_calls import append, await_isr, create, first_partition, new_producer_id
+from harness.etcd import EtcdTls
+from harness.schema_client import call
+from harness.server_process import wait_until
+from harness.wire import Client
 
 LONG_LEASES = {"broker.session.timeout.ms": 600_000}
 GROUP_RESOURCE, UNKNOWN_TOPIC, REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS = 32, 3, 7, 36

@@ -4,12 +4,12 @@ import unittest
 import urllib.error
 import urllib.request
 
-from consumer_member import ConsumerMember
-from group_calls import GroupClient, refusal
-from local_cluster import Cluster
-from records_on_the_wire import create_topic, delete_topic
-from schema_client import call
-from server_process import wait_until
+from harness.cluster import Cluster
+from harness.consumer_member import ConsumerMember
+from harness.group_calls import GroupClient, refusal
+from harness.records_on_the_wire import create_topic, delete_topic
+from harness.schema_client import call
+from harness.server_process import wait_until
 
 COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, UNSTABLE_OFFSET_COMMIT = 15, 16, 88
 SETTINGS = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,

@@ -8,13 +8,13 @@ import subprocess
 import sys
 import unittest
 
-from cluster_admin import Admin
-from cluster_calls import append, await_isr, create, first_partition, live_brokers, metadata
-from local_cluster import ETCD, Cluster
-from records_on_the_wire import produce_error, produce_request, record_batch
-from schema_client import call
-from server_process import TIMEOUT_SECONDS, wait_until
-from wire import Client
+from harness.cluster import ETCD, Cluster
+from harness.cluster_admin import Admin
+from harness.cluster_calls import append, await_isr, create, first_partition, live_brokers, metadata
+from harness.records_on_the_wire import produce_error, produce_request, record_batch
+from harness.schema_client import call
+from harness.server_process import TIMEOUT_SECONDS, wait_until
+from harness.wire import Client
 
 # No lease expires during a test, so whatever happens has another cause.
 LONG_LEASES = {"broker.session.timeout.ms": 600_000, "stop.drain.max.ms": 60_000}
@@ -129,8 +129,8 @@ class MembershipTest(unittest.TestCase):
             self.assertEqual(append(cluster, "t"), 3)
 
     def test_dev_cluster_prints_its_address_and_cleans_up_on_ctrl_c(self):
-        script = pathlib.Path(__file__).parent / "harness/run_cluster.py"
-        with subprocess.Popen([sys.executable, "-B", script, "2", "--port=0", "--format=json", "--override=broker.rack=r{id}"], stdout=subprocess.PIPE) as dev:
+        command = [sys.executable, "-B", "-m", "harness.run_cluster"]
+        with subprocess.Popen([*command, "2", "--port=0", "--format=json", "--override=broker.rack=r{id}"], stdout=subprocess.PIPE) as dev:
             try:
                 described = json.loads(dev.stdout.readline())
                 port = int(described["bootstrap"].rsplit(":", 1)[1])

@@ -6,10 +6,10 @@ import re
 import struct
 import unittest
 
-from cluster_admin import BROKER, PREFERRED, TOPIC, UNCLEAN, Admin
-from local_cluster import Cluster
-from records_on_the_wire import batch_around, record_batch, varint
-from server_process import wait_until
+from harness.cluster import Cluster
+from harness.cluster_admin import BROKER, PREFERRED, TOPIC, UNCLEAN, Admin
+from harness.records_on_the_wire import batch_around, record_batch, varint
+from harness.server_process import wait_until
 
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, TOPIC_EXISTS, INVALID_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 3, 5, 6, 36, 38, 39, 40, 42
 LISTENER_NOT_FOUND, PREFERRED_NOT_AVAILABLE, NONE_ELIGIBLE, NOT_NEEDED, NO_REASSIGNMENT, NOT_REGISTERED = 72, 80, 83, 84, 85, 102

@@ -11,9 +11,10 @@ import threading
 import time
 import unittest
 
-from braid_process import PATIENCE_SECONDS, PROGRAM, Broker, run
-from records_on_the_wire import create_topic, fetch, produce
-from wire import Client, frame, header
+from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, run
+from harness.records_on_the_wire import create_topic, fetch, produce
+from harness.server_process import reserve_port
+from harness.wire import Client, frame, header
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 SMALL = ("--warm-up", "0", "--bytes", "1MiB", "--seconds", "30")
@@ -58,15 +59,10 @@ def proxied_broker(alter):
                 alter(int.from_bytes(request[:2], "big"), response)
                 client.sendall(frame(response))
 
-    own = free_port()
+    own = reserve_port()
     with server(relay) as port, Broker({"advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}", "listeners": f"PLAINTEXT://127.0.0.1:{own}"}) as broker:
         broker.port = own
         yield broker, port
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 class BenchTest(unittest.TestCase):
@@ -188,7 +184,7 @@ class BadInput(BenchTest):
         self.assert_fails(bench(self.port), 1, f"cannot connect to 127.0.0.1:{self.port}: Connection refused")
 
     def test_an_unreachable_advertised_address(self):
-        own = free_port()
+        own = reserve_port()
         with Broker({"listeners": f"PLAINTEXT://127.0.0.1:{own}", "advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.port}"}):
             self.assert_fails(bench(own), 1, "advertised.listeners")
 

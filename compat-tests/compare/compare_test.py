@@ -11,7 +11,7 @@ import tempfile
 import unittest
 from xml.etree import ElementTree
 
-from braid_process import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
+from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from publish import BEGIN, CHART, END, PAGE, ROOT, publish
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
@@ -158,7 +158,7 @@ class BadInput(CompareTest):
     def test_the_data_directory_of_a_broker(self):
         for layout in ("commitlog", "partition"):
             with Broker({"storage.layout": layout}) as broker:
-                self.assert_refused(1, "is the data directory of a broker", "--data", broker.directory.name)
+                self.assert_refused(1, "is the data directory of a broker", "--data", broker.directory)
 
     def test_too_little_disk(self):
         self.assert_refused(1, "not enough disk space", "--bytes", "1000TiB")

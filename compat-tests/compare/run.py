@@ -8,12 +8,8 @@ import signal
 import subprocess
 import sys
 
+from harness import fetched, kafka
 from publish import ROOT, publish
-
-sys.path[:0] = [str(ROOT / "compat-tests/control"), str(ROOT / "compat-tests/clients")]
-
-import fetched  # noqa: E402
-import kafka  # noqa: E402
 
 
 def kafka_home() -> pathlib.Path:

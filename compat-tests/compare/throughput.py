@@ -18,13 +18,10 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
+from harness import braid, kafka, servers
+from harness.broker import PROGRAM
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "compat-tests/control"), str(ROOT / "compat-tests/clients")]
-
-import braid  # noqa: E402
-import kafka  # noqa: E402
-import servers  # noqa: E402
-
 STEP_SECONDS = 600
 OPTIMISING_JIT = "-XX:TieredStopAtLevel=4"
 KAFKA_SETTINGS = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "num.io.threads": 16, "log.index.size.max.bytes": 65536,
@@ -45,7 +42,7 @@ class Target:
 
     def bench(self, arguments: str, section: str, field: str = "mib_per_second") -> float:
         command = f"bench -b {self.address} -o json --warm-up 0 --seconds {self.seconds} --bytes {self.mib}MiB {arguments}"
-        return float(json.loads(output_of([str(braid.PROGRAM), *command.split()]))[section][field])
+        return float(json.loads(output_of([str(PROGRAM), *command.split()]))[section][field])
 
     def cpu_seconds(self) -> float:
         fields = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()

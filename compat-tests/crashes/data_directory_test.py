@@ -8,11 +8,11 @@ import subprocess
 import tempfile
 import unittest
 
-from braid_process import LAYOUT, PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
-from disk_test import BATCH, MIB, STORAGE_ERROR, fill, until_refused
-from faults import Faults
-from records_on_the_wire import create_topic, delete_topic, fetch, produce, record_batch
-from wire import Client
+from harness.broker import LAYOUT, PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
+from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, until_refused
+from harness.faults import Faults
+from harness.records_on_the_wire import create_topic, delete_topic, fetch, produce, record_batch
+from harness.wire import Client
 
 NOBODY = 65534
 commit_log_only = unittest.skipIf(LAYOUT == "partition", "concerns the files of the commitlog layout")

@@ -15,10 +15,10 @@ import subprocess
 import tempfile
 import unittest
 
-from braid_process import Broker
-from faults import Faults
-from records_on_the_wire import create_topic, produce_error, produce_request, record_batch
-from wire import Client
+from harness.broker import Broker
+from harness.faults import Faults
+from harness.records_on_the_wire import create_topic, produce_error, produce_request, record_batch
+from harness.wire import Client
 
 REQUESTS = 10_000 if "BRAID_FULL" in os.environ else 300
 IN_FLIGHT = 5

@@ -7,11 +7,11 @@ import re
 import struct
 import unittest
 
-from braid_process import eventually
 from explored_broker import NOW, ExploredBroker, batch
-from group_calls import GroupClient
-from records_on_the_wire import delete_records, delete_topic
-from wire import Client
+from harness.broker import eventually
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import delete_records, delete_topic
+from harness.wire import Client
 
 REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/http_api.md"
 NO_CLEANING = {"log.initial.task.delay.ms": 3_600_000}
@@ -157,7 +157,7 @@ class SharedLog(EitherLayout, unittest.TestCase):
         self.broker.await_relocation("moved", 4)
         index = self.broker.api("trace", topic="moved", partition=0, offset=3)["index"]
         self.assertGreater(index["file_position"], 0)
-        pathlib.Path(self.broker.directory.name, "shard-0", index["file"]).unlink()
+        pathlib.Path(self.broker.directory, "shard-0", index["file"]).unlink()
         trace = self.broker.api("trace", topic="moved", partition=0, offset=3)
         self.assertEqual((trace["index"]["file_position"], trace["segment"]["file_position"]), (0, 3 * len(large)))
 

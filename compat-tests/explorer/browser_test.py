@@ -7,10 +7,10 @@ import shutil
 import sys
 import unittest
 
-from braid_process import PATIENCE_SECONDS
-from cluster_admin import Admin
 from explored_broker import NOW, ExploredBroker, batch
-from local_cluster import Cluster
+from harness.broker import PATIENCE_SECONDS
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
 
 NOT_RUN = 77
 try:

@@ -9,10 +9,10 @@ import re
 import time
 import urllib.parse
 
-from braid_process import PATIENCE_SECONDS, Broker, eventually
-from group_calls import GroupClient
-from records_on_the_wire import batch_around, create_topic, produce, varint
-from wire import Client
+from harness.broker import PATIENCE_SECONDS, Broker, eventually
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import batch_around, create_topic, produce, varint
+from harness.wire import Client
 
 NOW = int(time.time()) * 1000
 SETTINGS = {"http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 2, "group.initial.rebalance.delay.ms": 0,
@@ -76,6 +76,6 @@ class ExploredBroker(Broker):
         eventually(is_relocated, f"{topic} to be relocated")
 
     def read_file(self, name, position, size):
-        with pathlib.Path(self.directory.name, "shard-0", name).open("rb") as file:
+        with pathlib.Path(self.directory, "shard-0", name).open("rb") as file:
             file.seek(position)
             return file.read(size)

@@ -4,9 +4,9 @@ import os
 import struct
 import unittest
 
-from admin_calls import TOPIC, array, create_partitions, describe_configs, request, set_config, string, topic_errors
-from braid_process import SANITIZED, Broker
-from group_calls import GroupClient
+from harness.admin_calls import TOPIC, array, create_partitions, describe_configs, request, set_config, string, topic_errors
+from harness.broker import SANITIZED, Broker
+from harness.group_calls import GroupClient
 
 NAMES = [f"t{number:06}" for number in range(100_000 if os.environ.get("BRAID_FULL") else 7_000)]
 TIMEOUT = struct.pack(">i", 600_000)

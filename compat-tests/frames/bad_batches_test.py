@@ -7,10 +7,21 @@ The other codecs, and every place of a bad record, are 00_produce_test.cc's.
 import struct
 import unittest
 
-from braid_process import Broker
-from odd_batches import BAD_CODECS, INVALID_RECORD, INVALID_TIMESTAMP, LOG_APPEND_TIME, MESSAGE_TOO_LARGE, UNKNOWN_CODEC, ZSTD, bad_batches, batch, records
-from records_on_the_wire import PRODUCE, create_topic, produce, varint
-from wire import Client, frame, header, text
+from harness.broker import Broker
+from harness.odd_batches import (
+    BAD_CODECS,
+    INVALID_RECORD,
+    INVALID_TIMESTAMP,
+    LOG_APPEND_TIME,
+    MESSAGE_TOO_LARGE,
+    UNKNOWN_CODEC,
+    ZSTD,
+    bad_batches,
+    batch,
+    records,
+)
+from harness.records_on_the_wire import PRODUCE, create_topic, produce, varint
+from harness.wire import Client, frame, header, text
 
 METADATA = 3
 VERSIONS = (3, 7, 8, 9, 13)  # the first; with zstd; with errors of records; flexible; with topic ids

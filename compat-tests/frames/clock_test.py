@@ -3,10 +3,10 @@
 import time
 import unittest
 
-from braid_process import Broker
-from faults import Faults
-from group_calls import GroupClient
-from records_on_the_wire import create_topic, fetch, produce, record_batch
+from harness.broker import Broker
+from harness.faults import Faults
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import create_topic, fetch, produce, record_batch
 
 TEN_YEARS = 10 * 365 * 86_400
 MINUTE_MS = 60_000

@@ -7,13 +7,13 @@ import tempfile
 import unittest
 import urllib.request
 
-from braid_process import Broker, eventually, run
-from consumer_member import ConsumerMember
-from group_calls import GroupClient, refusal
-from records_on_the_wire import create_topic
-from schema_client import call
-from transaction_calls import Producer, Session
-from wire import text
+from harness.broker import Broker, eventually, run
+from harness.consumer_member import ConsumerMember
+from harness.group_calls import GroupClient, refusal
+from harness.records_on_the_wire import create_topic
+from harness.schema_client import call
+from harness.transaction_calls import Producer, Session
+from harness.wire import text
 
 SETTINGS = {"offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0, "group.initial.rebalance.delay.ms": 0}
 LOADING, UNKNOWN_MEMBER_ID, TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION = 14, 25, 29, 30, 35
@@ -191,11 +191,11 @@ class ConsumerGroups(unittest.TestCase):
         expected = [("a", 2, 4, 2), ("b", 3, 0, 2)]
         self.assertEqual([(each["id"], each["epoch"], each["assigned"], each["target"]) for each in page["reconciliation"]["members"]], expected)
 
-        group, *members, offset = map(json.loads, run("inspect", "groups", broker.directory.name, "--format", "json").stdout.splitlines())
+        group, *members, offset = map(json.loads, run("inspect", "groups", broker.directory, "--format", "json").stdout.splitlines())
         self.assertEqual((group["group"], group["type"], group["epoch"]), ("g", "consumer", 3))
         self.assertEqual([(each["member_id"], each["epoch"], each["assigned"], each["target"]) for each in members], expected)
         self.assertEqual(offset, {"kind": "offset", "group": "g", "topic": "t", "partition": 3, "offset": 17})
-        self.assertIn("offset group=g topic=t partition=3 offset=17", run("inspect", "groups", broker.directory.name).stdout)
+        self.assertIn("offset group=g topic=t partition=3 offset=17", run("inspect", "groups", broker.directory).stdout)
 
 
 if __name__ == "__main__":

@@ -4,10 +4,10 @@ import json
 import socket
 import unittest
 
-from admin_calls import BROKER, array, request, set_config, string
-from braid_process import Broker, eventually, run
-from records_on_the_wire import delete_topic
-from wire import Client, api_versions
+from harness.admin_calls import BROKER, array, request, set_config, string
+from harness.broker import Broker, eventually, run
+from harness.records_on_the_wire import delete_topic
+from harness.wire import Client, api_versions
 
 
 def value_of(key, **environment):

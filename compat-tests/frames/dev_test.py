@@ -4,9 +4,9 @@ import pathlib
 import tempfile
 import unittest
 
-from braid_process import Broker, run
-from records_on_the_wire import create_topic, fetch, produce
-from wire import Client
+from harness.broker import Broker, run
+from harness.records_on_the_wire import create_topic, fetch, produce
+from harness.wire import Client
 
 DEV = {"log.dirs": None}
 

@@ -3,51 +3,22 @@
 The full disk is a small tmpfs; the others are a library between the broker and the machine. What a machine can't do is skipped.
 """
 
-import contextlib
 import os
 import pathlib
 import select
-import shutil
 import struct
-import subprocess
 import tempfile
 import unittest
 
-from braid_process import PATIENCE_SECONDS, Broker, eventually
-from faults import Faults
-from group_calls import GroupClient
-from records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, produce_error, produce_request, record_batch
-from wire import Client, api_versions, frame, header
+from harness.broker import PATIENCE_SECONDS, Broker, eventually
+from harness.disks import BATCH, MIB, STORAGE_ERROR, fill, small_disk, until_refused
+from harness.faults import Faults
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, produce_error, produce_request, record_batch
+from harness.wire import Client, api_versions, frame, header
 
-STORAGE_ERROR = 56
-MIB = 1 << 20
-BATCH = record_batch(value=b"x" * (256 << 10))
 ALL_TOPICS = frame(header(3, 1) + struct.pack(">i", -1))
 HELD_BACK_SECONDS = 1  # a broker that has taken nothing for so long takes no more
-
-
-@contextlib.contextmanager
-def small_disk(size_mib):
-    """A directory with so much space, or a skip."""
-    with tempfile.TemporaryDirectory() as place:
-        command = ["mount", "-t", "tmpfs", "-o", f"size={size_mib}m", "tmpfs", place]
-        if os.geteuid() != 0 or not shutil.which("mount") or subprocess.run(command, capture_output=True, check=False).returncode != 0:
-            raise unittest.SkipTest("file systems can't be mounted here")
-        try:
-            yield pathlib.Path(place)
-        finally:
-            subprocess.run(["umount", place], check=True)
-
-
-def fill(path):
-    """Takes all that is left."""
-    with open(path, "wb", buffering=0) as ballast:
-        with contextlib.suppress(OSError):
-            while True:
-                ballast.write(b"\0" * MIB)
-        with contextlib.suppress(OSError):
-            while True:
-                ballast.write(b"\0" * 4096)
 
 
 class FullDisk(unittest.TestCase):
@@ -107,12 +78,6 @@ class FullDisk(unittest.TestCase):
                 self.assertEqual(delete_records(client, "t", -1), offset + 1)
                 again = eventually(lambda: (answer := produce(client, "t", 0, batch=BATCH)).error == 0 and answer, "what was deleted is free")
                 self.assertEqual(again.offset, offset + 1)
-
-
-def until_refused(client, topic):
-    """The error that ends a row of batches; 0: none, as far as any test goes."""
-    errors = (produce(client, topic, 0, batch=BATCH).error for _ in range(128 * MIB // len(BATCH)))
-    return next(filter(None, errors), 0)
 
 
 class BrokenDisk(unittest.TestCase):

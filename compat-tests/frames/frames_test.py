@@ -6,8 +6,8 @@ import socket
 import struct
 import unittest
 
-from braid_process import SANITIZED, Broker, eventually
-from wire import Client, api_versions, frame, header
+from harness.broker import SANITIZED, Broker, eventually
+from harness.wire import Client, api_versions, frame, header
 
 RANDOM_FRAMES = int(os.environ.get("BRAID_RANDOM_FRAMES", "20000"))
 MIB = 1024 * 1024

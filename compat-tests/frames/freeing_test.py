@@ -4,9 +4,9 @@ import pathlib
 import tempfile
 import unittest
 
-from braid_process import Broker, eventually
-from group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
-from records_on_the_wire import create_topic, delete_topic, produce, record_batch
+from harness.broker import Broker, eventually
+from harness.group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
+from harness.records_on_the_wire import create_topic, delete_topic, produce, record_batch
 
 MIB = 1 << 20
 FILES_WRITTEN, FILES_LEFT_MAX = 12, 2

@@ -7,10 +7,18 @@ import contextlib
 import tempfile
 import unittest
 
-from braid_process import Broker, eventually
-from group_calls import (COORDINATOR_LOAD_IN_PROGRESS, GROUP_ID_NOT_FOUND, ILLEGAL_GENERATION, MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS,
-                         UNKNOWN_MEMBER_ID, GroupClient, refusal)
-from records_on_the_wire import create_topic
+from harness.broker import Broker, eventually
+from harness.group_calls import (
+    COORDINATOR_LOAD_IN_PROGRESS,
+    GROUP_ID_NOT_FOUND,
+    ILLEGAL_GENERATION,
+    MEMBER_ID_REQUIRED,
+    REBALANCE_IN_PROGRESS,
+    UNKNOWN_MEMBER_ID,
+    GroupClient,
+    refusal,
+)
+from harness.records_on_the_wire import create_topic
 
 GROUP, TOPIC = "g", "t"
 TIMEOUTS_MS = 60_000, 60_000  # of sessions and rebalances: none passes

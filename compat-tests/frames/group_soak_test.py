@@ -12,11 +12,10 @@ import threading
 import time
 import unittest
 
-from braid_process import SANITIZED, Broker, eventually
-from group_calls import (COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GroupClient,
-                         Refused)
 from group_history import GroupHistory
-from records_on_the_wire import create_topic, produce, record_batch
+from harness.broker import SANITIZED, Broker, eventually
+from harness.group_calls import COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GroupClient, Refused
+from harness.records_on_the_wire import create_topic, produce, record_batch
 
 FULL = bool(os.environ.get("BRAID_FULL"))
 SECONDS, BROKER_LIVES_SECONDS = (600, 60) if FULL else (20, 7)

@@ -3,9 +3,9 @@
 import contextlib
 import unittest
 
-from braid_process import Broker, eventually
-from group_calls import GROUP_SUBSCRIBED_TO_TOPIC, OFFSET_METADATA_TOO_LARGE, REBALANCE_IN_PROGRESS, GroupClient, refusal
-from records_on_the_wire import create_topic
+from harness.broker import Broker, eventually
+from harness.group_calls import GROUP_SUBSCRIBED_TO_TOPIC, OFFSET_METADATA_TOO_LARGE, REBALANCE_IN_PROGRESS, GroupClient, refusal
+from harness.records_on_the_wire import create_topic
 
 GROUP, TOPIC, SESSION_MS = "g", "t", 30_000
 

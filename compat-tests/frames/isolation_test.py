@@ -4,12 +4,12 @@ import resource
 import struct
 import unittest
 
-from admin_calls import BROKER, array, create_partitions, create_topics, describe_configs, request, string, topic_errors
-from braid_process import SANITIZED, Broker
-from group_calls import GroupClient, refusal
-from http_test import get
-from records_on_the_wire import create_topic, delete_topic, fetch_request
-from wire import Client, api_versions
+from harness.admin_calls import BROKER, array, create_partitions, create_topics, describe_configs, request, string, topic_errors
+from harness.broker import SANITIZED, Broker
+from harness.group_calls import GroupClient, refusal
+from harness.http_pages import get
+from harness.records_on_the_wire import create_topic, delete_topic, fetch_request
+from harness.wire import Client, api_versions
 
 INVALID_COMMIT_OFFSET_SIZE, POLICY_VIOLATION = 28, 44
 MIB = 1 << 20

@@ -6,10 +6,10 @@ import struct
 import tempfile
 import unittest
 
-from braid_process import LAYOUT, Broker, eventually
-from group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
-from records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
-from wire import Client, frame, header, text
+from harness.broker import LAYOUT, Broker, eventually
+from harness.group_calls import COORDINATOR_LOAD_IN_PROGRESS, GroupClient, Refused
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
+from harness.wire import Client, frame, header, text
 
 LIST_OFFSETS, INIT_PRODUCER_ID, DESCRIBE_CONFIGS, TOPIC = 2, 22, 32, 2
 EARLIEST = -2

@@ -3,11 +3,11 @@
 import tempfile
 import unittest
 
-from admin_calls import BROKER, TOPIC, create_partitions, create_topics, set_config
-from braid_process import Broker
-from group_calls import GroupClient
-from records_on_the_wire import create_topic, delete_topic
-from wire import Client
+from harness.admin_calls import BROKER, TOPIC, create_partitions, create_topics, set_config
+from harness.broker import Broker
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import create_topic, delete_topic
+from harness.wire import Client
 
 
 class Events(unittest.TestCase):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """System calls of the loop for each unpipelined request, counted by strace: a measurement, not a test.
 
-usage: BRAID_PROGRAM=build/release/braid python3 compat-tests/frames/loop_calls.py
+usage: PYTHONPATH=compat-tests python3 compat-tests/frames/loop_calls.py
 """
 
 import os
@@ -12,9 +12,9 @@ import tempfile
 
 os.environ["BRAID_LOOPS"] = "1"
 
-from braid_process import Broker  # noqa: E402: the number of loops is read when it is imported
-from records_on_the_wire import create_topic, fetch_request, produce, produce_request, record_batch
-from wire import Client, api_versions
+from harness.broker import Broker  # noqa: E402: the number of loops is read when it is imported
+from harness.records_on_the_wire import create_topic, fetch_request, produce, produce_request, record_batch
+from harness.wire import Client, api_versions
 
 REQUESTS = 1000
 LINE = re.compile(r"^\s*[\d.]+\s+[\d.]+\s+\d+\s+(\d+)(?:\s+\d+)?\s+(\w+)$", re.MULTILINE)

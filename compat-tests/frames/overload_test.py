@@ -9,9 +9,9 @@ import time
 import unittest
 import zlib
 
-from braid_process import PATIENCE_SECONDS, SANITIZED, Broker
-from records_on_the_wire import batch_around, create_topic, fetch, fetch_request, produce, produce_error, produce_request, record_batch, varint
-from wire import Client, api_versions
+from harness.broker import PATIENCE_SECONDS, SANITIZED, Broker
+from harness.records_on_the_wire import batch_around, create_topic, fetch, fetch_request, produce, produce_error, produce_request, record_batch, varint
+from harness.wire import Client, api_versions
 
 MIB = 1 << 20
 MESSAGE_TOO_LARGE, INVALID_RECORD = 10, 87

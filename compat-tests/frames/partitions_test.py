@@ -6,9 +6,9 @@ import tempfile
 import time
 import unittest
 
-from braid_process import SANITIZED, Broker
-from records_on_the_wire import create_topic, fetch, produce
-from wire import Client, frame, header, text
+from harness.broker import SANITIZED, Broker
+from harness.records_on_the_wire import create_topic, fetch, produce
+from harness.wire import Client, frame, header, text
 
 PARTITIONS = 1000 if SANITIZED else 10_000
 DESCRIPTORS_MAX = 300

@@ -4,9 +4,9 @@ import struct
 import time
 import unittest
 
-from braid_process import SANITIZED, Broker
-from records_on_the_wire import crc32c, create_topic, fetch, produce, produce_request, record_batch
-from wire import Client
+from harness.broker import SANITIZED, Broker
+from harness.records_on_the_wire import crc32c, create_topic, fetch, produce, produce_request, record_batch
+from harness.wire import Client
 
 MIB = 1 << 20
 REMEMBERED = 100_000  # of one partition, as protocol/base/limits.h says

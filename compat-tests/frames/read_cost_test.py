@@ -10,9 +10,9 @@ import struct
 import tempfile
 import unittest
 
-from braid_process import SANITIZED, Broker
-from records_on_the_wire import FETCH, PRODUCE, PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
-from wire import Client, frame, header, text
+from harness.broker import SANITIZED, Broker
+from harness.records_on_the_wire import FETCH, PRODUCE, PRODUCE_VERSION, create_topic, delete_topic, produce, record_batch
+from harness.wire import Client, frame, header, text
 
 MIB = 1 << 20
 SCALE = float(os.environ.get("BRAID_SCALE", 10 if os.environ.get("BRAID_FULL") else 0.1 if SANITIZED else 1))

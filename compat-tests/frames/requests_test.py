@@ -9,11 +9,14 @@ import pathlib
 import random
 import re
 import struct
+import sys
 import unittest
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "codec_conformance"))
+
 import corpus
-from braid_process import SANITIZED, Broker
-from wire import Client, api_versions, frame, header
+from harness.broker import SANITIZED, Broker
+from harness.wire import Client, api_versions, frame, header
 
 SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "protocol/schema"
 FIRST_LINE = re.compile(r"api (\d+) \w+  versions \S+  flexible (\d+)\+")

@@ -3,9 +3,9 @@
 import tempfile
 import unittest
 
-from braid_process import Broker
-from records_on_the_wire import create_topic, produce, record_batch
-from wire import Client
+from harness.broker import Broker
+from harness.records_on_the_wire import create_topic, produce, record_batch
+from harness.wire import Client
 
 RECORDS = 3  # of each batch
 OUT_OF_ORDER_SEQUENCE_NUMBER = 45

@@ -14,10 +14,10 @@ import tempfile
 import time
 import unittest
 
-from braid_process import LOOPS, PATIENCE_SECONDS, PROGRAM, SANITIZED, Broker, clean_environment, config_file, eventually, run, start_in_vain
-from faults import Faults
-from records_on_the_wire import create_topic, produce, record_batch
-from wire import Client, api_versions, frame, header
+from harness.broker import LOOPS, PATIENCE_SECONDS, PROGRAM, SANITIZED, Broker, clean_environment, config_file, eventually, run, start_in_vain
+from harness.faults import Faults
+from harness.records_on_the_wire import create_topic, produce, record_batch
+from harness.wire import Client, api_versions, frame, header
 
 MIB = 1024 * 1024
 HELD_BACK_SECONDS = 1  # a broker that has taken nothing for so long takes no more
@@ -51,7 +51,7 @@ class Stopping(unittest.TestCase):
                 self.assertEqual(broker.wait(), 0, broker.log())
                 self.assertEqual(client.until_closed(), b"")
                 self.assertIn("stopped", broker.log_lines[-1])
-                self.assertEqual(broker.process.stdout.read(), "")
+                self.assertEqual(broker.process.stdout.read(), b"")
 
     def test_a_stop_while_it_starts_is_no_failure(self):
         with Faults() as faults, tempfile.TemporaryDirectory(prefix="braid-") as directory:

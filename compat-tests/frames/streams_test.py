@@ -9,8 +9,8 @@ import subprocess
 import tempfile
 import unittest
 
-from braid_process import LOOPS, PROGRAM, PATIENCE_SECONDS, clean_environment, eventually
-from wire import Client, api_versions
+from harness.broker import LOOPS, PATIENCE_SECONDS, PROGRAM, clean_environment, eventually
+from harness.wire import Client, api_versions
 
 PIPE_BYTES = 4096  # the smallest that the kernel makes
 CLOSED, FULL = "closed", "/dev/full"

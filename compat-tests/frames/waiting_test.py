@@ -6,10 +6,10 @@ import struct
 import time
 import unittest
 
-from braid_process import Broker, eventually
-from group_calls import GroupClient, Refused
-from records_on_the_wire import create_topic, fetch, fetch_request, fetched, produce, produce_error, produce_request, record_batch
-from wire import Client, api_versions
+from harness.broker import Broker, eventually
+from harness.group_calls import GroupClient, Refused
+from harness.records_on_the_wire import create_topic, fetch, fetch_request, fetched, produce, produce_error, produce_request, record_batch
+from harness.wire import Client, api_versions
 
 MIB = 1 << 20
 

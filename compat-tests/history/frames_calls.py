@@ -3,9 +3,9 @@
 import struct
 
 from contents import to_bytes, to_text
-from group_calls import GroupClient
-from records_on_the_wire import batch_around, produce_error, produce_request, varint
-from wire import text
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import batch_around, produce_error, produce_request, varint
+from harness.wire import text
 
 FETCH, LIST_OFFSETS, DELETE_RECORDS = 1, 2, 21
 TIMES = {"earliest": -2, "latest": -1}

@@ -5,7 +5,7 @@ import time
 
 from contents import record
 from frames_calls import Connection, batch
-from group_calls import COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, Refused
+from harness.group_calls import COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, Refused
 from history import outcome
 
 GROUP = "history"

@@ -12,8 +12,8 @@ import sys
 import tempfile
 import unittest
 
-from braid_process import LOOPS
 from guards import emptiness, summary
+from harness.broker import LOOPS
 from kills import KilledBroker
 from recorder import SYSTEM_PYTHON
 from rules import findings

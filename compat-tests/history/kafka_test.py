@@ -1,21 +1,16 @@
 """Apache Kafka under the same kills: what it does not keep is no rule. Part of `./dev full`, for it starts slowly."""
 
-import pathlib
 import shutil
-import subprocess
 import sys
 import tempfile
 import unittest
 
-from braid_process import eventually
 from guards import emptiness, summary
+from harness.kafka import Kafka, fetched, jars
+from harness.server_process import reserve_port
+from harness.servers import Node, NodeProcess
 from kills import KilledBroker
 from rules import findings
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "control"))
-
-from kafka import Kafka, fetched, jars
-from servers import Node, free_ports
 
 KILLS, SEED = 4, 1
 SETTINGS = {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1, "log.segment.bytes": 1 << 20}
@@ -27,34 +22,13 @@ except fetched.NotRun as missing:
     sys.exit(77)
 
 
-class KafkaProcess:
-    """One life of a node, with what KilledBroker asks of a broker."""
-
-    def __init__(self, node):
-        self.node, self.port = node, node.port
-        with open(node.log, "wb") as log:
-            self.process = subprocess.Popen(Kafka.command(node), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.folder)
-        try:
-            eventually(lambda: Kafka.ready in self.log() or self.process.poll() is not None, "Kafka to be ready")
-            assert self.process.poll() is None, self.log()[-1500:]
-        except BaseException:
-            self.kill()
-            raise
-
-    def log(self):
-        return self.node.log.read_text(errors="replace")
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-
 class KilledKafka(KilledBroker):
     def _start(self):
-        self.broker = KafkaProcess(self.broker.node if self.broker else self._new_node())
+        self.broker = NodeProcess(Kafka, self.broker.node if self.broker else self._new_node())
+        self.broker.start()
 
     def _new_node(self):
-        node = Node(1, free_ports(1)[0], self.directory / "node")
+        node = Node(1, reserve_port(), self.directory / "node")
         node.folder.mkdir()
         own, = Kafka.settings([node])
         node.config.write_text("".join(f"{key}={value}\n" for key, value in {**own, **SETTINGS}.items()))

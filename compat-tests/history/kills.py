@@ -5,13 +5,13 @@ import pathlib
 import random
 import time
 
-from braid_process import Broker, eventually
 from frames_calls import Connection
 from frames_parties import GROUP
-from group_calls import Refused
+from harness.broker import Broker, eventually
+from harness.group_calls import Refused
+from harness.records_on_the_wire import create_topic
 from history import TIMESTAMP
 from recorder import Parties, Recorder
-from records_on_the_wire import create_topic
 
 TOPIC, PARTITIONS = "history", 2
 WRITERS = ("confluent-writer-0", "confluent-writer-1", "confluent-writer-2", "frames-writer-0", "frames-writer-1")

@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from braid_process import PATIENCE_SECONDS
+from harness.broker import PATIENCE_SECONDS
 from history import History
 
 PARTIES = pathlib.Path(__file__).with_name("parties.py")

@@ -2,7 +2,7 @@
 
 import unittest
 
-from transaction_calls import Batch
+from harness.transaction_calls import Batch
 from transaction_rules import INPUT, OUTPUT, Poll, Transaction, TransactionHistory, findings
 
 IN, OUT = (INPUT, 0), (OUTPUT, 0)

@@ -10,8 +10,8 @@ import time
 
 import confluent_kafka
 
-from braid_process import PATIENCE_SECONDS, eventually
-from transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session
+from harness.broker import PATIENCE_SECONDS, eventually
+from harness.transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, Producer, Refused, Session
 from transaction_rules import INPUT, OUTPUT, Poll, Transaction, TransactionHistory
 
 PARTITIONS = 3

@@ -6,7 +6,6 @@ BRAID_KILLS sets the number of faults, which BRAID_FULL raises to 200. BRAID_SEE
 import collections
 import importlib.util
 import os
-import pathlib
 import random
 import sys
 import tempfile
@@ -16,14 +15,13 @@ import unittest
 if importlib.util.find_spec("confluent_kafka") is None:
     print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
     sys.exit(77)
-sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("cluster/harness", "security")]
 
-from braid_process import Broker, eventually  # noqa: E402
-from local_cluster import Cluster  # noqa: E402
-from schema_client import call  # noqa: E402
-from secure_broker import AUTHORIZER, SASL, TLS  # noqa: E402
-from transaction_rules import findings  # noqa: E402
-from transaction_workload import Workload  # noqa: E402
+from harness.broker import Broker, eventually
+from harness.cluster import Cluster
+from harness.schema_client import call
+from harness.secure_broker import AUTHORIZER, SASL, TLS
+from transaction_rules import findings
+from transaction_workload import Workload
 
 KILLS = int(os.environ.get("BRAID_KILLS") or (200 if os.environ.get("BRAID_FULL") else 6))
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))

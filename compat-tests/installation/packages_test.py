@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-from braid_process import PATIENCE_SECONDS, PROGRAM, clean_environment, eventually, run
+from harness.broker import PATIENCE_SECONDS, PROGRAM, clean_environment, eventually, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(PROGRAM).resolve().parent

@@ -1,17 +1,8 @@
 # The partition layout and `braid convert`. The other folders' tests run here a second time, with BRAID_LAYOUT=partition.
-find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
-if(NOT BRAID_TESTS)
-  return()
-endif()
-set(tests ${PROJECT_SOURCE_DIR}/compat-tests)
 set(everyday convert partition_layout kills sync_order client_kcat)  # ./dev full runs the rest
 
 function(braid_layout_test name script)
-  braid_script_test(layouts.${name} TIMEOUT 1500
-    COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${tests}/frames:${tests}/codec_conformance:${tests}/control:${tests}/upgrade
-      BRAID_LAYOUT=partition BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE} BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients
-      BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_STORE_LOAD=$<TARGET_FILE:store_load> ${ARGN}
-      ${Python3_EXECUTABLE} -B ${tests}/${script}_test.py)
+  braid_python_test(layouts.${name} ../${script}_test.py TIMEOUT 1500 ENV BRAID_LAYOUT=partition BRAID_STORE_LOAD=$<TARGET_FILE:store_load> ${ARGN})
   if(NOT name IN_LIST everyday)
     set_tests_properties(layouts.${name} PROPERTIES LABELS full)
   endif()

@@ -9,14 +9,14 @@ import tempfile
 import time
 import unittest
 
-from braid_process import PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
-from disk_test import BATCH, small_disk
-from faults import Faults
-from group_calls import GroupClient
+from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, clean_environment, eventually, run
+from harness.disks import BATCH, small_disk
+from harness.faults import Faults
+from harness.group_calls import GroupClient
+from harness.records_on_the_wire import create_topic, produce
+from harness.wire import Client
 from partition_layout_test import FIRST_LOG, MIB, fingerprint, start_failure
-from records_on_the_wire import create_topic, produce
-from stored_directories_test import FIXTURES, contents, idempotent_write, new_producer_id
-from wire import Client
+from upgrade.stored_directories_test import FIXTURES, contents, idempotent_write, new_producer_id
 
 NOBODY = 65534
 

@@ -8,10 +8,10 @@ import sys
 import tempfile
 import unittest
 
-from braid_process import Broker
-from kafka import fetched, jars, java
-from records_on_the_wire import create_topic, produce, record_batch
-from wire import Client
+from harness.broker import Broker
+from harness.kafka import fetched, jars, java
+from harness.records_on_the_wire import create_topic, produce, record_batch
+from harness.wire import Client
 
 BATCHES, RECORDS = 120, 3
 NOT_RUN = 77

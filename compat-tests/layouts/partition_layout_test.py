@@ -6,11 +6,11 @@ import pathlib
 import tempfile
 import unittest
 
-from altered_test import TOPIC, alter
-from braid_process import Broker, run
-from http_test import ON, scrape
-from records_on_the_wire import create_topic, fetch, produce, record_batch
-from wire import Client
+from harness.broker import Broker, run
+from harness.config_calls import TOPIC, alter
+from harness.http_pages import ON, scrape
+from harness.records_on_the_wire import create_topic, fetch, produce, record_batch
+from harness.wire import Client
 
 MIB = 1 << 20
 FIRST_LOG = "shard-0/t-0/00000000000000000000.log"

@@ -16,13 +16,11 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "frames"))
-
-from altered_test import TOPIC, alter  # noqa: E402
-from braid_process import Broker, eventually  # noqa: E402
-from http_test import get  # noqa: E402
-from records_on_the_wire import create_topic, fetch_request, fetched, produce_error, produce_request, record_batch  # noqa: E402
-from wire import Client  # noqa: E402
+from harness.broker import Broker, eventually
+from harness.config_calls import TOPIC, alter
+from harness.http_pages import get
+from harness.records_on_the_wire import create_topic, fetch_request, fetched, produce_error, produce_request, record_batch
+from harness.wire import Client
 
 MIB = 1 << 20
 FILE_BYTES = 64 * MIB
@@ -66,7 +64,7 @@ def produce_all(client: Client, targets: list[tuple[str, int]]) -> None:
 
 
 def sample(broker: Broker, run: Run) -> None:
-    usage = subprocess.run(["du", "-sB1", broker.directory.name], capture_output=True, text=True, check=False)  # files vanish under it
+    usage = subprocess.run(["du", "-sB1", broker.directory], capture_output=True, text=True, check=False)  # files vanish under it
     run.disk.append(int(usage.stdout.split()[0]) / MIB)
     run.live.append(metric(broker, "braid_topic_live_bytes") / MIB)
     run.memory.append(broker.resident_bytes() / MIB)

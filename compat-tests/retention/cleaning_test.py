@@ -11,13 +11,13 @@ import tempfile
 import time
 import unittest
 
-from altered_test import BROKER, TOPIC, alter
-from braid_process import Broker, eventually, run, start_in_vain
-from disk_test import small_disk
-from group_calls import GroupClient, refusal
-from http_test import get
-from records_on_the_wire import batch_around, create_topic, delete_records, delete_topic, fetch, produce, record_batch, varint
-from wire import text
+from harness.broker import Broker, eventually, run, start_in_vain
+from harness.config_calls import BROKER, TOPIC, alter
+from harness.disks import small_disk
+from harness.group_calls import GroupClient, refusal
+from harness.http_pages import get
+from harness.records_on_the_wire import batch_around, create_topic, delete_records, delete_topic, fetch, produce, record_batch, varint
+from harness.wire import text
 
 LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 MIB = 1 << 20

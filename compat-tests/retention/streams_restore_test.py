@@ -5,10 +5,10 @@ import subprocess
 import tempfile
 import unittest
 
-import fetched
-from braid_process import Broker
 from cleaning_test import QUICK, metric
-from records_on_the_wire import create_topic
+from harness import fetched
+from harness.broker import Broker
+from harness.records_on_the_wire import create_topic
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "streams"
 

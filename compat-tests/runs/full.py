@@ -34,13 +34,13 @@ def random_test(name, program, tests):
     return [step(name, str(RELEASE / program), f"--gtest_filter={tests}", summary=seed_and_counts, BRAID_FULL="1")]
 
 
-def script(name, path, loops="1", layout="commitlog"):
+def script(name, path, loops="3", layout="commitlog"):
     """The long version of a test that starts processes. What it keeps of a failure stays in build/logs."""
     return [step(name, SYSTEM_PYTHON, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
                  summary=lambda text: "; ".join([last_line(text), *[f"seed {seed}" for seed in re.findall(r"^BRAID_SEED=(.*)", text, re.MULTILINE)]]),
                  BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_LAYOUT=layout, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
-                 BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/frames/libfaulty_machine.so"),
-                 BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"), PYTHONPATH=str(ROOT / "compat-tests/frames"))]
+                 BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/harness/libfaulty_machine.so"),
+                 BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"))]
 
 
 def suite(name):
@@ -52,15 +52,13 @@ def fresh_root(name: str, *arguments: str) -> list[Outcome]:
 
 
 def cluster_faults(name: str, test: str) -> list[Outcome]:
-    path = os.pathsep.join(str(ROOT / "compat-tests" / folder) for folder in ("cluster/harness", "frames", "history"))
-    return [step(f"cluster under 100 faults, {name}", sys.executable, "-B", "compat-tests/cluster/faults_test.py", "-k", test, summary=seed_and_counts,
-                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"), PYTHONPATH=path)]
+    return [step(f"cluster under 100 faults, {name}", sys.executable, "-B", "compat-tests/history/cluster_faults_test.py", "-k", test, summary=seed_and_counts,
+                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"))]
 
 
 def etcd_snapshots() -> list[Outcome]:
-    path = os.pathsep.join(str(ROOT / "compat-tests" / folder) for folder in ("cluster/harness", "frames"))
     return [step("snapshots and compaction in a real etcd", sys.executable, "-B", "compat-tests/cluster/etcd_test.py", "-k", "snapshot",
-                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"), PYTHONPATH=path)]
+                 BRAID_FULL="1", BRAID_PROGRAM=str(RELEASE / "braid"))]
 
 
 def conformance():
@@ -70,8 +68,7 @@ def conformance():
 
 def side_by_side():
     return [step("the same requests to Apache Kafka", sys.executable, "-B", "compat-tests/side_by_side/run.py", "--seeds",
-                 os.environ.get("BRAID_FULL_MIXES", "300"), BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
-                 PYTHONPATH=str(ROOT / "compat-tests/frames"))]
+                 os.environ.get("BRAID_FULL_MIXES", "300"), BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"))]
 
 
 def bad_frames():
@@ -92,11 +89,11 @@ PARTS = {
     "damage to what is inspected": lambda: random_test("inspection of corrupt stores", "storage/inspect_test", "InspectDamage*"),
     "readers beside a lane": lambda: random_test("concurrent reads and appends", "storage/store_test", "*Stress*"),
     "kills of the broker": lambda: script("kill -9 of the broker under producers and readers", "history/history_test.py"),
-    "kills of three loops": lambda: script("the same with three loops", "history/history_test.py", loops="3"),
+    "kills of one loop": lambda: script("the same with one loop", "history/history_test.py", loops="1"),
     "kills of Apache Kafka": lambda: script("the same rules with Apache Kafka", "history/kafka_test.py"),
     "transactions under faults": lambda: script("transactions over kills and failovers", "history/transactions_test.py"),
     "partition layout transactions": lambda: script("partition layout: transactions over kills and failovers", "history/transactions_test.py",
-                                                    loops="3", layout="partition"),
+                                                    layout="partition"),
     "transaction scale": lambda: script("100,000 transactional ids and a million aborted transactions", "transactions/scale.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
     "authorization matrix": lambda: script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),

@@ -8,13 +8,11 @@ import statistics
 import sys
 import tempfile
 
-import acl_cost
-import braid
-import kafka
-import servers
-from braid_process import PROGRAM, run
-from certificates import properties_file
-from secure_broker import TLS, TRUST
+from authorization import acl_cost
+from harness import braid, kafka, servers
+from harness.broker import PROGRAM, run
+from harness.certificates import properties_file
+from harness.secure_broker import TLS, TRUST
 
 # Neither broker waits for an fsync, both use the same cipher, and the kernel sizes the socket buffers.
 SHARED = {"flush.mode": "async", "http.listener": "", "socket.receive.buffer.bytes": -1, "socket.send.buffer.bytes": -1, "log.segment.delete.delay.ms": 0}

@@ -6,16 +6,16 @@ import unittest
 
 from confluent_kafka import Producer
 
-import partition_calls
-from braid_process import eventually, run
-from certificates import AUTHORITY, SERVER, Identity, client_context, properties_file
-from identity_provider import PROVIDER_JAAS, IdentityProvider
-from local_cluster import Cluster
-from local_etcd import EtcdTls
+from harness import partition_calls
+from harness.broker import eventually, run
+from harness.certificates import AUTHORITY, SERVER, Identity, client_context, properties_file
+from harness.cluster import Cluster
+from harness.etcd import EtcdTls
+from harness.identity_provider import PROVIDER_JAAS, IdentityProvider
+from harness.records_on_the_wire import fetch, produce, record_batch
+from harness.secure_broker import AUTHORIZER, SASL, TLS
+from harness.wire import frame, header
 from login_client import LoginClient
-from records_on_the_wire import fetch, produce, record_batch
-from secure_broker import AUTHORIZER, SASL, TLS
-from wire import frame, header
 
 ETCD_AUTHORITY = Identity("CN=etcd authority")
 ETCD = Identity("CN=etcd", ETCD_AUTHORITY)

@@ -9,10 +9,9 @@ import sys
 import tempfile
 import unittest
 
-import fetched
-import kafka
-import servers
-from braid_process import PROGRAM, clean_environment, eventually
+from harness import fetched, kafka
+from harness.broker import PROGRAM, clean_environment, eventually
+from harness.server_process import reserve_port
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/security.md"
 STEP = re.compile(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.DOTALL | re.MULTILINE)
@@ -31,7 +30,7 @@ class Guide(unittest.TestCase):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
         install_programs(folder)
         options = {"cwd": folder, "stdin": subprocess.DEVNULL, "env": clean_environment({"PATH": f"{folder}:{os.environ['PATH']}", "KAFKA_HTTP_LISTENER": ""})}
-        steps = STEP.findall(PAGE.read_text().replace("9093", str(servers.free_ports(1)[0])))
+        steps = STEP.findall(PAGE.read_text().replace("9093", str(reserve_port())))
         self.assertGreaterEqual(sum(bool(expected) for _, expected in steps), 3)
         for commands, expected in steps:
             if commands.startswith("braid serve"):

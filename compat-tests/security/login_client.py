@@ -8,10 +8,10 @@ import re
 import struct
 import uuid
 
-from admin_calls import create_topics, topic_errors
-from identity_provider import KEY
-from secure_broker import PASSWORD
-from wire import Client, frame, header, text
+from harness.admin_calls import create_topics, topic_errors
+from harness.identity_provider import KEY
+from harness.secure_broker import PASSWORD
+from harness.wire import Client, frame, header, text
 
 UNSUPPORTED_MECHANISM, ILLEGAL_STATE, AUTHENTICATION_FAILED = 33, 34, 58
 METADATA = frame(header(3, 1) + struct.pack(">i", 0))

@@ -7,12 +7,12 @@ import ssl
 import struct
 import unittest
 
-from braid_process import eventually
-from certificates import client_context
+from harness.broker import eventually
+from harness.certificates import client_context
+from harness.records_on_the_wire import create_topic, produce_error, produce_request, record_batch
+from harness.secure_broker import SecureBroker
+from harness.wire import api_versions
 from login_client import LoginClient
-from records_on_the_wire import create_topic, produce_error, produce_request, record_batch
-from secure_broker import SecureBroker
-from wire import api_versions
 
 PATIENT = {"connections.authentication.timeout.ms": 600_000, "loop.threads": 1}
 

@@ -10,12 +10,11 @@ import subprocess
 import sys
 import unittest
 
-import fetched
-import kafka
-from certificates import AUTHORITY, Identity, file_with
-from identity_provider import KEY
-from records_on_the_wire import create_topic
-from secure_broker import MECHANISMS, PASSWORD, SecureBroker
+from harness import fetched, kafka
+from harness.certificates import AUTHORITY, Identity, file_with
+from harness.identity_provider import KEY
+from harness.records_on_the_wire import create_topic
+from harness.secure_broker import MECHANISMS, PASSWORD, SecureBroker
 
 PROBES = pathlib.Path(__file__).resolve().parent / "probes"
 CLIENT = os.environ.get("BRAID_CLIENT", "librdkafka")

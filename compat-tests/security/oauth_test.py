@@ -6,10 +6,10 @@ import unittest
 
 import jwt
 
-from certificates import file_with
-from identity_provider import JWKS_URL, KEY, PROVIDER_JAAS, IdentityProvider, SigningKey, base64url, claims, jwks
+from harness.certificates import file_with
+from harness.identity_provider import JWKS_URL, KEY, PROVIDER_JAAS, IdentityProvider, SigningKey, base64url, claims, jwks
+from harness.secure_broker import SecureBroker
 from login_client import LoginClient
-from secure_broker import SecureBroker
 
 OAUTH_ONLY = {"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.jaas.config": PROVIDER_JAAS,
               "connection.failed.authentication.delay.ms": 0, "sasl.scram.bootstrap.users": None}

@@ -7,9 +7,9 @@ import unittest
 import urllib.error
 import urllib.request
 
-from braid_process import PATIENCE_SECONDS, run
-from certificates import properties_file
-from secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, TRUST, SecureBroker
+from harness.broker import PATIENCE_SECONDS, run
+from harness.certificates import properties_file
+from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, TRUST, SecureBroker
 
 
 def login(protocol, mechanism="PLAIN", user="alice", password=PASSWORD):

@@ -6,16 +6,15 @@ import tempfile
 import time
 import unittest
 
-import fetched
-import kafka
-import servers
-from admin_calls import describe_configs
-from braid_process import eventually
-from certificates import FOLDER, client_context, file_with
-from identity_provider import JWKS_URL, OAUTH, OAUTH_MODULE
+from harness import fetched, kafka, servers
+from harness.admin_calls import describe_configs
+from harness.broker import eventually
+from harness.certificates import FOLDER, client_context, file_with
+from harness.identity_provider import JWKS_URL, OAUTH, OAUTH_MODULE
+from harness.secure_broker import AUTHORIZER, MECHANISMS, PASSWORD, PLAIN_MODULE, SASL, SCRAM_MODULE, SCRAM_USERS, SecureBroker
+from harness.server_process import reserve_port
+from harness.wire import api_versions, frame
 from login_client import AUTHENTICATION_FAILED, ILLEGAL_STATE, METADATA, UNSUPPORTED_MECHANISM, LoginClient, authenticate_request, handshake_request
-from secure_broker import AUTHORIZER, MECHANISMS, PASSWORD, PLAIN_MODULE, SASL, SCRAM_MODULE, SCRAM_USERS, SecureBroker
-from wire import api_versions, frame
 
 ON_KAFKA = bool(os.environ.get("BRAID_ON_KAFKA"))
 PREFIX = "listener.name.sasl_plaintext."
@@ -41,7 +40,7 @@ class Protocol(unittest.TestCase):
     def setUpClass(cls):
         if ON_KAFKA:
             cls.addClassCleanup(servers.stop, FOLDER)
-            cls.ports = dict(zip(("PLAINTEXT", "SASL_PLAINTEXT"), servers.free_ports(2), strict=True))
+            cls.ports = dict(zip(("PLAINTEXT", "SASL_PLAINTEXT"), (reserve_port(), reserve_port()), strict=True))
             servers.start(KafkaWithJwks, FOLDER, 1, cls.ports["PLAINTEXT"], kafka_settings(cls.ports["SASL_PLAINTEXT"]))
         else:
             cls.ports = cls.enterClassContext(SecureBroker(EXPIRY)).ports

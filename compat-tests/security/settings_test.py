@@ -2,11 +2,11 @@
 
 import unittest
 
-from braid_process import run
-from certificates import AUTHORITY, FOLDER, SERVER, Identity, file_with, pkcs12_file, properties_file
-from identity_provider import JWKS_URL, PROVIDER_JAAS, IdentityProvider
+from harness.broker import run
+from harness.certificates import AUTHORITY, FOLDER, SERVER, Identity, file_with, pkcs12_file, properties_file
+from harness.identity_provider import JWKS_URL, PROVIDER_JAAS, IdentityProvider
+from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, SECURED, SecureBroker
 from login_client import LoginClient
-from secure_broker import AUTHORIZER, PLAIN_MODULE, SECURED, SecureBroker
 
 STORE, JAAS, USERS = "ssl.keystore.location", "listener.name.sasl_ssl.plain.sasl.jaas.config", "sasl.scram.bootstrap.users"
 CLUSTER = {"cluster.etcd.endpoints": "http://127.0.0.1:2379", "inter.broker.listener.name": "SASL_SSL"}  # --check-config does not connect to it

@@ -8,12 +8,12 @@ import socket
 import ssl
 import unittest
 
-from certificates import AUTHORITY, SERVER, Identity, client_context, file_with, pkcs12_file
+from harness.certificates import AUTHORITY, SERVER, Identity, client_context, file_with, pkcs12_file
+from harness.records_on_the_wire import create_topic, fetch_request, produce_error, produce_request, record_batch
+from harness.schema_client import call
+from harness.secure_broker import AUTHORIZER, SecureBroker
+from harness.wire import api_versions
 from login_client import METADATA, LoginClient
-from records_on_the_wire import create_topic, fetch_request, produce_error, produce_request, record_batch
-from schema_client import call
-from secure_broker import AUTHORIZER, SecureBroker
-from wire import api_versions
 
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
 ALICE = Identity("CN=Alice,O=Shop", AUTHORITY)

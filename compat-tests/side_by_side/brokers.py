@@ -3,16 +3,12 @@
 import dataclasses
 import json
 import os
-import pathlib
 import subprocess
 import threading
 import time
 
-import braid
-import fetched
-import kafka
-import servers
-from steps import APIS, ROOT, NONE_YET, SOON, SOON_EARLIER, Call, call, until
+from harness import braid, fetched, kafka, servers
+from steps import APIS, NONE_YET, ROOT, SOON, SOON_EARLIER, Call, call, until
 from symbols import Symbols
 
 SETTINGS = {
@@ -26,7 +22,7 @@ SETTINGS = {
     "transaction.state.log.num.partitions": "2",
     "transaction.state.log.replication.factor": "1",
 }
-KINDS = (kafka.Kafka, braid.Braid)
+KINDS = (kafka.Kafka, braid.BraidUnderTest)
 FOLDER = fetched.WORK.parent / "side_by_side"
 PATIENCE_SECONDS = 60  # for what must come to hold
 LATE_SECONDS = 5  # for an answer that the other side has given

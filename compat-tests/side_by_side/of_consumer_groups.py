@@ -5,9 +5,9 @@ import struct
 from collections.abc import Generator, Iterable
 from typing import Any
 
+from harness.wire import text
 from of_groups import COORDINATOR, MEMBER, beats, commits, committed, described, joins, leaves, syncs
 from steps import Step, call, made, until, versions
-from wire import text
 
 Steps = list[Step]
 GROUP_RESOURCE = 32

@@ -1,8 +1,8 @@
 """When a fetch responds at once and when it waits for min_bytes; and min.insync.replicas above the replica count."""
 
-from odd_batches import record
+from harness.odd_batches import record
+from harness.records_on_the_wire import varint
 from of_records import read, readable, wanted, written
-from records_on_the_wire import varint
 from steps import SOON, Batch, Step, call, made, records, together
 
 MIB = 1 << 20

@@ -2,8 +2,8 @@
 
 import struct
 
+from harness.wire import text
 from steps import call, every_version, late_answer, made, together, until, versions
-from wire import text
 
 NO_ID = "AAAAAAAAAAAAAAAAAAAAAA"
 LAST = {api: versions(api)[-1] for api in ("join_group", "sync_group", "heartbeat", "leave_group", "describe_groups", "list_groups")}

@@ -3,7 +3,7 @@
 import itertools
 import time
 
-from odd_batches import TRANSACTIONAL
+from harness.odd_batches import TRANSACTIONAL
 from of_records import offsets, read, to, wanted
 from steps import MOMENT, call, every_version, made, records, until, versions
 

@@ -2,7 +2,7 @@
 
 import random
 
-from odd_batches import BAD_CODECS, TRANSACTIONAL, bad_batches
+from harness.odd_batches import BAD_CODECS, TRANSACTIONAL, bad_batches
 from steps import APIS, MOMENT, call, made, records, versions
 
 NAMES = ("a", "b", "c", "d.e", "f", "missing")

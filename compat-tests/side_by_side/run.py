@@ -15,11 +15,11 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / room) for room in ("frames", "clients", "control")]
+sys.path.append(str(HERE.parent))
 
-import fetched
 from brokers import FOLDER, KINDS, Brokers, start
 from comparing import ExpectedDifferences, differences
+from harness import fetched
 from of_consumer_groups import consumer_walk
 from random_members import walk_of
 from random_steps import steps_of

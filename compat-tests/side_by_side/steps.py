@@ -7,7 +7,7 @@ import time
 import typing
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-from odd_batches import batch
+from harness.odd_batches import batch
 
 MOMENT = int(time.time() * 1000) - 600_000  # the time of records: no broker's clock says it
 

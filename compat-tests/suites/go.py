@@ -6,9 +6,9 @@ import re
 import shutil
 import subprocess
 
-import fetched
 import sasl_profiles
-import servers
+from harness import fetched
+from harness.server_process import reserve_port
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
 LIST_SECONDS = 60
@@ -84,7 +84,7 @@ class FranzGo(GoSuite):
     parts = dict.fromkeys(("TestGroupETL", "TestTxnEtl"), ("range", "cooperative-sticky", "cooperative-sticky/static", "range/848", "sticky/848",
                                                            "sticky/848/static"))
 
-    sasl_port = servers.free_ports(1)[0]
+    sasl_port = reserve_port()
 
     def adapt(self, source):
         """A part that is filtered out never releases its slot of this semaphore, so each of the six needs its own."""
@@ -120,7 +120,7 @@ class KafkaGo(GoSuite):
         self.port, self.sasl_port = map(int, (self.place / "source/port").read_text().split())
 
     def adapt(self, source):
-        port, sasl_port = servers.free_ports(2)
+        port, sasl_port = (reserve_port(), reserve_port())
         (source / "port").write_text(f"{port} {sasl_port}")
         for file in (file for package in self.packages for file in (source / package).glob("*_test.go")):
             if file.name == "address_test.go":

@@ -12,12 +12,11 @@ import tempfile
 from collections.abc import Iterator
 from typing import Any
 
-import fetched
-import kafka
-import servers
 from exactly_once import CheckFailed, Pipeline, kcat, lines_of, produce, run_with_kills
-from records_on_the_wire import create_topic
-from schema_client import call
+from harness import fetched, kafka, servers
+from harness.records_on_the_wire import create_topic
+from harness.schema_client import call
+from harness.server_process import reserve_port
 from suite import FAIL, PASS, Suite
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -84,7 +83,7 @@ def copier(work: Workspace) -> Iterator[Pipeline]:
 
 @contextlib.contextmanager
 def connect(work: Workspace) -> Iterator[Pipeline]:
-    source, output, rest_port = work.folder / "input.txt", work.topic("out"), servers.free_ports(1)[0]
+    source, output, rest_port = work.folder / "input.txt", work.topic("out"), reserve_port()
     source.touch()
     worker = {**WORKER, "bootstrap.servers": work.broker, "group.id": work.name, "listeners": f"http://127.0.0.1:{rest_port}",
               "exactly.once.source.support": "enabled", "key.converter": STRINGS, "value.converter": STRINGS}

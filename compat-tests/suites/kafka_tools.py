@@ -6,7 +6,7 @@ import json
 import pathlib
 import re
 
-import kafka
+from harness import kafka
 from suite import FAIL, PASS, Suite, call
 
 TOOLS = "org.apache.kafka.tools."

@@ -6,9 +6,8 @@ import re
 import shlex
 import threading
 
-import fetched
-import kafka
 import sasl_profiles
+from harness import fetched, kafka
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
 RECIPE = pathlib.Path(__file__).with_name("librdkafka.sh")

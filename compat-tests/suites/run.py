@@ -16,14 +16,11 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "control"), str(HERE.parent / "clients"), str(HERE.parent / "frames")]
+sys.path.append(str(HERE.parent))
 os.environ.setdefault("BRAID_CLIENTS_WORK", str(HERE.parents[1] / "build/suites"))
 
-import braid
-import fetched
 import go
 import judging
-import kafka
 import kafka_applications
 import kafka_tools
 import librdkafka
@@ -31,13 +28,13 @@ import node_rdkafka
 import page
 import rust_rdkafka
 import scope
-import servers
 import whole_run
+from harness import braid, fetched, kafka, servers
 from suite import FAIL, PASS, Result
 
 SUITES = {suite.name: suite for suite in (librdkafka.Librdkafka, go.FranzGo, go.KafkaGo, node_rdkafka.NodeRdkafka, rust_rdkafka.RustRdkafka,
                                           kafka_tools.KafkaTools, librdkafka.ConsumerProtocol, kafka_applications.KafkaApplications)}
-BROKERS = {kind.name: kind for kind in (braid.Braid, kafka.Kafka)}
+BROKERS = {kind.name: kind for kind in (braid.BraidUnderTest, kafka.Kafka)}
 NOT_RUN = 77
 
 # What every suite's broker is told, Kafka and Braid alike.

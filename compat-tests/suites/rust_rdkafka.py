@@ -5,7 +5,7 @@ import pathlib
 import re
 import subprocess
 
-import fetched
+from harness import fetched
 from suite import FAIL, PASS, SKIP, Suite, call, last_line
 
 RECIPE = pathlib.Path(__file__).with_name("rust_rdkafka.sh")

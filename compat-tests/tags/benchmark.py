@@ -11,11 +11,11 @@ import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-import braid_process
-from braid_process import Broker
-from records_on_the_wire import create_topic, produce_error, produce_request
-from tagged_batches import Row, encode, reseal
-from wire import Client
+from harness import broker as braid_process
+from harness.broker import Broker
+from harness.records_on_the_wire import create_topic, produce_error, produce_request
+from harness.tagged_batches import Row, encode, reseal
+from harness.wire import Client
 
 PROGRAM = braid_process.PROGRAM
 BATCH_RECORDS = 500

@@ -6,8 +6,8 @@ import struct
 import tempfile
 import unittest
 
-from braid_process import run
-from tagged_batches import START_MS, Row
+from harness.broker import run
+from harness.tagged_batches import START_MS, Row
 from views_test import WithSource
 
 

@@ -10,11 +10,11 @@ import struct
 import tempfile
 import unittest
 
-from altered_test import TOPIC, alter, ask
-from braid_process import Broker, eventually, run
-from records_on_the_wire import create_topic, delete_records, delete_topic, fetch, fetch_request, fetched, produce
-from tagged_batches import CONTROL, Row, decode, encode
-from wire import Client, frame, header, text
+from harness.broker import Broker, eventually, run
+from harness.config_calls import TOPIC, alter, ask
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, fetch_request, fetched, produce
+from harness.tagged_batches import CONTROL, Row, decode, encode
+from harness.wire import Client, frame, header, text
 
 LAYOUT = os.environ.get("BRAID_LAYOUT", "commitlog")
 SETTINGS = {"storage.layout": LAYOUT, "log.retention.ms": "-1", "log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0",

@@ -4,10 +4,10 @@ import concurrent.futures
 import json
 import unittest
 
-from braid_process import LAYOUT, eventually, run
-from http_test import get
-from schema_client import call
-from transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, OUT_OF_ORDER, UNKNOWN_MAPPING, Producer, Session, first_error
+from harness.broker import LAYOUT, eventually, run
+from harness.http_pages import get
+from harness.schema_client import call
+from harness.transaction_calls import ABORTABLE, FENCED, INVALID_STATE, OLD_EPOCH, OUT_OF_ORDER, UNKNOWN_MAPPING, Producer, Session, first_error
 from transaction_case import TransactionCase, metric
 
 

@@ -5,19 +5,16 @@ usage: BRAID_PROGRAM=build/release/braid [BRAID_LAYOUT=partition] scale.py [IDS 
 """
 
 import contextlib
-import pathlib
 import struct
 import sys
 import tempfile
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "frames"))
-
-from braid_process import Broker, eventually  # noqa: E402
-from odd_batches import TRANSACTIONAL, batch, record  # noqa: E402
-from transaction_calls import Producer, Session  # noqa: E402
-from transaction_case import metric  # noqa: E402
-from wire import Client, frame, header  # noqa: E402
+from harness.broker import Broker, eventually
+from harness.odd_batches import TRANSACTIONAL, batch, record
+from harness.transaction_calls import Producer, Session
+from harness.wire import Client, frame, header
+from transaction_case import metric
 
 PARTITIONS, CONNECTIONS = 16, 200
 RECORD = record(0)

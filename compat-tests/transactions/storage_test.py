@@ -3,9 +3,9 @@
 import random
 import unittest
 
-from braid_process import LAYOUT, Broker, eventually, run
-from local_cluster import Cluster
-from transaction_calls import Producer, Session
+from harness.broker import LAYOUT, Broker, eventually, run
+from harness.cluster import Cluster
+from harness.transaction_calls import Producer, Session
 from transaction_case import QUICK, TransactionCase, metric
 
 CLEANING = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50, "log.cleaner.grace.ms": 0}

@@ -4,9 +4,9 @@ import pathlib
 import tempfile
 import unittest
 
-from braid_process import Broker, eventually
-from http_test import get
-from transaction_calls import Refused, Session
+from harness.broker import Broker, eventually
+from harness.http_pages import get
+from harness.transaction_calls import Refused, Session
 
 QUICK = {"http.listener": "127.0.0.1:0", "transaction.state.log.num.partitions": 1, "offsets.topic.num.partitions": 1,
          "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50, "transaction.remove.expired.transaction.cleanup.interval.ms": 50,

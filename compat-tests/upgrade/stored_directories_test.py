@@ -2,7 +2,7 @@
 
 A fixture is written once, by the release that introduces its format, and never again:
 
-    PYTHONPATH=compat-tests/frames python3 compat-tests/upgrade/stored_directories_test.py write NAME [KEY=VALUE ...]
+    PYTHONPATH=compat-tests python3 compat-tests/upgrade/stored_directories_test.py write NAME [KEY=VALUE ...]
 
 The keys are broker settings, which the test uses again. version_1 was written by commit 8796006.
 """
@@ -18,13 +18,13 @@ import tempfile
 import time
 import unittest
 
-import version_3_state
-from altered_test import BROKER, TOPIC, alter, describe
-from braid_process import Broker, eventually, run
-from faults import Faults
-from group_calls import GroupClient, refusal
-from records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
-from wire import text
+from harness.broker import Broker, eventually, run
+from harness.config_calls import BROKER, TOPIC, alter, describe
+from harness.faults import Faults
+from harness.group_calls import GroupClient, refusal
+from harness.records_on_the_wire import create_topic, delete_records, delete_topic, fetch, produce, record_batch
+from harness.wire import text
+from upgrade import version_3_state
 
 FIXTURES = pathlib.Path(__file__).resolve().parent / "fixtures"
 LIST_OFFSETS, METADATA, INIT_PRODUCER_ID = 2, 3, 22

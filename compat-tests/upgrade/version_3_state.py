@@ -5,8 +5,8 @@ import json
 import unittest
 from typing import Any
 
-from braid_process import eventually
-from transaction_calls import GROUP, TRANSACTION, Producer, Session
+from harness.broker import eventually
+from harness.transaction_calls import GROUP, TRANSACTION, Producer, Session
 
 SETTINGS = {"transaction.state.log.num.partitions": 2, "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users": "User:ANONYMOUS"}

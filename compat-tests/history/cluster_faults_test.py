@@ -10,9 +10,9 @@ import shutil
 import tempfile
 import unittest
 
-from cluster_faults import FAULTS
 from fault_run import MODES, SETTINGS, WRITER, FaultRun
-from local_cluster import Cluster
+from harness.cluster import Cluster
+from harness.cluster_faults import FAULTS
 from rules import findings
 
 COUNT = int(os.environ.get("BRAID_FAULTS") or (100 if os.environ.get("BRAID_FULL") else 3))

@@ -4,69 +4,51 @@
         produce(cluster.bootstrap)
         cluster.brokers[1].kill()
         cluster.brokers[1].start()
-
-BRAID_PROGRAM names the broker, and BRAID_LAYOUT and BRAID_LOOPS set its defaults.
 """
 
 import contextlib
 import http.client
 import json
-import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 from collections.abc import Iterable, Mapping
 
-from local_etcd import Etcd, EtcdTls
-from relay_network import Node, RelayNetwork
-from server_process import HOST, TIMEOUT_SECONDS, ServerProcess, clean_environment, wait_until
+from harness.broker import TEST_DEFAULTS, BraidProcess
+from harness.etcd import Etcd, EtcdTls
+from harness.relay_network import Node, RelayNetwork
+from harness.server_process import HOST, TIMEOUT_SECONDS, clean_environment, reserve_port, wait_until
 
-PROGRAM = os.environ.get("BRAID_PROGRAM", "build/release/braid")
 ETCD = "etcd"  # stands for all members of etcd in a network partition
 LOG_LINES_ON_FAILURE = 30
 
 # A value of None selects the broker's default. "{id}", "{port}" and "{internal_port}" are replaced in values.
 Settings = Mapping[str, object]
 
-TEST_DEFAULTS: Settings = {
-    "loop.threads": os.environ.get("BRAID_LOOPS", "1"),
-    "storage.layout": os.environ.get("BRAID_LAYOUT"),
-    # Test records carry a fixed timestamp of the past, so retention runs only where a test sets these.
-    "log.initial.task.delay.ms": 1 << 40,
-    "log.retention.check.interval.ms": 1 << 40,
-}
 
-
-class ClusterBroker(ServerProcess):
+class ClusterBroker(BraidProcess):
     """It keeps its ports across restarts. Changes to `settings` take effect at the next start."""
 
     def __init__(self, directory: pathlib.Path, node_id: int, port: int = 0) -> None:
-        super().__init__(directory)
         self.id = node_id
-        self.port = port or self.reserve_port()
-        self.internal_port = self.reserve_port()
-        self.http_port = self.reserve_port()
+        self.port = port or reserve_port()
+        self.internal_port = reserve_port()
+        self.http_port = reserve_port()
         self.address = f"{HOST}:{self.port}"
-        self.settings: dict[str, object] = {"node.id": node_id, "log.dirs": directory, "listeners": f"PLAINTEXT://{self.address}",
-                                            "http.listener": f"{HOST}:{self.http_port}"}
+        super().__init__(directory, {"node.id": node_id, "log.dirs": directory, "listeners": f"PLAINTEXT://{self.address}",
+                                     "http.listener": f"{HOST}:{self.http_port}"})
 
-    def _overrides(self) -> list[str]:
-        arguments = [f"--override={key}={value}" for key, value in self.settings.items() if value is not None]
+    def overrides(self) -> list[str]:
+        arguments = super().overrides()
         for name, number in {"{id}": self.id, "{port}": self.port, "{internal_port}": self.internal_port}.items():
             arguments = [argument.replace(name, str(number)) for argument in arguments]
         return arguments
 
-    def command(self) -> list[str]:
-        return [PROGRAM, "serve", *self._overrides()]
-
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs a subcommand with this broker's configuration, until it exits."""
-        return subprocess.run([PROGRAM, *arguments, *self._overrides()], capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS,
+        return subprocess.run([self.program, *arguments, *self.overrides()], capture_output=True, text=True, check=False, timeout=TIMEOUT_SECONDS,
                               stdin=subprocess.DEVNULL, env=clean_environment())
-
-    def is_started(self) -> bool:
-        return "Transitioning from RECOVERY to RUNNING" in self.log()
 
     def http_get(self, path: str) -> str:
         with contextlib.closing(http.client.HTTPConnection(HOST, self.http_port, timeout=TIMEOUT_SECONDS)) as connection:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from schema_client import Fields, call
+from harness.schema_client import Fields, call
 
 LATEST, EARLIEST = -1, -2
 

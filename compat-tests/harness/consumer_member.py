@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from schema_client import Fields, call
+from harness.schema_client import Fields, call
 
 
 class ConsumerMember:

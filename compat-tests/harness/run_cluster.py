@@ -6,8 +6,8 @@ import signal
 import sys
 import time
 
-from local_cluster import Cluster
-from server_process import HOST, ServerProcess
+from harness.cluster import Cluster
+from harness.server_process import HOST, ServerProcess
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -4,11 +4,11 @@ import contextlib
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from cluster_admin import Admin
-from local_cluster import Cluster, ClusterBroker
-from records_on_the_wire import produce
-from server_process import wait_until
-from wire import Client
+from harness.cluster import Cluster, ClusterBroker
+from harness.cluster_admin import Admin
+from harness.records_on_the_wire import produce
+from harness.server_process import wait_until
+from harness.wire import Client
 
 
 def metadata(broker: ClusterBroker, *topics: str) -> dict[str, Any]:

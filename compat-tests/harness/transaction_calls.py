@@ -5,11 +5,11 @@ import io
 import struct
 import time
 
-from braid_process import PATIENCE_SECONDS
-from odd_batches import CONTROL, TRANSACTIONAL, batch, record
-from records_on_the_wire import varint
-from schema_client import call, read_varint
-from wire import Client
+from harness.broker import PATIENCE_SECONDS
+from harness.odd_batches import CONTROL, TRANSACTIONAL, batch, record
+from harness.records_on_the_wire import varint
+from harness.schema_client import call, read_varint
+from harness.wire import Client
 
 GROUP, TRANSACTION = 0, 1
 OUT_OF_ORDER, OLD_EPOCH, INVALID_STATE, UNKNOWN_MAPPING, CONCURRENT, UNSTABLE, FENCED, ABORTABLE = 45, 47, 48, 49, 51, 88, 90, 120

@@ -9,7 +9,7 @@ import struct
 import sys
 from typing import Any
 
-from wire import Client, frame, header
+from harness.wire import Client, frame, header
 
 PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "protocol"
 sys.path.append(str(PROTOCOL / "codegen"))

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from local_cluster import ETCD, Cluster, ClusterBroker
+from harness.cluster import ETCD, Cluster, ClusterBroker
 
 
 class Fault(NamedTuple):

@@ -4,8 +4,8 @@ OffsetFetch 5, DeleteGroups 0, OffsetDelete 0."""
 import collections
 import struct
 
-from records_on_the_wire import fetch_request
-from wire import Client, frame, header, text
+from harness.records_on_the_wire import fetch_request
+from harness.wire import Client, frame, header, text
 
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = 8, 9, 10, 11, 12, 13, 14
 DELETE_GROUPS, OFFSET_DELETE = 42, 47

@@ -10,7 +10,7 @@ import ssl
 import subprocess
 from typing import Any
 
-from server_process import HOST, TIMEOUT_SECONDS, ServerProcess, clean_environment, wait_until
+from harness.server_process import HOST, TIMEOUT_SECONDS, ServerProcess, clean_environment, reserve_port, wait_until
 
 
 @dataclasses.dataclass(frozen=True)
@@ -23,12 +23,12 @@ class EtcdTls:
 
 
 class EtcdMember(ServerProcess):
-    def __init__(self, directory: pathlib.Path, cluster: "Etcd") -> None:
-        super().__init__(directory)
+    def __init__(self, directory: pathlib.Path, cluster: "Etcd", **popen_options: Any) -> None:
+        super().__init__(directory, **popen_options)
         self.cluster = cluster
-        self.port = self.reserve_port()
+        self.port = reserve_port()
         self.url = f"{cluster.scheme}://{HOST}:{self.port}"
-        self.peer_url = f"http://{HOST}:{self.reserve_port()}"
+        self.peer_url = f"http://{HOST}:{reserve_port()}"
 
     def identity(self) -> list[str]:
         peers = ",".join(f"{member.directory.name}={member.peer_url}" for member in self.cluster.members)
@@ -68,10 +68,10 @@ class EtcdMember(ServerProcess):
 class Etcd:
     """The verbs apply to all members."""
 
-    def __init__(self, directory: pathlib.Path, members: int = 1, tls: EtcdTls | None = None) -> None:
+    def __init__(self, directory: pathlib.Path, members: int = 1, tls: EtcdTls | None = None, **popen_options: Any) -> None:
         self.tls = tls
         self.scheme = "https" if tls else "http"
-        self.members = [EtcdMember(directory / f"etcd-{number}", self) for number in range(1, members + 1)]
+        self.members = [EtcdMember(directory / f"etcd-{number}", self, **popen_options) for number in range(1, members + 1)]
 
     def start(self) -> None:
         stopped = [member for member in self.members if not member.running]

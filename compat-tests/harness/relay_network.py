@@ -9,7 +9,7 @@ import socket
 import threading
 from collections.abc import Callable, Iterable, Mapping
 
-from server_process import HOST
+from harness.server_process import HOST
 
 Node = int | str  # a broker's id, or a name
 Link = Callable[[], frozenset[Node | None]]  # gives the two ends of a connection

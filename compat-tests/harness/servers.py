@@ -7,15 +7,14 @@ import os
 import pathlib
 import shutil
 import signal
-import socket
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Mapping
 from typing import Any
 
-START_SECONDS = 120  # a JVM on a loaded machine takes tens of seconds
+from harness.server_process import ServerProcess, reserve_port
+
 STOP_SECONDS = 30  # then it is killed
 POLL_SECONDS = 0.05
 
@@ -41,16 +40,20 @@ class Node:
         return self.folder / "broker.log"
 
 
-def free_ports(count):
-    """Ports of the loopback that nobody listens on now."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
-    finally:
-        for each in sockets:
-            each.close()
+class NodeProcess(ServerProcess):
+    """One node of a kind of server: kafka.Kafka or braid.Braid."""
+
+    START_SECONDS = 120  # a JVM on a loaded machine takes tens of seconds
+
+    def __init__(self, kind: Any, node: Node, **popen_options: Any) -> None:
+        super().__init__(node.folder, node.log, cwd=node.folder, **popen_options)
+        self.kind, self.node, self.port = kind, node, node.port
+
+    def command(self) -> list[str]:
+        return list(self.kind.command(self.node))
+
+    def is_started(self) -> bool:
+        return self.kind.ready in self.log()
 
 
 def write_config(node: Node, settings: Mapping[str, object]) -> None:
@@ -60,12 +63,17 @@ def write_config(node: Node, settings: Mapping[str, object]) -> None:
     node.config.write_text(text.replace("{id}", str(node.id)).replace("{port}", str(node.port)))
 
 
-def launch(kind: Any, node: Node) -> dict[str, Any]:
-    """Starts one node, and returns its entry for nodes.json."""
-    with open(node.log, "wb") as log:
-        process = subprocess.Popen(kind.command(node), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=node.folder,
-                                   env=clean_environment(), start_new_session=True)
-    return {"pid": process.pid, "born": birth(process.pid), "port": node.port, "id": node.id}
+def launch(kind: Any, node: Node) -> NodeProcess:
+    """Starts one node in a session of its own, without waiting for it."""
+    server = NodeProcess(kind, node, start_new_session=True)
+    server.start(wait=False)
+    return server
+
+
+def entry(server: ServerProcess, port: int, node_id: int) -> dict[str, Any]:
+    """The entry of a running server in nodes.json."""
+    assert server.process is not None
+    return {"pid": server.process.pid, "born": birth(server.process.pid), "port": port, "id": node_id}
 
 
 def start(kind, directory, count, first_port, settings, first_id=1):
@@ -74,7 +82,7 @@ def start(kind, directory, count, first_port, settings, first_id=1):
     directory = pathlib.Path(directory).resolve()
     if (directory / "nodes.json").exists():
         raise CannotStart(f"{directory} has nodes already: stop them first")
-    ports = [first_port + i for i in range(count)] if first_port else free_ports(count)
+    ports = [first_port + i for i in range(count)] if first_port else [reserve_port() for _ in range(count)]
     nodes = [Node(id, port, directory / f"node-{id}") for id, port in enumerate(ports, first_id)]
     for node in nodes:
         shutil.rmtree(node.folder, ignore_errors=True)
@@ -86,9 +94,9 @@ def start(kind, directory, count, first_port, settings, first_id=1):
             kind.format(node)
         for node in nodes:
             started.append(launch(kind, node))
-            (directory / "nodes.json").write_text(json.dumps(started))
-        for node, process in zip(nodes, started):
-            wait_until_ready(node, process, kind.ready)
+            (directory / "nodes.json").write_text(json.dumps([entry(each, each.port, each.node.id) for each in started]))
+        for server in started:
+            wait_until_ready(server)
     except BaseException:
         stop(directory)
         raise
@@ -106,8 +114,8 @@ def kill_and_restart(kind: Any, directory: pathlib.Path) -> None:
     node = Node(first["id"], first["port"], directory / f"node-{first['id']}")
     node.log.replace(node.log.with_suffix(".killed.log"))
     restarted = launch(kind, node)
-    record.write_text(json.dumps([restarted, *others]))
-    wait_until_ready(node, restarted, kind.ready)
+    record.write_text(json.dumps([entry(restarted, node.port, node.id), *others]))
+    wait_until_ready(restarted)
 
 
 def stop(directory):
@@ -129,14 +137,12 @@ def stop_recorded(record: pathlib.Path) -> None:
     record.unlink()
 
 
-def wait_until_ready(node, process, ready):
-    """Until the log has the text `ready`."""
-    end = time.monotonic() + START_SECONDS
-    while ready not in node.log.read_text(errors="replace"):
-        if not alive(process) or time.monotonic() > end:
-            tail = "\n".join(node.log.read_text(errors="replace").splitlines()[-15:])
-            raise CannotStart(f"node {node.id} did not become ready within {START_SECONDS} s, or ended:\n{tail}")
-        threading.Event().wait(POLL_SECONDS)
+def wait_until_ready(server: ServerProcess) -> None:
+    try:
+        server.await_start()
+    except AssertionError:
+        tail = "\n".join(server.log().splitlines()[-15:])
+        raise CannotStart(f"{server.directory.name} did not become ready within {server.START_SECONDS} s, or ended:\n{tail}") from None
 
 
 def birth(pid):
@@ -154,11 +160,6 @@ def alive(node):
     except ChildProcessError:
         pass
     return birth(node["pid"]) == node["born"]
-
-
-def clean_environment():
-    """Ours, without variables that would configure a broker."""
-    return {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
 
 
 def command_line(kind, program):

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from records_on_the_wire import record_batch
-from schema_client import Fields, call
+from harness.records_on_the_wire import record_batch
+from harness.schema_client import Fields, call
 
 TOPIC, BROKER = 2, 4
 PREFERRED, UNCLEAN = 0, 1

@@ -3,9 +3,9 @@
 import re
 import urllib.request
 
-from braid_process import PATIENCE_SECONDS, Broker, eventually
-from certificates import AUTHORITY, SERVER
-from identity_provider import OAUTH
+from harness.broker import PATIENCE_SECONDS, Broker, eventually
+from harness.certificates import AUTHORITY, SERVER
+from harness.identity_provider import OAUTH
 
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER")

@@ -8,10 +8,10 @@ from collections.abc import Mapping
 
 from contents import record
 from frames_calls import batch, records
+from harness.schema_client import Fields, call
+from harness.wire import Client
 from history import outcome
 from recorder import Recorder
-from schema_client import Fields, call
-from wire import Client
 
 Partition = tuple[str, int]
 

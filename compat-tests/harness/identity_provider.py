@@ -10,7 +10,7 @@ import time
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from certificates import AUTHORITY, SERVER, file_with
+from harness.certificates import AUTHORITY, SERVER, file_with
 
 OAUTH_MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required"
 

@@ -9,13 +9,13 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 
 from broker_probe import INTERVAL_SECONDS, BrokerProbe, Observations, Partition, describe, fetch
-from cluster_faults import FAULTS, Fault, repair
 from frames_calls import Connection
-from group_calls import Refused
-from local_cluster import Cluster
+from harness.cluster import Cluster
+from harness.cluster_faults import FAULTS, Fault, repair
+from harness.group_calls import Refused
+from harness.schema_client import Fields, call
+from harness.server_process import wait_until
 from recorder import Parties, Recorder
-from schema_client import Fields, call
-from server_process import wait_until
 
 MODES = ["sync", "async", "majority"]  # and the names of the topics
 PARTITIONS = 3  # each broker is the preferred leader of one

@@ -8,36 +8,57 @@ import signal
 import socket
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from typing import Any, TypeVar
 
 HOST = "127.0.0.1"
 TIMEOUT_SECONDS = 90  # for what must happen; never waited out when it does
+LOG_CHARACTERS_ON_FAILURE = 8000
+
+T = TypeVar("T")
+_port_holders: list[socket.socket] = []
 
 
-def wait_until(condition: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    while not condition():
+def wait_until(condition: Callable[[], T], what: str, seconds: float = TIMEOUT_SECONDS, poll_seconds: float = 0.03) -> T:
+    """Polls until `condition` returns something true, and returns that."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
         if time.monotonic() > deadline:
-            raise AssertionError(f"waited {TIMEOUT_SECONDS} s for {what}")
-        time.sleep(0.03)
+            raise AssertionError(f"waited {seconds} s for {what}")
+        time.sleep(poll_seconds)
+    return result
 
 
-def clean_environment() -> dict[str, str]:
+def reserve_port() -> int:
+    """A loopback port that the kernel gives to nobody else while this process runs. A server can listen on it; until then, it refuses connections."""
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind((HOST, 0))
+    _port_holders.append(holder)
+    return int(holder.getsockname()[1])
+
+
+def clean_environment(extra: Mapping[str, str] | None = None) -> dict[str, str]:
     """This process's environment, without the variables that configure a broker or etcd."""
-    return {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
+    kept = {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
+    return {**kept, **(extra or {})}
 
 
 class ServerProcess(abc.ABC):
-    """Its data is in `directory`, and the output of all its runs in `log_path`."""
+    """Its data is in `directory`, and the output of all its runs in `log_path`. Changes to `environment` take effect at the next start."""
 
-    def __init__(self, directory: pathlib.Path) -> None:
+    START_SECONDS = TIMEOUT_SECONDS
+    POLL_SECONDS = 0.03
+
+    def __init__(self, directory: pathlib.Path, log_path: pathlib.Path | None = None, **popen_options: Any) -> None:
         self.directory = directory
-        self.log_path = directory.with_suffix(".log")
+        self.log_path = log_path or directory.with_suffix(".log")
         self.log_path.touch()
         self.process: subprocess.Popen[bytes] | None = None
         self.paused = False
+        self.environment: dict[str, str] = {}
+        self._popen_options = popen_options
         self._log_start = 0
-        self._reserved: list[socket.socket] = []
 
     @abc.abstractmethod
     def command(self) -> list[str]:
@@ -46,14 +67,6 @@ class ServerProcess(abc.ABC):
     @abc.abstractmethod
     def is_started(self) -> bool:
         """Whether the current run has finished its startup."""
-
-    def reserve_port(self) -> int:
-        """A port that the kernel gives to nobody else, even while the server is down. The server can still listen on it."""
-        holder = socket.socket()
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind((HOST, 0))
-        self._reserved.append(holder)
-        return int(holder.getsockname()[1])
 
     @property
     def running(self) -> bool:
@@ -64,12 +77,13 @@ class ServerProcess(abc.ABC):
         self.paused = False
         with self.log_path.open("ab") as log:
             self._log_start = log.tell()
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=clean_environment())
+            options = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, "env": clean_environment(self.environment), **self._popen_options}
+            self.process = subprocess.Popen(self.command(), **options)
         if wait:
             self.await_start()
 
     def await_start(self) -> None:
-        wait_until(lambda: not self.running or self.is_started(), f"{self.directory.name} to start")
+        wait_until(lambda: not self.running or self.is_started(), f"{self.directory.name} to start", self.START_SECONDS, self.POLL_SECONDS)
         if not self.running:
             raise AssertionError(f"{self.directory.name} did not start:\n{self.log()}")
 
@@ -112,10 +126,11 @@ class ServerProcess(abc.ABC):
 
     def logged(self, text: str) -> list[str]:
         """Waits for lines with this text, and returns them."""
-        wait_until(lambda: text in self.log(), f"{self.directory.name} to log {text!r}")
+        try:
+            wait_until(lambda: text in self.log(), f"{self.directory.name} to log {text!r}", poll_seconds=self.POLL_SECONDS)
+        except AssertionError as timeout:
+            raise AssertionError(f"{timeout}:\n{self.log()[-LOG_CHARACTERS_ON_FAILURE:]}") from None
         return [line for line in self.log().splitlines() if text in line]
 
     def close(self) -> None:
         self.kill()
-        for holder in self._reserved:
-            holder.close()

@@ -3,7 +3,7 @@
 import socket
 import struct
 
-from braid_process import PATIENCE_SECONDS
+from harness.broker import PATIENCE_SECONDS
 
 
 def frame(body):

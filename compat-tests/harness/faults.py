@@ -5,7 +5,7 @@ import pathlib
 import tempfile
 import unittest
 
-from braid_process import SANITIZED
+from harness.broker import SANITIZED
 
 
 class Faults:

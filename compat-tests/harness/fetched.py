@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-HERE = pathlib.Path(__file__).resolve().parent
+HERE = pathlib.Path(__file__).resolve().parents[1] / "clients"  # the drivers' sources
 WORK = pathlib.Path(os.environ.get("BRAID_CLIENTS_WORK", HERE.parents[1] / "build/release/clients"))
 FETCH_SECONDS = 300  # on a slow line
 COMPILE_SECONDS = 1800  # on a slow machine
