@@ -60,6 +60,13 @@ std::vector<MetadataRecord> reconcile_cluster(const MetadataImage& image) {
   return changes.records();
 }
 
+std::vector<MetadataRecord> raise_feature_level(const MetadataImage& image) {
+  FeatureLevel common = kSupportedFeatureLevel;
+  for (const auto& entry : image.cluster->brokers) common = std::min(common, entry.second.supported_level);
+  if (common <= image.cluster->level) return {};
+  return {record_of_feature_level(common)};
+}
+
 std::vector<MetadataRecord> balance_leaders(const MetadataImage& image) {
   const auto restore_preferred = [&](const PartitionState& state, const ReplicationPolicy& policy) {
     if (state.leader == state.replicas.front()) return LeadershipDecision();

@@ -14,6 +14,10 @@ namespace braid::broker {
 /// leadership, and adds replicas to internal topics. The result is bounded; repeat until it is empty.
 std::vector<MetadataRecord> reconcile_cluster(const MetadataImage& image);
 
+/// Raises the cluster's feature level to the highest that all registered brokers support, dead ones included. Every
+/// broker checks this, because the controller may have lost announcements in a snapshot of an earlier release.
+std::vector<MetadataRecord> raise_feature_level(const MetadataImage& image);
+
 /// Starts a hand-over to every preferred replica that is in sync but does not lead. Bounded like reconcile_cluster().
 std::vector<MetadataRecord> balance_leaders(const MetadataImage& image);
 

@@ -14,6 +14,7 @@
 #include "protocol/messages/meta_broker.h"
 #include "protocol/messages/meta_broker_removed.h"
 #include "protocol/messages/meta_controller.h"
+#include "protocol/messages/meta_feature_level.h"
 #include "protocol/messages/meta_partitions.h"
 #include "protocol/messages/meta_replication_defaults.h"
 
@@ -117,7 +118,8 @@ BrokerRegistration decode_registration(const protocol::MetaBrokerData& stored) {
       .id = stored.id,
       .status = {stored.epoch, stored.crash_epoch, stored.store_epoch, stored.alive, stored.stopping},
       .store_id = stored.store_id,
-      .rack = std::string(stored.rack)};
+      .rack = std::string(stored.rack),
+      .supported_level = FeatureLevel{stored.supported_level}};
   for (const auto& endpoint : stored.endpoints)
     broker.endpoints.push_back({std::string(endpoint.listener), std::string(endpoint.host), endpoint.port});
   return broker;
@@ -130,10 +132,10 @@ MetadataRecord record_of_broker(const BrokerRegistration& broker) {
   endpoints.reserve(broker.endpoints.size());
   for (const Endpoint& endpoint : broker.endpoints) endpoints.push_back({endpoint.name, endpoint.host, endpoint.port});
   const BrokerStatus& status = broker.status;
-  return metadata_record(
-      MetadataType::kBroker,
-      protocol::MetaBrokerData{broker.id, status.epoch, status.crash_epoch, status.store_epoch, status.alive,
-                               status.stopping, broker.store_id, broker.rack, endpoints});
+  return metadata_record(MetadataType::kBroker,
+                         protocol::MetaBrokerData{broker.id, status.epoch, status.crash_epoch, status.store_epoch,
+                                                  status.alive, status.stopping, broker.store_id, broker.rack,
+                                                  endpoints, static_cast<std::int16_t>(broker.supported_level)});
 }
 
 MetadataRecord record_of_broker_removal(BrokerId broker) {
@@ -143,6 +145,10 @@ MetadataRecord record_of_broker_removal(BrokerId broker) {
 MetadataRecord record_of_controller(const ClusterImage& cluster, BrokerId controller) {
   return metadata_record(MetadataType::kController,
                          protocol::MetaControllerData{controller, cluster.last_broker_epoch});
+}
+
+MetadataRecord record_of_feature_level(FeatureLevel level) {
+  return metadata_record(MetadataType::kFeatureLevel, protocol::MetaFeatureLevelData{static_cast<std::int16_t>(level)});
 }
 
 MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults) {
@@ -169,6 +175,7 @@ void append_partition_records(const protocol::Uuid& topic, const PartitionsByInd
 }
 
 void append_cluster_records(const MetadataImage& image, std::vector<MetadataRecord>& records) {
+  if (image.cluster->level != FeatureLevel::kInitial) records.push_back(record_of_feature_level(image.cluster->level));
   if (image.clustered()) records.push_back(record_of_controller(*image.cluster, image.cluster->controller));
   for (const auto& entry : image.cluster->brokers) records.push_back(record_of_broker(entry.second));
   if (image.replication_defaults) records.push_back(record_of_replication_defaults(*image.replication_defaults));
@@ -194,6 +201,10 @@ protocol::Result<void> replay_membership(MetadataType type, protocol::Reader& in
     TRY(const auto controller, decode_cluster_record<protocol::MetaControllerData>(in, arena));
     cluster->controller = controller.id;
     cluster->last_broker_epoch = std::max(cluster->last_broker_epoch, controller.last_broker_epoch);
+  } else if (type == MetadataType::kFeatureLevel) {
+    TRY(const auto stored, decode_cluster_record<protocol::MetaFeatureLevelData>(in, arena));
+    cluster->level = std::max(cluster->level, FeatureLevel{stored.level});
+    if (cluster->level > kSupportedFeatureLevel) return make_error_code(protocol::Errc::unsupported_version);
   } else {
     TRY(const auto defaults, decode_cluster_record<protocol::MetaReplicationDefaultsData>(in, arena));
     TRY(const ReplicationMode mode, decode_enumerator(defaults.mode, ReplicationMode::kMajority));

@@ -19,6 +19,7 @@ namespace braid::broker {
 MetadataRecord record_of_broker(const BrokerRegistration& broker);
 MetadataRecord record_of_broker_removal(BrokerId broker);
 MetadataRecord record_of_controller(const ClusterImage& cluster, BrokerId controller);
+MetadataRecord record_of_feature_level(FeatureLevel level);
 MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults);
 
 using PartitionsByIndex = std::map<std::int32_t, PartitionTable::Pointer>;
@@ -29,7 +30,7 @@ void append_partition_records(const protocol::Uuid& topic, const PartitionsByInd
 /// Appends the records that restore the brokers and partitions of `image`. They must follow those of its topics.
 void append_cluster_records(const MetadataImage& image, std::vector<MetadataRecord>& records);
 
-/// Applies the body of a record about a broker, the controller or the replication defaults.
+/// Applies the body of a record about a broker, the controller, the feature level or the replication defaults.
 protocol::Result<void> replay_membership(MetadataType type, protocol::Reader& in, MetadataImage& image);
 /// Returns the topic as the body of a kPartitions record changes it, or nothing if the topic was deleted.
 protocol::Result<std::optional<TopicImage>> replay_partitions(protocol::Reader& in, const MetadataImage& image);

@@ -90,6 +90,27 @@ TEST_F(ClusterRecords, ASnapshotKeepsEveryFieldAndTheEpochOfAnUnregisteredBroker
   EXPECT_EQ(restored.image()->cluster->last_broker_epoch, 3);
 }
 
+TEST_F(ClusterRecords, TheFeatureLevelRisesOnceEveryRegisteredBrokerSupportsIt) {
+  const auto announce = [&](BrokerId id, FeatureLevel level) {
+    apply({record_of_broker({.id = id, .status = {id, id, id, true}, .supported_level = level})});
+    apply(raise_feature_level(*state_.image()));
+    return state_.image()->cluster->level;
+  };
+  set_alive(3, false);
+  EXPECT_EQ(announce(1, kSupportedFeatureLevel), FeatureLevel::kInitial);
+  EXPECT_EQ(announce(2, FeatureLevel{99}), FeatureLevel::kInitial);
+  for (const MetadataRecord& record : state_.all_records())
+    EXPECT_NE(protocol::Reader(record).i16(), static_cast<std::int16_t>(MetadataType::kFeatureLevel));
+  EXPECT_EQ(announce(3, FeatureLevel{99}), kSupportedFeatureLevel);
+  EXPECT_TRUE(raise_feature_level(*state_.image()).empty());
+
+  MetadataState restored(config_);
+  ASSERT_TRUE(restored.replay_all(state_.all_records()).has_value());
+  EXPECT_TRUE(restored.image()->cluster->has_feature(kSupportedFeatureLevel));
+  EXPECT_EQ(restored.image()->cluster->find(2)->supported_level, FeatureLevel{99});
+  EXPECT_TRUE(restored.replay(record_of_feature_level(FeatureLevel{99})).has_error());
+}
+
 TEST_F(ClusterRecords, InvalidPartitionsAreRejectedAndChangeNothing) {
   create("orders", 2);
   const auto before = state_.all_records();

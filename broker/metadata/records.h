@@ -22,6 +22,7 @@ enum class MetadataType : std::int16_t {
   kController = 8,
   kReplicationDefaults = 9,
   kPartitions = 10,  // the assignment and leadership of some partitions of a topic
+  kFeatureLevel = 11,
   kAcl = 16,
   kQuota = 17,
   kScramCredential = 18,

@@ -13,6 +13,7 @@ using Kind = ReplicaProposal::Kind;
 /// A partition on brokers 1 to 3 of four.
 struct Fixture final : BrokerStatuses {
   std::map<BrokerId, BrokerStatus> brokers;
+  FeatureLevel level = kSupportedFeatureLevel;
   ReplicationPolicy policy;
   PartitionState state;
   ElectionKind election = ElectionKind::kNone;
@@ -22,6 +23,7 @@ struct Fixture final : BrokerStatuses {
     state = initial_partition_state({1, 2, 3}, policy, *this);
   }
   BrokerStatus status(BrokerId id) const override { return brokers.at(id); }
+  FeatureLevel feature_level() const override { return level; }
 
   void commit(const LeadershipDecision& decision) {
     if (!decision) return;

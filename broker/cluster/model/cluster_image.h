@@ -16,8 +16,9 @@ struct BrokerRegistration {
   BrokerId id = kNoBroker;
   BrokerStatus status = {};
   protocol::Uuid store_id = {};
-  std::string rack = {};                 // empty: none
-  std::vector<Endpoint> endpoints = {};  // the advertised listeners
+  std::string rack = {};                                  // empty: none
+  std::vector<Endpoint> endpoints = {};                   // the advertised listeners
+  FeatureLevel supported_level = FeatureLevel::kInitial;  // an earlier release drops it when it rewrites the record
 
   /// Null if the broker has no listener of this name.
   const Endpoint* endpoint(std::string_view listener) const;
@@ -30,8 +31,10 @@ struct ClusterImage final : BrokerStatuses {
   std::map<BrokerId, BrokerRegistration> brokers;
   BrokerId controller = kNoBroker;
   BrokerEpoch last_broker_epoch = 0;  // the highest ever registered
+  FeatureLevel level = FeatureLevel::kInitial;
 
   BrokerStatus status(BrokerId broker) const override;
+  FeatureLevel feature_level() const override { return level; }
   /// Null if the broker is not registered.
   const BrokerRegistration* find(BrokerId broker) const;
   /// Null unless the broker is alive and has this listener.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/cluster/model/feature_level.h"
 #include "storage/types.h"
 
 /// The metadata that replication depends on. docs/decisions/replication.md explains the protocol.
@@ -33,6 +34,10 @@ class BrokerStatuses {
  public:
   /// Returns the default value for a broker that is not registered.
   virtual BrokerStatus status(BrokerId broker) const = 0;
+  /// The cluster's committed level.
+  virtual FeatureLevel feature_level() const = 0;
+  /// Whether every broker understands the records and messages of this level.
+  bool has_feature(FeatureLevel level) const { return feature_level() >= level; }
 
  protected:
   ~BrokerStatuses() = default;

@@ -8,6 +8,7 @@
 #include "broker/cluster/service/limits.h"
 #include "broker/cluster/service/own_status.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
@@ -38,10 +39,15 @@ ClusterService::ClusterService(Shard& shard, MetadataLog& metadata, std::unique_
       controller_(metadata, backend_, leases_, shard.clock()),
       work_(shard.lane().loop()),
       first_registration_(shard.lane().loop()),
-      own_{.id = metadata.image()->node_id, .rack = std::string(metadata.image()->broker->text("broker.rack"))} {
+      own_{.id = metadata.image()->node_id,
+           .rack = std::string(metadata.image()->broker->text("broker.rack")),
+           .supported_level = kSupportedFeatureLevel} {
   metadata_.use_backend(backend_);
   metadata_.listen([this](const MetadataChange& change) {
     controller_.metadata_changed(change);
+    if (change.after.cluster->level > change.before.cluster->level)
+      log(LogLevel::kInfo, "cluster", "all brokers support a higher feature level; it is now in effect",
+          {{"level", std::to_string(static_cast<int>(change.after.cluster->level))}});
     work_.fire();
   });
 }
@@ -139,8 +145,10 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
     if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return ClusterStep::kIdle;
     done = co_await leases_.remove(holders_.at(own_.id));
     holders_outdated_ = true;
-  } else if (!registered_ || !recorded.alive || recorded.stopping != own_.status.stopping) {
+  } else if (!registered_ || !recorded.alive || recorded.stopping != own_.status.stopping || !level_is_announced()) {
     done = co_await commit_registration();
+  } else if (!raise_feature_level(*metadata_.image()).empty()) {
+    done = co_await commit_feature_level();
   } else if (oldest_lease_holder(holders_) == own_.id) {
     const auto stepped = co_await controller_.step(holders_);
     co_return stepped;
@@ -178,6 +186,12 @@ asio::awaitable<Result<void>> ClusterService::commit_registration() {
   co_return committed;
 }
 
+asio::awaitable<Result<void>> ClusterService::commit_feature_level() {
+  auto committing = backend_.commit([this] { return raise_feature_level(*metadata_.state().image()); });
+  const auto committed = co_await std::move(committing);
+  co_return committed;
+}
+
 asio::awaitable<void> ClusterService::send_heartbeats() {
   while (!left_) {
     co_await delay(settings_.heartbeat_interval);
@@ -189,6 +203,13 @@ asio::awaitable<void> ClusterService::send_heartbeats() {
 }
 
 bool ClusterService::holds_lease() const { return holders_.contains(own_.id) && leases_.is_own(holders_.at(own_.id)); }
+
+/// A snapshot written by an earlier release has no announcements.
+bool ClusterService::level_is_announced() const {
+  const auto cluster = metadata_.image()->cluster;
+  const BrokerRegistration* const recorded = cluster->find(own_.id);
+  return recorded != nullptr && recorded->supported_level == own_.supported_level;
+}
 
 void ClusterService::leases_changed() {
   holders_outdated_ = true;

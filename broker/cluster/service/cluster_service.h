@@ -48,7 +48,9 @@ class ClusterService {
   boost::asio::awaitable<protocol::Result<ClusterStep>> step();
   boost::asio::awaitable<protocol::Result<void>> claim_lease();
   boost::asio::awaitable<protocol::Result<void>> commit_registration();
+  boost::asio::awaitable<protocol::Result<void>> commit_feature_level();
   boost::asio::awaitable<void> send_heartbeats();
+  bool level_is_announced() const;
   bool holds_lease() const;
   void leases_changed();
 

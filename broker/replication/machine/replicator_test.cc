@@ -32,6 +32,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   bool closed = false;
   std::vector<StreamMessage> sent;
   ReplicaDuty duty;
+  FeatureLevel level = kSupportedFeatureLevel;
   Offset high_watermark;
   protocol::Instant now{1h};
   Replicator replicator{kSelf, 1, *this, *this, *this};
@@ -81,6 +82,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     high_watermark = changed.high_watermark;
   }
   BrokerStatus status(BrokerId) const override { return {.epoch = 1, .alive = true}; }
+  FeatureLevel feature_level() const override { return level; }
 };
 
 TEST(Replicator, AFollowerAppliesOnlyWhatFitsItsSessionAndLog) {

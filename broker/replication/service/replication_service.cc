@@ -132,6 +132,8 @@ void ReplicationService::follow_partition(const TopicImage& topic, std::int32_t 
 
 BrokerStatus ReplicationService::status(BrokerId broker) const { return image_->cluster->status(broker); }
 
+FeatureLevel ReplicationService::feature_level() const { return image_->cluster->level; }
+
 ThrottledSides ReplicationService::throttled(const ReplicaKey& key, BrokerId follower) const {
   const TopicSettings& settings = logs_.replica(key).partition().settings();
   return {settings.leader_throttled.contains(key.index, self_),

@@ -53,6 +53,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override { logs_.replica(key).set_duty(duty); }
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
   BrokerStatus status(BrokerId broker) const override;
+  FeatureLevel feature_level() const override;
 
   void follow(const MetadataChange& change);
   void follow_brokers();

@@ -92,6 +92,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
 
   BrokerStatus status(BrokerId broker) const override { return world_.metadata[version_].status(broker); }
+  FeatureLevel feature_level() const override { return world_.metadata[version_].level; }
 
   SimulatedWorld& world_;
   const BrokerId id_;

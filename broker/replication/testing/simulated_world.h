@@ -28,8 +28,10 @@ struct PerBroker {
 struct SimulatedMetadata final : BrokerStatuses {
   PerBroker<BrokerStatus> brokers;
   PerPartition<PartitionState> partitions;
+  FeatureLevel level = kSupportedFeatureLevel;
 
   BrokerStatus status(BrokerId broker) const override { return brokers[broker]; }
+  FeatureLevel feature_level() const override { return level; }
 };
 
 /// One direction of a stream.

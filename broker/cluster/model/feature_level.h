@@ -1,0 +1,20 @@
+#pragma once
+
+#include <cstdint>
+
+namespace braid::broker {
+
+/// What brokers of different releases may send to each other. Each broker announces the level of its program, and the
+/// cluster's level rises once all registered brokers have announced a higher one. It never falls.
+///
+/// A metadata record type, a field or value in a record, or a stream message that an earlier release does not know
+/// may be sent only if BrokerStatuses::has_feature() is true for its level. Receivers need no check, because their
+/// metadata may be older than the sender's. A release adds at most one level.
+enum class FeatureLevel : std::int16_t {
+  kInitial = 0,        // of a broker that announces no level
+  kFaultRecovery = 1,  // safety rules 11 to 13 of docs/decisions/replication.md
+};
+
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kFaultRecovery;
+
+}  // namespace braid::broker
