@@ -100,6 +100,8 @@ std::string Broker::Wiring::open_storage() {
                                                           .worker_threads = kWorkerThreads},
                                   [this] { storage_failed(); });
   parts->shard.start();
+  disk = std::make_unique<DiskMonitor>(parts->shard, data->activity(),
+                                       std::chrono::milliseconds(config.integer("disk.stall.timeout.ms")));
 
   const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
   if (std::string problem = start_metadata(new_id); !problem.empty() || stopping) return problem;

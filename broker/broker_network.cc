@@ -41,6 +41,7 @@ std::string Broker::Wiring::open_listeners() {
       .next_loop = [this]() -> asio::io_context& { return loops[next_loop++ % loops.size()]->context(); },
       .hand_over =
           [this](asio::io_context& loop, asio::ip::tcp::socket socket, Peer peer) {
+            if (!serving) return connection_closed(peer);
             asio::post(loop, [&set = set_of(loop), moved = std::move(socket), from = std::move(peer)]() mutable {
               set.add(std::move(moved), std::move(from));
             });
@@ -83,6 +84,7 @@ std::string Broker::Wiring::open_http() {
 std::vector<std::string_view> Broker::Wiring::unready_reasons() const {
   std::vector<std::string_view> reasons;
   if (cluster != nullptr) reasons = cluster->unready_reasons();
+  if (disk->state() == DiskState::kHung) reasons.emplace_back("the disk is hung");
   if (parts->shard.failed()) reasons.emplace_back("the storage has failed");
   if (stopping) reasons.emplace_back("the broker is stopping");
   return reasons;
@@ -99,6 +101,8 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->authorizer = &parts->authorizer;
   snapshot->quotas = &parts->quotas;
   snapshot->running = !stopping;
+  snapshot->disk = disk->state();
+  snapshot->disk_stall = disk->stall();
   snapshot->footprint = data->footprint();
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
   if (replication != nullptr) snapshot->replication.traffic = replication->traffic();
@@ -124,6 +128,13 @@ void Broker::Wiring::gather_from_loop(std::size_t index, const std::shared_ptr<M
 ConnectionSet& Broker::Wiring::set_of(const asio::io_context& loop) {
   const auto found = std::ranges::find_if(loops, [&](const auto& each) { return &each->context() == &loop; });
   return *sets[static_cast<std::size_t>(found - loops.begin())];
+}
+
+/// Clients look for another broker only when their connection breaks or their request times out.
+void Broker::Wiring::set_serving(bool serves) {
+  serving = serves;
+  if (serves) return;
+  for (std::size_t i = 0; i < sets.size(); ++i) asio::post(loops[i]->context(), [&set = *sets[i]] { set.abort(); });
 }
 
 void Broker::Wiring::connection_closed(const Peer& peer) {

@@ -17,6 +17,7 @@
 #include "broker/net/listener.h"
 #include "broker/node_parts.h"
 #include "broker/partition/data_directory.h"
+#include "broker/partition/disk_monitor.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/loop.h"
 #include "broker/runtime/stop_signals.h"
@@ -59,6 +60,7 @@ struct Broker::Wiring final : StatusSource {
 
   // On the first loop, which accepts and stops:
   ConnectionSet& set_of(const boost::asio::io_context& loop);
+  void set_serving(bool serves);
   void connection_closed(const Peer& peer);
   void asked_to_stop(int times);
   void hand_over_and_drain();
@@ -85,6 +87,7 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
   std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<NodeParts> parts;
+  std::unique_ptr<DiskMonitor> disk;
   std::unique_ptr<LogCleaner> cleaner;               // null for a store in memory
   std::unique_ptr<ReplicationService> replication;   // null on a single broker
   std::unique_ptr<ClusterService> cluster;           // null on a single broker
@@ -98,6 +101,7 @@ struct Broker::Wiring final : StatusSource {
   std::unique_ptr<Explorer> explorer_pages;
   std::vector<std::unique_ptr<HttpServer>> http;  // one per address
   std::size_t next_loop = 0;
+  bool serving = true;  // false while a member has withdrawn from its cluster
   bool stopping = false;
   std::size_t sets_to_drain = 0;
   std::size_t loops_to_answer = 0;

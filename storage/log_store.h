@@ -84,6 +84,7 @@ struct Progress {
 
 enum class Purpose : std::uint8_t {
   kProduce,    // may be refused when the disk is full
+  kReplicate,  // like kProduce, with half a write buffer more, which producers cannot take
   kEssential,  // deletes, commits, markers: may use the blocks that are kept back for them
 };
 

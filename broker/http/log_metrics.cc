@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 
 #include "broker/http/metrics_parts.h"
@@ -22,6 +23,19 @@ void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels
            layout);
 }
 
+void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  const bool is_hung = snapshot.disk == DiskState::kHung;
+  const bool is_unwritable = snapshot.disk == DiskState::kUnwritable;
+  page.gauge("kafka_log_logmanager_offlinelogdirectorycount",
+             "1 if the disk has failed, is hung or accepts no write at all")
+      .add(snapshot.log.progress.failed || is_hung || is_unwritable ? 1 : 0);
+  page.gauge("braid_disk_full", "1 while the disk has no space for records")
+      .add(snapshot.disk == DiskState::kFull || is_unwritable ? 1 : 0);
+  page.gauge("braid_disk_hung", "1 while the disk counts as hung").add(is_hung ? 1 : 0);
+  page.gauge("braid_disk_stall_seconds", "how long the log has been waiting for one write or fsync")
+      .add(std::chrono::duration<double>(snapshot.disk_stall).count());
+}
+
 }  // namespace
 
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
@@ -29,8 +43,7 @@ void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const Shard::LogFigures& log = snapshot.log;
   const storage::Progress& progress = log.progress;
   const MetricFamilies::Labels layout = {{"layout", snapshot.layout}};
-  page.gauge("kafka_log_logmanager_offlinelogdirectorycount", "1 if the disk has failed and the broker is exiting")
-      .add(progress.failed ? 1 : 0);
+  add_disk_state(snapshot, page);
   page.counter("braid_commitlog_appended_position", "end position of the log in bytes").add(log.appended.value, layout);
   page.counter("braid_commitlog_written_position",
                "position up to which the log is written and survives a process crash")

@@ -15,6 +15,7 @@
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
+#include "broker/partition/disk_health.h"
 #include "broker/partition/shard.h"
 #include "broker/partition/topic_counters.h"
 #include "storage/cleaner/cleaner.h"
@@ -116,6 +117,8 @@ struct MetricsSnapshot {
   TransactionFigures transactions;
   QuorumFigures quorum;
   Shard::LogFigures log;
+  DiskState disk = DiskState::kHealthy;
+  DiskHealth::Duration disk_stall{0};
   storage::LogFootprint footprint;
   std::shared_ptr<const storage::CleanerStatus> cleaner;  // null without a data directory
   std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition

@@ -36,11 +36,13 @@ class MemoryDirectory final : public DataDirectory {
 
 class ShardDirectory final : public DataDirectory {
  public:
-  ShardDirectory(std::unique_ptr<storage::FileSystem> root, storage::OpenedStore opened, storage::OpenReport report)
-      : files_(std::move(root)), opened_(std::move(opened)), report_(std::move(report)) {}
+  ShardDirectory(std::unique_ptr<storage::FileSystem> root, std::shared_ptr<const storage::DiskActivity> calls,
+                 storage::OpenedStore opened, storage::OpenReport report)
+      : files_(std::move(root)), activity_(std::move(calls)), opened_(std::move(opened)), report_(std::move(report)) {}
 
   storage::LogStore& store() override { return opened_.store(); }
   storage::FileSystem* files() override { return files_.get(); }
+  const storage::DiskActivity* activity() const override { return activity_.get(); }
   storage::QueueTags* queue_tags() override { return opened_.commit_log ? &opened_.commit_log->queue_tags() : nullptr; }
   std::unique_ptr<storage::LayoutSpace> space() override { return storage::space_of(opened_, *files_); }
   storage::PartitionStore* partition_store() override { return opened_.partition.get(); }
@@ -54,6 +56,7 @@ class ShardDirectory final : public DataDirectory {
 
  private:
   const std::unique_ptr<storage::FileSystem> files_;
+  const std::shared_ptr<const storage::DiskActivity> activity_;
   const storage::OpenedStore opened_;
   const storage::OpenReport report_;
 };
@@ -118,7 +121,8 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   if (std::string problem = storage::find_inaccessible_path(shard); !problem.empty()) return problem;
   auto files = storage::open_posix_file_system(shard);
   if (files.has_error()) return explanation(files.error(), files.error().message(), shard);
-  *files = log_disk_errors(std::move(*files), shard, clock);
+  const auto activity = std::make_shared<storage::DiskActivity>(clock);
+  *files = log_disk_errors(storage::track_disk_activity(std::move(*files), activity), shard, clock);
   storage::OpenReport report;
   storage::StoreOptions options = store_options(settings, clock);
   options.commit_log.raises_epochs = options.partition.raises_epochs = !clustered;
@@ -127,7 +131,7 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   if (report.scanned_bytes > 0)
     log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",
         {{"bytes", std::to_string(report.scanned_bytes)}});
-  return std::make_unique<ShardDirectory>(*std::move(files), *std::move(opened), std::move(report));
+  return std::make_unique<ShardDirectory>(*std::move(files), activity, *std::move(opened), std::move(report));
 }
 
 }  // namespace braid::broker

@@ -7,6 +7,7 @@
 
 #include "broker/config/settings.h"
 #include "protocol/base/clock.h"
+#include "storage/env/disk_activity.h"
 #include "storage/env/file_system.h"
 #include "storage/index/queue_tags.h"
 #include "storage/layout/open_store.h"
@@ -23,6 +24,8 @@ class DataDirectory {
   virtual storage::LogStore& store() = 0;
   /// The shard's directory. Null for a store in memory.
   virtual storage::FileSystem* files() { return nullptr; }
+  /// The calls that are modifying files(). Null for a store in memory.
+  virtual const storage::DiskActivity* activity() const { return nullptr; }
   /// Null if the layout has no ConsumeQueues.
   virtual storage::QueueTags* queue_tags() { return nullptr; }
   /// The same store if it has the partition layout, otherwise null.

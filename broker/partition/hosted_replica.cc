@@ -116,8 +116,8 @@ HostedReplica::Change HostedReplica::append(const ReplicaBatch& batch, bool fsyn
   const bool is_essential =
       topic == "__consumer_offsets" || topic == "__transaction_state" || protocol::RecordBatch(batch.bytes).control();
   TRY(const storage::Appended appended,
-      shard_.store().append_at(partition_.place().stored, batch.base, to_stored(batch.bytes, batch.epoch, fsync),
-                               is_essential ? storage::Purpose::kEssential : storage::Purpose::kProduce));
+      shard_.append_replicated(partition_, batch.base, to_stored(batch.bytes, batch.epoch, fsync),
+                               is_essential ? storage::Purpose::kEssential : storage::Purpose::kReplicate));
   shard_.note_append(partition_, batch.bytes, appended, began);
   add_uncommitted(batch.bytes.size());
   return appended.end_position;

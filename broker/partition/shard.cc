@@ -183,6 +183,29 @@ std::vector<Partition*> Shard::partitions() {
   return all;
 }
 
+Result<storage::Reservation> Shard::reserve(std::size_t bytes, storage::Purpose purpose) {
+  Result<storage::Reservation> reservation = store_.reserve(bytes, purpose);
+  if (reservation.has_error()) note_refusal(reservation.error(), bytes, purpose);
+  return reservation;
+}
+
+void Shard::note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose) {
+  if (purpose != storage::Purpose::kEssential && error == make_error_code(storage::StorageErrc::disk_full))
+    refused_bytes_ = std::max(refused_bytes_, bytes);
+}
+
+Result<storage::Appended> Shard::append_replicated(Partition& partition, Offset base, const storage::Batch& batch,
+                                                   storage::Purpose purpose) {
+  // Replication overtakes a waiting producer only until all that was ahead of that producer is written. Otherwise its
+  // larger share of the write buffer could starve producers.
+  if (purpose == storage::Purpose::kReplicate && room_is_awaited() &&
+      store_.progress().written >= appended_before_waiter_)
+    return make_error_code(storage::StorageErrc::not_yet);
+  Result<storage::Appended> appended = store_.append_at(partition.place().stored, base, batch, purpose);
+  if (appended.has_error()) note_refusal(appended.error(), store_.entry_bytes(batch.bytes.size()), purpose);
+  return appended;
+}
+
 storage::Appended Shard::append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
                                 storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes) {
   protocol::check(partition.is_writable(), "only a writable leader appends");
@@ -301,7 +324,10 @@ asio::awaitable<bool> Shard::reached(Durability durability, LogPosition position
   co_return has_reached;
 }
 
-void Shard::await_room(std::unique_ptr<RoomWaiter> waiter) { room_waiters_.push_back(std::move(waiter)); }
+void Shard::await_room(std::unique_ptr<RoomWaiter> waiter) {
+  if (room_waiters_.empty()) appended_before_waiter_ = appended_;
+  room_waiters_.push_back(std::move(waiter));
+}
 
 asio::awaitable<void> Shard::moved() {
   Told told(lane_.loop());
@@ -382,7 +408,10 @@ void Shard::fail() {
 }
 
 void Shard::retry_room_waiters() {
-  while (!room_waiters_.empty() && room_waiters_.front()->try_again()) room_waiters_.pop_front();
+  while (!room_waiters_.empty() && room_waiters_.front()->try_again()) {
+    room_waiters_.pop_front();
+    appended_before_waiter_ = appended_;
+  }
 }
 
 void Shard::wake_moved() {

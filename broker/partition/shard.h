@@ -110,9 +110,9 @@ class Shard {
   // -- appending
 
   /// Reserves space in the log. Fails with not_yet (retry later), disk_full, too_large or failed.
-  protocol::Result<storage::Reservation> reserve(std::size_t bytes, storage::Purpose purpose) {
-    return store_.reserve(bytes, purpose);
-  }
+  protocol::Result<storage::Reservation> reserve(std::size_t bytes, storage::Purpose purpose);
+  /// The size of the largest write of records that a full disk has refused since the last call.
+  std::size_t take_refused_bytes() { return std::exchange(refused_bytes_, 0); }
   /// Reserves space for a batch that the broker built, and appends it. Fails like reserve(), or with not_leader.
   protocol::Result<storage::Appended> append_internal(Partition& partition, protocol::ByteView batch,
                                                       protocol::WallTime now, storage::Purpose purpose);
@@ -183,6 +183,10 @@ class Shard {
   friend class HostedReplica;
 
   void set_status(Partition& partition, const ReplicaStatus& status);
+  /// Appends a leader's batch at `base`. Fails like reserve().
+  protocol::Result<storage::Appended> append_replicated(Partition& partition, storage::Offset base,
+                                                        const storage::Batch& batch, storage::Purpose purpose);
+  void note_refusal(const boost::system::error_code& error, std::size_t bytes, storage::Purpose purpose);
   /// The bookkeeping that a leader's and a follower's appends have in common.
   void note_append(Partition& partition, protocol::ByteView batch, const storage::Appended& appended,
                    protocol::Instant began);
@@ -238,7 +242,9 @@ class Shard {
   LogRate read_error_rate_;
   TopicCounters counters_;
   storage::DurationHistogram appends_us_{storage::kDurationFirstEndUs};
-  storage::LogPosition appended_;  // the end of what was appended last
+  storage::LogPosition appended_;                // the end of what was appended last
+  storage::LogPosition appended_before_waiter_;  // when the first room waiter became the first
+  std::size_t refused_bytes_ = 0;
   bool writer_told_soon_ = false;
   bool failed_ = false;
 };

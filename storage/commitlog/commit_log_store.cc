@@ -139,7 +139,7 @@ LogFootprint CommitLogStore::footprint() const {
 }
 
 Result<Reservation> CommitLogStore::reserve(std::size_t bytes, Purpose purpose) {
-  if (purpose == Purpose::kProduce && space_reserve_.is_released() && !progress_.failed())
+  if (purpose != Purpose::kEssential && space_reserve_.is_released() && !progress_.failed())
     return make_error_code(StorageErrc::disk_full);
   return appender_.reserve(static_cast<std::int64_t>(bytes), purpose);
 }

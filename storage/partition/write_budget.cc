@@ -10,10 +10,11 @@ namespace braid::storage {
 Result<Reservation> WriteBudget::reserve(std::size_t bytes, Purpose purpose) {
   const auto wanted = static_cast<std::int64_t>(bytes);
   const std::lock_guard lock(mutex_);
-  if (purpose == Purpose::kProduce && pending_bytes_ + wanted > free_bytes_ - unmeasured_bytes_)
+  if (purpose != Purpose::kEssential && pending_bytes_ + wanted > free_bytes_ - unmeasured_bytes_)
     return make_error_code(StorageErrc::disk_full);
-  // Producers cannot starve offset commits and topic changes.
-  const std::int64_t limit = purpose == Purpose::kProduce ? buffer_bytes_ : 2 * buffer_bytes_;
+  // Producers cannot starve replication, and neither can starve offset commits and topic changes.
+  std::int64_t limit = buffer_bytes_;
+  if (purpose != Purpose::kProduce) limit += purpose == Purpose::kReplicate ? buffer_bytes_ / 2 : buffer_bytes_;
   if (pending_bytes_ > 0 && pending_bytes_ + wanted > limit) return make_error_code(StorageErrc::not_yet);
   pending_bytes_ += wanted;
   return Reservation(this, bytes);

@@ -18,7 +18,7 @@ class WriteBudget final : public Room {
   WriteBudget(FileSystem& files, std::size_t buffer_bytes)
       : files_(files), buffer_bytes_(static_cast<std::int64_t>(buffer_bytes)) {}
 
-  /// Fails with not_yet or, for Purpose::kProduce, with disk_full.
+  /// Fails with not_yet or, except for Purpose::kEssential, with disk_full.
   Result<Reservation> reserve(std::size_t bytes, Purpose purpose);
   /// The free space that producers may not use.
   std::int64_t headroom_bytes() const { return headroom_bytes_; }

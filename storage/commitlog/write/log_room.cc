@@ -16,13 +16,18 @@ Result<Reservation> LogRoom::reserve(std::int64_t bytes, Purpose purpose) {
       std::min(in_file - (essential ? 0 : options_.essential_bytes), std::max(options_.tail_bytes, kReservedBytesMax));
   if (bytes > largest) return make_error_code(StorageErrc::too_large);
   const std::lock_guard lock(mutex_);
-  const std::int64_t needed = bytes + (essential ? 0 : std::min(kept_back_, in_file - bytes));
+  const bool replicates = purpose == Purpose::kReplicate;
+  const std::int64_t for_others = kept_back_ + (replicates ? 0 : kept_for_replication_);
+  const std::int64_t needed = bytes + (essential ? 0 : std::min(for_others, in_file - bytes));
   if (!blocks_suffice(needed)) {
+    if (replicates && !disk_full_) kept_for_replication_ = std::max(bytes, options_.tail_bytes / 8);
     refused_bytes_ = std::max(refused_bytes_, needed);
     return make_error_code(disk_full_ ? StorageErrc::disk_full : StorageErrc::not_yet);
   }
   const std::int64_t in_tail = end_.value - written_.value + reserved_bytes_;
-  if (!essential && in_tail != 0 && in_tail + bytes > options_.tail_bytes) return make_error_code(StorageErrc::not_yet);
+  const std::int64_t in_tail_max = options_.tail_bytes + (replicates ? options_.tail_bytes / 2 : 0);
+  if (!essential && in_tail != 0 && in_tail + bytes > in_tail_max) return make_error_code(StorageErrc::not_yet);
+  if (replicates) kept_for_replication_ -= std::min(kept_for_replication_, bytes);
   reserved_bytes_ += bytes;
   return Reservation(this, static_cast<std::size_t>(bytes));
 }
@@ -78,6 +83,7 @@ bool LogRoom::skip_to_next_file(LogPosition prepared_end) {
 void LogRoom::disk_full(bool full) {
   const std::lock_guard lock(mutex_);
   disk_full_ = full;
+  if (full) kept_for_replication_ = 0;
 }
 
 void LogRoom::keep_back(std::int64_t bytes) {

@@ -59,7 +59,8 @@ class LogRoom final : public Room {
   LogPosition prepared_;
   std::int64_t reserved_bytes_ = 0;
   std::int64_t kept_back_;
-  std::int64_t refused_bytes_ = 0;  // with what had to be kept back
+  std::int64_t kept_for_replication_ = 0;  // after it found no blocks, so that producers do not take all new ones
+  std::int64_t refused_bytes_ = 0;         // with what had to be kept back
   bool disk_full_ = false;
 };
 

@@ -1,0 +1,71 @@
+#include "broker/partition/disk_monitor.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <string>
+
+#include "broker/logging/log.h"
+#include "broker/partition/disk_limits.h"
+#include "broker/runtime/delay.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+DiskMonitor::DiskMonitor(Shard& shard, const storage::DiskActivity* activity, std::chrono::milliseconds stall_timeout)
+    : shard_(shard), activity_(activity), health_(stall_timeout) {
+  boost::asio::co_spawn(shard_.lane().loop(), run(), boost::asio::detached);
+}
+
+boost::asio::awaitable<void> DiskMonitor::run() {
+  protocol::Instant sampled_at = shard_.clock().now();
+  while (true) {
+    co_await delay(kDiskSampleInterval);
+    if (shard_.failed()) co_return;
+    const DiskState before = state();
+    const protocol::Instant now = shard_.clock().now();
+    health_.observe(sample(), now - std::exchange(sampled_at, now));
+    if (state() != before) log_state();
+    if (listener_) listener_();
+  }
+}
+
+DiskHealth::Sample DiskMonitor::sample() {
+  refused_bytes_ = std::max(refused_bytes_, shard_.take_refused_bytes());
+  const bool is_full = state() == DiskState::kFull || state() == DiskState::kUnwritable;
+  const std::size_t probe_bytes =
+      std::min(is_full ? kDiskRecoveryProbeBytes : kDiskProbeBytes, static_cast<std::size_t>(shard_.file_bytes() / 4));
+  const Shard::LogFigures figures = shard_.log_figures();
+  const DiskHealth::Sample taken{
+      .appended = figures.appended,
+      .progress = figures.progress,
+      .activity = activity_ != nullptr ? activity_->sample() : storage::DiskActivity::Sample{},
+      .has_queued_work = shard_.store().wants_write_out() || shard_.room_is_awaited(),
+      .for_records = probe(std::max(probe_bytes, refused_bytes_), storage::Purpose::kProduce),
+      .for_metadata = probe(kDiskProbeBytes, storage::Purpose::kEssential)};
+  if (taken.for_records == DiskHealth::Space::kGranted) refused_bytes_ = 0;
+  return taken;
+}
+
+DiskHealth::Space DiskMonitor::probe(std::size_t bytes, storage::Purpose purpose) {
+  const auto reservation = shard_.store().reserve(bytes, purpose);
+  if (reservation.error() == make_error_code(storage::StorageErrc::disk_full)) return DiskHealth::Space::kRefused;
+  if (reservation.error() == make_error_code(storage::StorageErrc::not_yet)) return DiskHealth::Space::kBusy;
+  return DiskHealth::Space::kGranted;
+}
+
+void DiskMonitor::log_state() const {
+  switch (state()) {
+    case DiskState::kHealthy:
+      return log(LogLevel::kInfo, "storage", "the disk accepts writes again");
+    case DiskState::kFull:
+      return log(LogLevel::kError, "storage", "no space for records; free some, or delete records or topics");
+    case DiskState::kUnwritable:
+      return log(LogLevel::kError, "storage", "no space even for deletions and metadata; free some on the volume");
+    case DiskState::kHung:
+      return log(LogLevel::kError, "storage", "the disk is hung: a write or fsync exceeded disk.stall.timeout.ms",
+                 {{"waited_ms", std::to_string(stall() / std::chrono::milliseconds(1))}});
+  }
+}
+
+}  // namespace braid::broker

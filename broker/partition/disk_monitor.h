@@ -1,0 +1,39 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <utility>
+
+#include "broker/partition/disk_health.h"
+#include "broker/partition/shard.h"
+
+namespace braid::broker {
+
+/// The watchdog of a shard's disk. It samples the store for DiskHealth and logs every change of state. Runs on the
+/// lane, and must stay alive while the lane runs.
+class DiskMonitor {
+ public:
+  /// The shard and `activity` must outlive this object. `activity` is null for a store in memory.
+  DiskMonitor(Shard& shard, const storage::DiskActivity* activity, std::chrono::milliseconds stall_timeout);
+
+  /// `listener` is called after every sample.
+  void on_sample(std::function<void()> listener) { listener_ = std::move(listener); }
+  DiskState state() const { return health_.state(); }
+  DiskHealth::Duration stall() const { return health_.stall(); }
+
+ private:
+  boost::asio::awaitable<void> run();
+  DiskHealth::Sample sample();
+  DiskHealth::Space probe(std::size_t bytes, storage::Purpose purpose);
+  void log_state() const;
+
+  Shard& shard_;
+  const storage::DiskActivity* const activity_;
+  DiskHealth health_;
+  std::function<void()> listener_;
+  std::size_t refused_bytes_ = 0;  // the largest refused write, until it would fit
+};
+
+}  // namespace braid::broker
