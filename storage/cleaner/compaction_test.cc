@@ -141,6 +141,19 @@ TEST_P(Compaction, KeepsTombstonesAndMarkersUntilEveryReplicaHasThem) {
   EXPECT_EQ(offsets(), "2");
 }
 
+TEST_P(Compaction, SoonRetriesATombstoneThatWaitsOnlyForTheMetadata) {
+  world.create(1, kEager);
+  world.append(1, {{"k", std::nullopt}});
+  world.append(1, {{"z", "last"}});
+  world.known.replicated_end = Offset{0};
+  world.known.pending_end = Offset{2};
+  world.clean(1000, 2);
+  EXPECT_EQ(offsets(), "01");
+  world.known.replicated_end = Offset{2};
+  world.clean(1000);
+  EXPECT_EQ(offsets(), "1");
+}
+
 TEST_P(Compaction, CombinesWithRetentionAndSurvivesAChangeOfPolicy) {
   world.create(1, kEager);
   fill(1, 20, 1000, 10);

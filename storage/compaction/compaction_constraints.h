@@ -20,6 +20,7 @@ struct CompactionConstraints {
   std::map<std::int64_t, Producer> producers = {};  // the active ones, by id
   std::vector<AbortedTransaction> aborted = {};     // at least those that overlap the dirty range
   Offset replicated_end{INT64_MAX};                 // a replica may lack the tombstones and markers at or above it
+  Offset pending_end = {};                          // `replicated_end` is about to rise to it
 };
 
 }  // namespace braid::storage

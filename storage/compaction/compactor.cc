@@ -19,6 +19,8 @@ namespace {
 
 /// How soon a tombstone or marker that waits for a replica is considered again. Each attempt rewrites the partition.
 constexpr std::int64_t kReplicaRetryMs = 300'000;
+/// One that waits only for the cluster's metadata is retried after a delay that doubles from this up to the above.
+constexpr std::int64_t kPendingRetryMsMin = 100;
 
 std::pair<std::int64_t, std::int64_t> by_producer(const AbortedTransaction& aborted) {
   return {aborted.producer_id, aborted.marker.value};
@@ -134,6 +136,12 @@ void Compactor::schedule_removal(const RecordBatch& batch) {
   std::int64_t due_ms = options_.delete_horizon_ms;
   if (has_horizon(batch))
     due_ms = batch.base_timestamp() > options_.now_ms ? batch.base_timestamp() : options_.now_ms + kReplicaRetryMs;
+  const bool is_overdue = has_horizon(batch) && batch.base_timestamp() <= options_.now_ms;
+  if (is_overdue && batch.next_offset() <= options_.constraints.pending_end.value) {
+    const std::int64_t waited_ms =
+        options_.now_ms - std::max(batch.base_timestamp(), options_.now_ms - kReplicaRetryMs);
+    due_ms = options_.now_ms + std::max(waited_ms, kPendingRetryMsMin);
+  }
   next_horizon_ms_ = std::min(next_horizon_ms_.value_or(due_ms), due_ms);
 }
 

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,6 +36,10 @@ class RelocatingStore final : public LogStore {
   /// catalog is damaged or missing, because the boundaries are then unknown.
   static Result<std::unique_ptr<RelocatingStore>> open(std::unique_ptr<LayoutSpace> space,
                                                        const protocol::Clock& clock);
+
+  /// `observer` is called, on the reader's thread, for every read that starts at a corrupt batch. Set it before other
+  /// threads read.
+  void observe_corrupt_reads(std::function<void(PartitionId, Offset)> observer) { on_corrupt_ = std::move(observer); }
 
   // -- For the cleaner, on the lane. Changes fail as LogStore::trim does.
 
@@ -146,12 +151,14 @@ class RelocatingStore final : public LogStore {
   Result<LogPosition> noted(Result<LogPosition> position);
   Result<ReadBatches> read_relocated(const ReadPlan& plan);
   void retry_if_relocated(Result<ReadBatches>& result) const;
+  void report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result) const;
 
   const std::unique_ptr<LayoutSpace> layout_;
   LogStore& inner_;
 
   // Any thread.
   RelocatedFiles files_;
+  std::function<void(PartitionId, Offset)> on_corrupt_;
   std::atomic<std::uint64_t> catalog_version_{0};
   std::atomic<std::uint64_t> segment_truncations_{0};
   std::atomic<bool> disk_full_{false};

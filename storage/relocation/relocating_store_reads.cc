@@ -103,9 +103,9 @@ Result<ReadPlan> RelocatingStore::plan_read(PartitionId partition, const ReadReq
 }
 
 Result<ReadBatches> RelocatingStore::read(const ReadPlan& plan) {
-  if (is_relocated(plan)) return read_relocated(plan);
-  Result<ReadBatches> result = inner_.read(plan);
-  retry_if_relocated(result);
+  Result<ReadBatches> result = is_relocated(plan) ? read_relocated(plan) : inner_.read(plan);
+  if (!is_relocated(plan)) retry_if_relocated(result);
+  report_if_corrupt(plan, result);
   return result;
 }
 
@@ -117,7 +117,10 @@ ReadResults RelocatingStore::read_many(std::span<const ReadPlan> plans, ReadBudg
     const std::span<const ReadPlan> group(rest.begin(), std::ranges::find(rest, !relocated, is_relocated));
     ReadResults part = relocated ? LogStore::read_many(group, budget) : inner_.read_many(group, budget);
     if (!relocated) {
-      for (Result<ReadBatches>& result : part) retry_if_relocated(result);
+      for (std::size_t i = 0; i < group.size(); ++i) {
+        retry_if_relocated(part[i]);
+        report_if_corrupt(group[i], part[i]);
+      }
     }
     if (group.size() == plans.size()) return part;
     for (std::size_t i = 0; i < group.size(); ++i) {
@@ -134,6 +137,11 @@ void RelocatingStore::retry_if_relocated(Result<ReadBatches>& result) const {
   if (result.has_error() && result.error() == make_error_code(StorageErrc::offset_out_of_range) &&
       catalog_version_.load() > 0)
     result = make_error_code(StorageErrc::stale_read);
+}
+
+void RelocatingStore::report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result) const {
+  if (result.has_error() && result.error() == make_error_code(StorageErrc::corrupt) && on_corrupt_)
+    on_corrupt_(plan.partition, plan.request.from);
 }
 
 Result<ReadBatches> RelocatingStore::read_relocated(const ReadPlan& plan) {
