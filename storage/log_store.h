@@ -30,8 +30,7 @@ struct PartitionSpec {
   TopicId topic;
   std::string name;  // [a-zA-Z0-9._-]{1,249}, checked by the caller: becomes a directory
   QueueId queue;
-  Offset start;                // the first offset it will hold
-  std::uint32_t indexing = 0;  // opaque to the store but for deriving tags again (TagSource); part of the log
+  Offset start;  // the first offset it will hold
 };
 
 /// What a partition is now. Borrowed from the store: valid until the next call on the lane.
@@ -39,7 +38,6 @@ struct PartitionView {
   TopicId topic;
   std::string_view name;
   QueueId queue;
-  std::uint32_t indexing = 0;
   Offset start;                        // moves up by trim() once that is synced
   Offset end;                          // the next offset to be assigned
   std::int64_t size_bytes = 0;         // of its batches, from the log file on that the start lies in

@@ -70,7 +70,6 @@ PartitionView MemoryStore::view(PartitionId partition) const {
   return {.topic = known.spec.topic,
           .name = known.spec.name,
           .queue = known.spec.queue,
-          .indexing = known.spec.indexing,
           .start = known.start.shown(synced()),
           .end = known.end,
           .size_bytes = size_bytes,

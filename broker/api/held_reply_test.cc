@@ -67,7 +67,7 @@ class HeldReplyTest : public testing::Test {
 
   LogPosition create(std::uint64_t id) {
     const storage::PartitionSpec spec{
-        .topic = protocol::uuid_from_halves(1, id), .name = "t", .queue = {}, .start = {}, .indexing = 0};
+        .topic = protocol::uuid_from_halves(1, id), .name = "t", .queue = {}, .start = {}};
     return *shard_.create(spec, settings_);
   }
   void wait_for(LogPosition position, std::int32_t timeout_ms) {

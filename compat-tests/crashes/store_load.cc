@@ -47,7 +47,6 @@ CommitLogOptions options(bool is_unsynced) {
                      .unsynced_bytes_max = 0};
   small.tail_bytes = 1 << 20;
   small.bounds.bytes = 256 * 1024;
-  small.tags = [](ByteView batch, std::uint32_t) { return tags_of_test_batch(batch); };
   small.slab_bytes = 64 * 1024;
   small.prepared_piece_bytes = 128 * 1024;
   small.prepared_bytes_min = small.prepared_bytes_max = 512 * 1024;
@@ -87,8 +86,7 @@ class Load {
     for (std::int32_t i = 0; i < kPartitions; ++i)
       if (!store_.find(kTopic, QueueId{i}))
         static_cast<void>(
-            store_.create({.topic = kTopic, .name = "load", .queue = QueueId{i}, .start = {}, .indexing = 1})
-                .has_value());
+            store_.create({.topic = kTopic, .name = "load", .queue = QueueId{i}, .start = {}}).has_value());
     while (true) {
       const bool waits = !append_some();
       threads_.appended();

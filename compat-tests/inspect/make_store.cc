@@ -37,7 +37,6 @@ struct Options {
 class Story {
  public:
   Story(FileSystem& files, const Options& options) : store_options_(small_store_options()) {
-    store_options_.tags = {};
     store_options_.new_store.file_bytes = options.file_bytes;
     if (options.file_bytes > 1 << 20) store_options_ = with_real_sizes(store_options_);
     auto opened = CommitLogStore::open(files, store_options_, protocol::WallTime{kFirstTime});
@@ -79,11 +78,8 @@ class Story {
   }
 
   PartitionId create(const std::string& name, std::uint64_t topic, std::int32_t queue) {
-    const auto created = store_->create({.topic = protocol::uuid_from_halves(topic, 1),
-                                         .name = name,
-                                         .queue = QueueId{queue},
-                                         .start = {},
-                                         .indexing = 0});
+    const auto created = store_->create(
+        {.topic = protocol::uuid_from_halves(topic, 1), .name = name, .queue = QueueId{queue}, .start = {}});
     protocol::check(created.has_value(), "the partition is made");
     return created->partition;
   }

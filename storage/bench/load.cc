@@ -44,8 +44,8 @@ Load::Load(FileSystem& files, CommitLogOptions options, Shape shape)
     while (!id) {
       lane_bell_.look();
       turn_if_told();
-      const auto made = store_->create(
-          {.topic = topic, .name = "topic-" + std::to_string(i / 16), .queue = queue, .start = {}, .indexing = 0});
+      const auto made =
+          store_->create({.topic = topic, .name = "topic-" + std::to_string(i / 16), .queue = queue, .start = {}});
       threads_->appended();
       if (made.has_value()) {
         id = made->partition;

@@ -89,8 +89,8 @@ Ranges read_all(CommitLogStore& store) {
 }
 
 void append_behind(CommitLogStore& store) {
-  const auto created = store.create(
-      {.topic = protocol::uuid_from_halves(77, 77), .name = "behind", .queue = QueueId{0}, .start = {}, .indexing = 0});
+  const auto created =
+      store.create({.topic = protocol::uuid_from_halves(77, 77), .name = "behind", .queue = QueueId{0}, .start = {}});
   if (created.has_error()) return;  // it is there, or there is no room
   const Bytes batch = make_batch({});
   auto room = store.reserve(store.entry_bytes(batch.size()), Purpose::kProduce);
@@ -105,7 +105,6 @@ void append_behind(CommitLogStore& store) {
 /// As small as they may be: what one input costs is mostly blocks that are prepared and searched for a proof.
 CommitLogOptions options() {
   CommitLogOptions small = small_store_options();
-  small.tags = nullptr;
   small.new_store.file_bytes = 32 * 1024;
   small.tail_bytes = 16 * 1024;
   small.bounds.bytes = 4 * 1024;

@@ -129,7 +129,7 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& fil
   TRY(const Identity identity, settle_identity(files, options, report));
   // Also what an earlier open made: it may have been killed before it synced the names.
   TRY_DO(files.sync_directory(""));
-  RecoveryOptions recovery{.identity = identity, .tags = options.tags, .from_log_only = options.from_log_only};
+  RecoveryOptions recovery{.identity = identity, .from_log_only = options.from_log_only};
   TRY(RecoveredShard recovered, recover(files, recovery));
   // What is appended now would pass for older than what is there: after four thousand million opens, or in a forged
   // log.

@@ -63,8 +63,7 @@ CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, cons
                      .report = report_,
                      .geometry = geometry_,
                      .store = identity.store,
-                     .seed = identity.seed,
-                     .tags = options_.tags},
+                     .seed = identity.seed},
                     {std::move(recovered.unchecked_queues), recovered.unchecked_slot}),
       dead_files_({.files = files,
                    .open_files = log_files_,
@@ -88,7 +87,7 @@ Result<Created> CommitLogStore::create(const PartitionSpec& spec) {
   header.topic = spec.topic;
   header.queue = spec.queue;
   header.base = spec.start;
-  TRY(const LogPosition end, control_.append(header, encode_created(spec.indexing, spec.name)));
+  TRY(const LogPosition end, control_.append(header, encode_created(0, spec.name)));
   return Created{*state_.find(spec.topic, spec.queue), end};
 }
 
@@ -117,7 +116,6 @@ PartitionView CommitLogStore::view(PartitionId partition) const {
   return {.topic = found->identity->topic,
           .name = found->identity->name,
           .queue = found->identity->queue,
-          .indexing = found->indexing,
           .start = found->start.shown(progress_.synced()),
           .end = found->queue.end(),
           .size_bytes = size_bytes,

@@ -43,7 +43,6 @@ struct CommitLogOptions {
   Identity new_store;  // ids, seed and file size of a store that is made; an existing one keeps its own
   std::int64_t tail_bytes = std::int64_t{64} << 20;  // commitlog.tail.bytes
   AsyncBounds bounds;
-  TagSource tags;              // null: a rebuilt queue has no tags
   bool from_log_only = false;  // build everything derived anew
   bool raises_epochs = true;   // after a torn tail; in a cluster only the metadata raises epochs
 

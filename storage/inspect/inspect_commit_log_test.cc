@@ -45,8 +45,7 @@ TEST_F(InspectCommitLog, ShowsAnEntryALine) {
       "      position  type           bytes  incarnation  what",
       "          4096  incarnation       88            1  the store was opened, appended 1970-01-01T00:00:00.000Z, "
       "synced 0",
-      "          4184  created          104            1  orders-0 partition created, its first offset is 0, indexing "
-      "1, "
+      "          4184  created          104            1  orders-0 partition created, its first offset is 0, "
       "appended 1970-01-01T00:00:00.000Z, synced 4184",
       "          4288  batch            656            1  orders-0 offsets 0 to 1, epoch 0, newest record "
       "1970-01-01T00:00:00.005Z, appended 1970-01-01T00:00:00.000Z",

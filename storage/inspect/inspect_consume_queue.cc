@@ -276,7 +276,7 @@ Result<ShardReading> load_shard_state(FileSystem& shard, const LogSource& source
   if (!source.identity) return make_error_code(StorageErrc::no_identity);
   TRY(const std::set<LogPosition> existing, find_log_files(shard, source.geometry));
   RecoveryReport report;  // damage elsewhere is the subject of `inspect verify`
-  return read_shard(shard, {.identity = *source.identity, .tags = {}}, existing, report);
+  return read_shard(shard, {.identity = *source.identity}, existing, report);
 }
 
 }  // namespace

@@ -28,15 +28,12 @@ using Kind = RecoveryFinding::Kind;
 
 constexpr const char* kQueues = "consumequeue";
 
-/// kRefused: it must not go on, and a finding says why.
-enum class Rebuilding { kGoesOn, kRefused };
-
 class Rebuild {
  public:
   Rebuild(FileSystem& files, const CommitLogOptions& options, InspectOutput& out)
       : files_(files), options_(options), out_(out) {}
 
-  Result<Rebuilding> run(protocol::WallTime now);
+  Result<void> run(protocol::WallTime now);
   void tell();
   /// What is derived is gone, and not all there again.
   bool is_half_way() const { return removed_ && !built_; }
@@ -44,7 +41,6 @@ class Rebuild {
  private:
   Result<void> settle_log(protocol::WallTime now);
   void tell(const RecoveryFinding& finding);
-  Result<Rebuilding> refuse_unknown_tags(const Identity& identity);
   Result<CheckpointHeader> newest_checkpoint(const Identity& identity);
   Result<void> remove_derived();
   Result<void> build(const Identity& identity, const CheckpointHeader& before);
@@ -61,14 +57,12 @@ class Rebuild {
   std::uint64_t units_ = 0;
 };
 
-Result<Rebuilding> Rebuild::run(protocol::WallTime now) {
+Result<void> Rebuild::run(protocol::WallTime now) {
   const auto slots_or_error = read_identity(files_);
   if (slots_or_error.has_error() && is_missing(slots_or_error.error()))
     return make_error_code(StorageErrc::no_identity);
   TRY(const auto slots, slots_or_error);
   if (!slots[0] && !slots[1]) return make_error_code(StorageErrc::no_identity);
-  TRY(const Rebuilding tags, refuse_unknown_tags((slots[0] ? slots[0] : slots[1])->identity));
-  if (tags == Rebuilding::kRefused) return tags;
   TRY_DO(settle_log(now));
   TRY(const std::unique_ptr<FileLock> lock, lock_store(files_));
   TRY(const std::optional<StoredIdentity> stored, load_identity(files_));
@@ -78,7 +72,7 @@ Result<Rebuilding> Rebuild::run(protocol::WallTime now) {
   TRY_DO(remove_derived());
   TRY_DO(build(stored->identity, before));
   built_ = true;
-  return Rebuilding::kGoesOn;
+  return protocol::ok();
 }
 
 /// Recovers and closes: a torn end is cut, all is synced, and an entry in the log proves it.
@@ -100,23 +94,6 @@ void Rebuild::tell(const RecoveryFinding& finding) {
                 .path = finding.path,
                 .position = finding.position,
                 .bytes = finding.bytes > 0 ? std::optional(finding.bytes) : std::nullopt});
-}
-
-/// Asked before the store is opened: that builds damaged queues anew, and would lose their tags.
-Result<Rebuilding> Rebuild::refuse_unknown_tags(const Identity& identity) {
-  if (options_.tags) return Rebuilding::kGoesOn;
-  TRY(const std::unique_ptr<FileLock> lock, lock_store(files_));
-  TRY(const std::set<LogPosition> existing, find_log_files(files_, LogGeometry{identity.file_bytes}));
-  RecoveryReport report;  // what it says is said again by the open
-  TRY(const ShardReading reading, read_shard(files_, {.identity = identity, .tags = {}}, existing, report));
-  for (const auto& [id, partition] : reading.state.partitions()) {
-    if (partition.indexing == 0) continue;
-    out_.finding({.what = protocol::printable(partition.identity->name) + "-" +
-                          std::to_string(partition.identity->queue.value) +
-                          " has tags, which cannot be derived here: nothing is rebuilt"});
-    return Rebuilding::kRefused;
-  }
-  return Rebuilding::kGoesOn;
 }
 
 Result<CheckpointHeader> Rebuild::newest_checkpoint(const Identity& identity) {
@@ -147,7 +124,7 @@ Result<void> Rebuild::build(const Identity& identity, const CheckpointHeader& be
   ShardState state(geometry);
   RecoveryReport report;
   LogScan scan(files_, geometry, identity.seed, existing);
-  Replay replay(scan, geometry, 2 * identity.unsynced_bytes_max, options_.tags, state, report, before.position);
+  Replay replay(scan, geometry, 2 * identity.unsynced_bytes_max, state, report, before.position);
   const LogPosition first = existing.empty() ? LogPosition{0} : *existing.begin();
   LogPosition flushed = first;
   replay.after_each([&]() -> Result<void> {
@@ -230,7 +207,7 @@ InspectSummary rebuild_shard(FileSystem& files, const CommitLogOptions& options,
   if (done.has_error())
     out.finding({.what = words_for(done.error()) +
                          (rebuild.is_half_way() ? "; the next start builds what is missing from the log" : "")});
-  if (done.has_value() && *done == Rebuilding::kGoesOn) rebuild.tell();
+  if (done.has_value()) rebuild.tell();
   return out.summary();
 }
 

@@ -12,8 +12,7 @@ namespace braid::storage {
 ///
 /// First the store is opened and closed, so that the log says itself how far it was synced. Then the checkpoints go,
 /// and only then what they speak for: killed at any point, the next open finds either the old state, or no checkpoint
-/// and builds from the log. A rebuild of partitions with tags (`indexing`) needs options.tags: without it nothing is
-/// changed.
+/// and builds from the log. Rebuilt queues have no tag hashes until the broker backfills them.
 ///
 /// Memory: the state of the partitions, 4 KiB a queue, and the units of 64 MiB of log.
 InspectSummary rebuild_shard(FileSystem& files, const CommitLogOptions& options, InspectFormat format,

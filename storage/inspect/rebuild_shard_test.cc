@@ -102,7 +102,7 @@ TEST(RebuildShard, RebuildsTheSameUnitsByteForByte) {
   };
   rebuild(*files);
   const std::string queue = "consumequeue/orders/0/00000000000000000000";
-  EXPECT_EQ(bytes_of(*files, queue, 532 * 20), bytes_of(store.files(), queue, 532 * 20)) << "tags too";
+  EXPECT_EQ(bytes_of(*files, queue, 532 * 20), bytes_of(store.files(), queue, 532 * 20));
   const std::string times = "consumequeue/orders/0-00000000000000000000.times";
   EXPECT_EQ(bytes_of(*files, times, 24), bytes_of(store.files(), times, 24));
 }
@@ -199,21 +199,6 @@ TEST(RebuildShard, SaysWhyADirectoryCantBeLockedThatNobodyUses) {
   const auto files = store.files().after_cut({.variant = CutVariant::kKeepAll});
   files->plan({.operation = Operation::kLock, .error = EROFS});
   EXPECT_EQ(rebuild(*files).findings, std::vector<std::string>{"! " + file_error(EROFS).message()});
-}
-
-TEST(RebuildShard, RefusesWhereTagsCantBeDerived) {
-  InspectedStore store;
-  store.fill(400);
-  const auto files = store.files().after_cut({.variant = CutVariant::kKeepAll});
-  // An open would build it anew, without its tags.
-  ASSERT_TRUE(files->remove_file("consumequeue/orders/0/00000000000000000000").has_value());
-  const std::uint64_t changes = files->changes();
-  CommitLogOptions options = small_store_options();
-  options.tags = {};
-  EXPECT_EQ(rebuild(*files, options).findings,
-            std::vector<std::string>{"! orders-0 has tags, which cannot be derived here: nothing is rebuilt"});
-  EXPECT_EQ(files->changes(), changes + 1) << "the lock";
-  EXPECT_EQ(difference_after_open(*files, store.model()), "");
 }
 
 TEST(RebuildShard, RefusesWithoutAnIdentity) {

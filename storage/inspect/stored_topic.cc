@@ -31,7 +31,7 @@ class CommitLogSnapshot {
   static Result<ShardReading> load(FileSystem& files, const Identity& identity, bool from_log_only) {
     TRY(const auto existing, find_log_files(files, LogGeometry{identity.file_bytes}));
     RecoveryReport ignored;  // damage that matters fails a read
-    return read_shard(files, {identity, {}, from_log_only}, existing, ignored);
+    return read_shard(files, {identity, from_log_only}, existing, ignored);
   }
 
   const ShardState& state() const { return reading_->state; }

@@ -114,7 +114,7 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
   protocol::Bytes chunk(static_cast<std::size_t>(kVerifiedChunkUnits) * kQueueUnitBytes);
   Offset run_begin = queue.begin();
   QueueUnit run;
-  bool keeps_tags = partition.indexing != 0;
+  bool keeps_tags = false;
   const auto end_run = [&](Offset end) {
     if (run_begin >= end) return;
     std::string what = entry_fault(identity, run_begin, end, run);

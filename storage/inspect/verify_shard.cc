@@ -103,7 +103,7 @@ std::unique_ptr<ShardReading> ShardVerification::read(RecoveryReport& report) {
                                                          .seed = source_.seed,
                                                          .file_bytes = source_.geometry.file_bytes,
                                                          .unsynced_bytes_max = kUnsyncedBytesAssumed});
-  const RecoveryOptions options{.identity = identity, .tags = {}};
+  const RecoveryOptions options{.identity = identity};
   const auto existing = find_log_files(shard_, source_.geometry);
   if (existing.has_error()) return nullptr;  // open_log said so
   auto reading = read_shard(shard_, options, *existing, report);

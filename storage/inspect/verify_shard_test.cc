@@ -77,7 +77,7 @@ TEST(VerifyShard, LooksAgainAtAQueueThatTheStoreCutMeanwhile) {
 
 TEST(VerifyShard, FindsATagWhereNoneAreKept) {
   InspectedStore store;
-  const PartitionId plain = store.create("plain", 0, 0);
+  const PartitionId plain = store.create("plain");
   for (int i = 0; i < 300; ++i) store.append(plain);
   store.settle();
   ASSERT_TRUE(store.store().close().has_value());

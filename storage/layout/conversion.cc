@@ -20,8 +20,8 @@ constexpr std::array kSharedPaths = {"relocated", "cleaner-state"};
 bool same_bytes(ByteView left, ByteView right) { return protocol::as_text(left) == protocol::as_text(right); }
 
 bool same_state(const PartitionView& left, const PartitionView& right) {
-  return left.name == right.name && left.indexing == right.indexing && left.start == right.start &&
-         left.end == right.end && std::ranges::equal(left.epochs, right.epochs) &&
+  return left.name == right.name && left.start == right.start && left.end == right.end &&
+         std::ranges::equal(left.epochs, right.epochs) &&
          std::max(left.kept_as_of, left.start) == std::max(right.kept_as_of, right.start) &&
          same_bytes(left.kept_state, right.kept_state);
 }
@@ -119,7 +119,7 @@ Result<void> Conversion::copy() {
 
 Result<void> Conversion::create_partition(PartitionId partition, OfflineStore& target) {
   const PartitionView view = source_->view(partition);
-  PartitionSpec spec{view.topic, std::string(view.name), view.queue, view.start, view.indexing};
+  PartitionSpec spec{view.topic, std::string(view.name), view.queue, view.start};
   if (view.start < view.end) {
     // The log start may lie inside the first batch, which is copied whole and trimmed afterwards.
     TRY(const ReadBatches first, read_source(partition, view.start, 1));
@@ -133,7 +133,6 @@ Result<void> Conversion::create_partition(PartitionId partition, OfflineStore& t
 Result<void> Conversion::copy_batches(PartitionId partition, OfflineStore& target) {
   const PartitionView view = source_->view(partition);
   const PartitionId to = *target->find(view.topic, view.queue);
-  const TagSource& tags_of = options_.target.commit_log.tags;
   Batch batch{
       .bytes = {}, .epoch = {}, .tag_hashes = {}, .durability = Durability::kWritten, .now = options_.target.now};
   if (options_.policies.contains(view.topic)) batch.segments = options_.policies.at(view.topic);
@@ -145,10 +144,8 @@ Result<void> Conversion::copy_batches(PartitionId partition, OfflineStore& targe
         context_ = label(partition) + " has a batch out of sequence at offset " + std::to_string(next.value);
         return make_error_code(StorageErrc::corrupt);
       }
-      const auto tags = tags_of && view.indexing != 0 ? tags_of(bytes, view.indexing) : std::vector<std::int64_t>();
       batch.bytes = bytes;
       batch.epoch = LeaderEpoch{header.partition_leader_epoch()};
-      batch.tag_hashes = tags;
       TRY(Reservation reservation,
           target.retry([&] { return target->reserve(target->entry_bytes(bytes.size()), Purpose::kProduce); }));
       next = target->append(to, batch, reservation).end;

@@ -203,8 +203,8 @@ std::string sync_fails_once(bool retries, std::uint64_t nth) {
   FileSystem& files = retries ? static_cast<FileSystem&>(retrying) : disk;
   auto opened = CommitLogStore::open(files, small_store_options(), {});
   disk.plan({.operation = Operation::kSync, .path_prefix = "commitlog", .nth = nth});
-  const auto created = (*opened)->create(
-      {.topic = protocol::uuid_from_halves(1, 1), .name = "a", .queue = QueueId{0}, .start = {}, .indexing = 1});
+  const auto created =
+      (*opened)->create({.topic = protocol::uuid_from_halves(1, 1), .name = "a", .queue = QueueId{0}, .start = {}});
   for (int i = 0; i < 12; ++i) {
     const Bytes batch = make_batch({.count = 1, .body_bytes = 5000, .seed = 1});
     auto room = (*opened)->reserve((*opened)->entry_bytes(batch.size()), Purpose::kProduce);

@@ -38,7 +38,7 @@ Bytes encode_entry(const CatalogEntry& entry) {
   out.uuid(entry.spec.topic);
   write_sized(out, protocol::as_bytes(entry.spec.name));
   out.i32(entry.spec.queue.value);
-  out.u32(entry.spec.indexing);
+  out.u32(0);  // indexing: reserved
   out.i64(entry.spec.start.value);
   out.i64(entry.kept.as_of.value);
   write_sized(out, entry.kept.bytes);
@@ -59,7 +59,7 @@ CatalogEntry decode_entry(Reader& in) {
   entry.spec.topic = in.uuid();
   entry.spec.name = protocol::as_text(read_sized(in));
   entry.spec.queue = QueueId{in.i32()};
-  entry.spec.indexing = in.u32();
+  in.u32();  // indexing: reserved
   entry.spec.start = Offset{in.i64()};
   entry.kept.as_of = Offset{in.i64()};
   const ByteView kept = read_sized(in);

@@ -111,7 +111,6 @@ PartitionView PartitionStore::view(PartitionId partition) const {
   return {.topic = found.spec.topic,
           .name = found.spec.name,
           .queue = found.spec.queue,
-          .indexing = found.spec.indexing,
           .start = found.start.shown(progress().synced),
           .end = found.end,
           .size_bytes = found.log->size_bytes,

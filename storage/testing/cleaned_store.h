@@ -52,7 +52,6 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     cleaner.reset();
     store.reset();
     inner_ = {};
-    commit_log_options.tags = nullptr;
     OpenReport findings;
     TRY(inner_, open_store(files_, {layout_, commit_log_options, small_partition_options(), wall_now()}, findings));
     TRY(store, RelocatingStore::open(space_of(inner_, files_), *this));

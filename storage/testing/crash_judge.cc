@@ -116,8 +116,7 @@ void CrashJudge::create() {
   PartitionSpec spec{.topic = {},
                      .name = "t" + std::to_string(random_.below(3)),
                      .queue = QueueId{static_cast<std::int32_t>(random_.below(2))},
-                     .start = Offset{random_.chance(1, 3) ? static_cast<std::int64_t>(random_.below(1000)) : 0},
-                     .indexing = 1};
+                     .start = Offset{random_.chance(1, 3) ? static_cast<std::int64_t>(random_.below(1000)) : 0}};
   for (const PartitionId id : store_->partitions())
     if (store_->view(id).name == spec.name) spec.topic = store_->view(id).topic;
   if (spec.topic.unset()) spec.topic = protocol::uuid_from_halves(next_topic_++, 5);

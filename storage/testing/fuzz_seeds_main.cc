@@ -43,11 +43,7 @@ Bytes with_flags(std::byte flags, const Bytes& bytes) {
 void live(CommitLogStore& store, int batches) {
   const auto make = [&](std::uint64_t topic, std::int32_t queue) {
     return store
-        .create({.topic = protocol::uuid_from_halves(topic, 1),
-                 .name = "t",
-                 .queue = QueueId{queue},
-                 .start = {},
-                 .indexing = 1})
+        .create({.topic = protocol::uuid_from_halves(topic, 1), .name = "t", .queue = QueueId{queue}, .start = {}})
         ->partition;
   };
   const PartitionId one = make(1, 0);

@@ -14,6 +14,9 @@ namespace braid::storage {
 
 /// A small store with contents, and ways to damage what lies on its disk. For tests.
 struct InspectedStore : TestStore {
+  /// Test batches have no record headers, and verification reports a tag hash on such a batch.
+  InspectedStore() { append_without_tags(); }
+
   /// Two topics over several log files, so that queues and checkpoints are written.
   void fill(int batches = 300) {
     const PartitionId orders = create("orders");

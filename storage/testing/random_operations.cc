@@ -51,7 +51,7 @@ std::string RandomOperations::create(LogStore& store) {
     if (partition.spec.name == name) id = key.first;
   if (id.unset()) id = protocol::uuid_from_halves(next_topic_++, 7);
   const Offset start{random_.chance(1, 4) ? static_cast<std::int64_t>(random_.below(700'000)) : 0};
-  const PartitionSpec spec{.topic = id, .name = name, .queue = queue, .start = start, .indexing = 1};
+  const PartitionSpec spec{.topic = id, .name = name, .queue = queue, .start = start};
   const bool taken = model_.partitions.contains({id, queue.value});
   if (store.create(spec).has_value() == taken) return "create";
   if (!taken) model_.create(spec);

@@ -16,7 +16,6 @@ inline CommitLogOptions small_store_options() {
                        .unsynced_bytes_max = 0};
   options.tail_bytes = 128 * 1024;
   options.bounds.bytes = 16 * 1024;
-  options.tags = [](protocol::ByteView batch, std::uint32_t) { return tags_of_test_batch(batch); };
   options.slab_bytes = 8 * 1024;
   options.prepared_piece_bytes = 16 * 1024;
   options.prepared_bytes_min = 64 * 1024;

@@ -24,7 +24,7 @@ namespace {
 const TopicId kOrders = protocol::uuid_from_halves(1, 2);
 
 PartitionSpec orders(std::int32_t queue, std::int64_t start = 0) {
-  return {.topic = kOrders, .name = "orders", .queue = QueueId{queue}, .start = Offset{start}, .indexing = 1};
+  return {.topic = kOrders, .name = "orders", .queue = QueueId{queue}, .start = Offset{start}};
 }
 
 class StoreContract : public testing::TestWithParam<StoreKind> {
@@ -225,7 +225,7 @@ TEST_P(StoreContract, MakesANewPartitionUnderAnOldName) {
   model_.partitions.clear();
   EXPECT_EQ(store().trim(old, Offset{1}).error(), make_error_code(StorageErrc::unknown_partition));
   const PartitionSpec again{
-      .topic = protocol::uuid_from_halves(8, 8), .name = "orders", .queue = QueueId{0}, .start = {}, .indexing = 1};
+      .topic = protocol::uuid_from_halves(8, 8), .name = "orders", .queue = QueueId{0}, .start = {}};
   const PartitionId id = made(again);
   EXPECT_NE(id, old);
   append(id, 2);

@@ -23,8 +23,7 @@ using protocol::Instant;
 /// Creates, appends, trims, removes, with upkeep in between, until something fails. What is acknowledged by then.
 LogPosition work_until_it_fails(CommitLogStore& store, OperationHistory& history) {
   std::uint64_t seed = 0;
-  const PartitionSpec spec{
-      .topic = protocol::uuid_from_halves(7, 7), .name = "a", .queue = QueueId{0}, .start = {}, .indexing = 1};
+  const PartitionSpec spec{.topic = protocol::uuid_from_halves(7, 7), .name = "a", .queue = QueueId{0}, .start = {}};
   const auto created = store.create(spec);
   if (created.has_error()) return store.progress().synced;
   history.add(created->end_position, [spec](StoreModel& model) { model.create(spec); });

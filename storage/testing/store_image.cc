@@ -29,11 +29,8 @@ class Life {
   CommitLogStore& store() { return *store_; }
 
   StoreModel::Key create(const std::string& name, std::uint64_t topic, std::int32_t queue, std::int64_t start = 0) {
-    const PartitionSpec spec{.topic = protocol::uuid_from_halves(topic, 3),
-                             .name = name,
-                             .queue = QueueId{queue},
-                             .start = Offset{start},
-                             .indexing = 1};
+    const PartitionSpec spec{
+        .topic = protocol::uuid_from_halves(topic, 3), .name = name, .queue = QueueId{queue}, .start = Offset{start}};
     check(store_->create(spec).has_value(), "creating works");
     model_.create(spec);
     return {spec.topic, queue};

@@ -144,7 +144,6 @@ std::string difference(LogStore& store, PartitionId id, const StoreModel::Partit
   const PartitionView view = store.view(id);
   std::ostringstream out;
   expect(out, "name", view.name, expected.spec.name);
-  expect(out, "indexing", view.indexing, expected.spec.indexing);
   expect(out, "start", view.start.value, expected.start.value);
   expect(out, "end", view.end.value, expected.end.value);
   expect(out, "kept as of", view.kept_as_of.value, expected.kept_as_of.value);

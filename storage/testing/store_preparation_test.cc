@@ -21,7 +21,7 @@ int zeroed_pieces(Durability durability) {
   options.new_store.file_bytes = std::int64_t{1} << 20;
   const auto store = *CommitLogStore::open(files, options, {});
   const Created made =
-      *store->create({.topic = protocol::uuid_from_halves(1, 1), .name = "t", .queue = {}, .start = {}, .indexing = 0});
+      *store->create({.topic = protocol::uuid_from_halves(1, 1), .name = "t", .queue = {}, .start = {}});
   const protocol::Bytes batch = make_batch({.count = 1, .body_bytes = 1000, .timestamp_max = 5, .seed = 1});
   int zeroed = 0;
   for (int now_ms = 0; now_ms < 900; now_ms += 10) {

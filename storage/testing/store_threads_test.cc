@@ -61,8 +61,8 @@ class StoreThreadsTest : public testing::Test {
     ASSERT_TRUE(opened.has_value());
     store_ = *std::move(opened);
     threads_ = std::make_unique<StoreThreads>(*store_, clock_, [this] { lane_.tell(); });
-    const auto created = store_->create(
-        {.topic = protocol::uuid_from_halves(1, 1), .name = "orders", .queue = QueueId{0}, .start = {}, .indexing = 0});
+    const auto created =
+        store_->create({.topic = protocol::uuid_from_halves(1, 1), .name = "orders", .queue = QueueId{0}, .start = {}});
     ASSERT_TRUE(created.has_value());
     partition_ = created->partition;
     threads_->appended();

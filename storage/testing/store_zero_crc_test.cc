@@ -119,14 +119,24 @@ TEST(StoreZeroCrc, AnEntryWhoseHeadersCrcIsZeroDoesNotEndTheLog) {
   expect_all_found(zero.store);
 }
 
+/// A legal topic name for which the payload of the partition's first entry has the CRC 0.
+std::string name_with_zero_crc() {
+  for (int attempt = 0;; ++attempt) {
+    const auto name_with = [&](std::uint32_t suffix) {
+      Bytes bytes(4);
+      protocol::Writer(bytes).u32(suffix);
+      return std::to_string(attempt) + std::string(protocol::as_text(bytes));
+    };
+    const std::string name = name_with(
+        zero_of([&](std::uint32_t suffix) { return protocol::crc32c(encode_created(0, name_with(suffix))); }));
+    if (name.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz") == std::string::npos) return name;
+  }
+}
+
 TEST(StoreZeroCrc, AControlEntryWhosePayloadsCrcIsZeroDoesNotEndTheLog) {
-  const auto crc_with = [](std::uint32_t indexing) { return protocol::crc32c(encode_created(indexing, "zero")); };
   TestStore store;
-  const PartitionSpec spec{.topic = protocol::uuid_from_halves(50, 1),
-                           .name = "zero",
-                           .queue = QueueId{0},
-                           .start = {},
-                           .indexing = zero_of(crc_with)};
+  const PartitionSpec spec{
+      .topic = protocol::uuid_from_halves(50, 1), .name = name_with_zero_crc(), .queue = QueueId{0}, .start = {}};
   const LogPosition position = store.store().progress().written;
   const auto created = store.store().create(spec);
   ASSERT_TRUE(created.has_value());

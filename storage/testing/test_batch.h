@@ -17,7 +17,7 @@ struct TestBatch {
 
 protocol::Bytes make_batch(const TestBatch& batch);
 
-/// The tags that every test gives a batch, and that TagSource derives again from its bytes: some 0, some repeated.
+/// The tag hashes that tests append with a batch: some 0, some repeated. As in the broker, recovery may lose them.
 std::vector<std::int64_t> tags_of_test_batch(protocol::ByteView batch);
 
 }  // namespace braid::storage

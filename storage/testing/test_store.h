@@ -39,13 +39,11 @@ class TestStore {
   bool close_and_open() { return store_->close().has_value() && open(); }
   boost::system::error_code error() const { return error_; }
   CommitLogOptions& options() { return options_; }
+  void append_without_tags() { appends_tags_ = false; }
 
-  PartitionId create(const std::string& name, std::int32_t queue = 0, std::uint32_t indexing = 1) {
-    const PartitionSpec spec{.topic = protocol::uuid_from_halves(++topics_, 1),
-                             .name = name,
-                             .queue = QueueId{queue},
-                             .start = {},
-                             .indexing = indexing};
+  PartitionId create(const std::string& name, std::int32_t queue = 0) {
+    const PartitionSpec spec{
+        .topic = protocol::uuid_from_halves(++topics_, 1), .name = name, .queue = QueueId{queue}, .start = {}};
     model_.create(spec);
     return store_->create(spec)->partition;
   }
@@ -72,7 +70,7 @@ class TestStore {
     }
     protocol::check(room.has_value(), "there is room after settling");
     auto tags = tags_of_test_batch(batch);
-    if (store_->view(to).indexing == 0) tags.clear();
+    if (!appends_tags_) tags.clear();
     const auto epochs = store_->view(to).epochs;
     const LeaderEpoch epoch = epochs.empty() ? LeaderEpoch{0} : epochs.back().epoch;
     model_.append(expected(to), epoch, batch);
@@ -110,6 +108,7 @@ class TestStore {
   boost::system::error_code error_;
   std::uint64_t topics_ = 0;
   std::uint64_t seed_ = 0;
+  bool appends_tags_ = true;
 };
 
 }  // namespace braid::storage

@@ -18,7 +18,7 @@ inline constexpr std::int32_t kTruncationResets = 1;       // the whole log is d
 inline constexpr std::int32_t kTruncationStartsEpoch = 2;  // the entry's epoch begins at the base offset
 
 struct CreatedPayload {
-  std::uint32_t indexing = 0;
+  std::uint32_t indexing = 0;  // reserved: written as 0, and only shown by `braid inspect`
   std::string name;
 };
 

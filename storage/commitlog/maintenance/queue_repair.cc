@@ -80,13 +80,12 @@ std::shared_ptr<QueueRebuild> QueueRepair::rebuild_of(const std::vector<Partitio
                        living.front().file, 0});
     queues.push_back({.partition = id,
                       .identity = partition->identity,
-                      .indexing = partition->indexing,
                       .begin = queue.begin(),
                       .end = queue.written_end(),
                       .from = living.front().file});
   }
   if (queues.empty()) return nullptr;
-  const QueueRebuild::Options options{.seed = shard_.seed, .tags = shard_.tags, .to = shard_.progress.synced()};
+  const QueueRebuild::Options options{.seed = shard_.seed, .to = shard_.progress.synced()};
   return std::make_shared<QueueRebuild>(shard_.files, shard_.geometry, shard_.state.files(), options,
                                         std::move(queues));
 }

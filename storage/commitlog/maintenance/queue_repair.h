@@ -36,7 +36,6 @@ class QueueRepair {
     LogGeometry geometry;
     protocol::Uuid store;
     std::uint32_t seed = 0;
-    TagSource tags;
   };
   /// What an open left unread: queues, the last ones first, and a checkpoint slot.
   struct Unchecked {

@@ -101,16 +101,8 @@ void QueueRebuild::append(Target& to, const LogScan::Found& found) {
   const Offset end{header.base.value + header.count};
   if (header.count <= 0 || end <= queue.end()) return;  // below the queue's begin
   if (header.base > queue.end()) queue.append_lost(header.base.value - queue.end().value);
-  std::vector<std::int64_t> tags;
-  if (options_.tags && found.verdict == LogScan::Verdict::kEntry)
-    tags = options_.tags(payload_of(header, found.entry), to.of.indexing);
   const QueuedEntry entry{header.position, header.size_bytes, header.timestamp_max};
-  const std::int64_t count = end.value - queue.end().value;
-  if (static_cast<std::int64_t>(tags.size()) == header.count) {
-    queue.append(entry, std::span(tags).last(static_cast<std::size_t>(count)));
-  } else {
-    queue.append(entry, static_cast<std::int32_t>(count));
-  }
+  queue.append(entry, static_cast<std::int32_t>(end.value - queue.end().value));
 }
 
 Result<void> QueueRebuild::write_out(ConsumeQueueFiles& queues, Target& target) {

@@ -7,7 +7,6 @@
 
 #include "protocol/base/result.h"
 #include "storage/commitlog/read/log_scan.h"
-#include "storage/commitlog/recovery/replay.h"
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/consume_queue_files.h"
@@ -25,14 +24,12 @@ class QueueRebuild {
   struct Queue {
     PartitionId partition;
     std::shared_ptr<const PartitionIdentity> identity;
-    std::uint32_t indexing = 0;
     Offset begin;      // units [begin, end) are in the files
     Offset end;        // and of entries in
     LogPosition from;  // [from, the options' to) of the log
   };
   struct Options {
     std::uint32_t seed = 0;
-    TagSource tags;
     LogPosition to;
   };
   /// `files` outlives it; `existing` are the log's. At least one queue, no partition twice.

@@ -28,16 +28,10 @@ Result<void> Replay::run(LogPosition from) {
 }
 
 void Replay::apply(const LogScan::Found& found) {
-  std::vector<std::int64_t> tags;
   const EntryHeader& header = found.header;
   const ByteView payload = header.type == EntryType::kFiller ? ByteView{} : payload_of(header, found.entry);
-  if (header.type == EntryType::kBatch && tags_ && found.verdict == Verdict::kEntry) {
-    const auto id = state_.find(header.topic, header.queue);
-    tags = tags_(payload, id ? state_.partition(*id)->indexing : 0);
-    if (static_cast<std::int64_t>(tags.size()) != header.count) tags.clear();
-  }
   if (header.synced) synced_ = std::max(synced_, *header.synced);
-  state_.apply(header, payload, tags, header.position);
+  state_.apply(header, payload, {}, header.position);  // the indexer backfills the tag hashes
 }
 
 std::optional<LogPosition> Replay::behind_missing(LogPosition missing) {

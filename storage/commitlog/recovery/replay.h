@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <functional>
 #include <utility>
-#include <vector>
 
 #include "protocol/base/bytes.h"
 #include "storage/commitlog/read/log_scan.h"
@@ -12,23 +11,14 @@
 
 namespace braid::storage {
 
-/// The tags of a batch's records, one an offset or none, as append() was given them; `indexing` is the partition's.
-using TagSource = std::function<std::vector<std::int64_t>(ByteView batch, std::uint32_t indexing)>;
-
 /// Reads the log from a position to its end and applies what it finds to a state: rules 3 and 4 of docs/storage.md. It
 /// changes no file.
 class Replay {
  public:
   /// All outlive it. `synced`: proven so far.
-  Replay(LogScan& scan, LogGeometry geometry, std::int64_t proof_bytes, const TagSource& tags, ShardState& state,
-         RecoveryReport& report, LogPosition synced)
-      : scan_(scan),
-        geometry_(geometry),
-        proof_bytes_(proof_bytes),
-        tags_(tags),
-        state_(state),
-        report_(report),
-        synced_(synced) {}
+  Replay(LogScan& scan, LogGeometry geometry, std::int64_t proof_bytes, ShardState& state, RecoveryReport& report,
+         LogPosition synced)
+      : scan_(scan), geometry_(geometry), proof_bytes_(proof_bytes), state_(state), report_(report), synced_(synced) {}
 
   /// Called after each entry that was applied; an error of it ends the replay.
   using Step = std::function<Result<void>()>;
@@ -51,7 +41,6 @@ class Replay {
   LogScan& scan_;
   const LogGeometry geometry_;
   const std::int64_t proof_bytes_;
-  const TagSource& tags_;
   ShardState& state_;
   RecoveryReport& report_;
   LogPosition synced_;

@@ -114,7 +114,7 @@ Result<void> Reading::replay_from(const Candidate* candidate) {
   const LogPosition first = existing_.empty() ? LogPosition{0} : *existing_.begin();
   const LogPosition from = candidate != nullptr ? candidate->header.position : first;
   LogScan scan(files_, geometry_, options_.identity.seed, existing_);
-  Replay replay(scan, geometry_, 2 * options_.identity.unsynced_bytes_max, options_.tags, *state, report_,
+  Replay replay(scan, geometry_, 2 * options_.identity.unsynced_bytes_max, *state, report_,
                 std::max(synced_, candidate != nullptr ? from : LogPosition{0}));
   TRY_DO(replay.run(from));
   end_ = replay.end();

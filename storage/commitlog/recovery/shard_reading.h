@@ -17,7 +17,6 @@ namespace braid::storage {
 
 struct RecoveryOptions {
   Identity identity;
-  TagSource tags;
   bool from_log_only = false;  // as if there were no checkpoint: everything derived is built anew
 };
 
