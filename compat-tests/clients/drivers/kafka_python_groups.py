@@ -8,20 +8,39 @@ from kafka.structs import OffsetAndMetadata
 from driver import PATIENCE_SECONDS, POLL_SECONDS, SESSION_MS, to_hex
 
 
+def finish_joins_between_polls(coordinator):
+    """Works around a bug in kafka-python 3.0.12, which drops the result of a join that completes while no poll() is waiting for it.
+
+    The next poll() joins again, and a leader's JoinGroup starts a new rebalance. This driver polls its members in turn, so the leader's join then always
+    completes during another member's poll, and the group never settles, on Apache Kafka too. Here a poll's timeout ends only the wait for the join.
+    """
+    join_group, manager, join = coordinator.join_group_async, coordinator._manager, None
+
+    async def wait_for_join(timeout_ms=None):
+        nonlocal join
+        if join is None or join.succeeded():
+            if not coordinator.need_rejoin():
+                return True
+            coordinator.request_rejoin()  # keeps poll() waiting until the end of a join that new metadata caused
+            join = manager.call_soon(join_group)
+        try:
+            return await manager.wait_for(join, timeout_ms)
+        except kafka.errors.KafkaTimeoutError:
+            return False
+
+    coordinator.join_group_async = wait_for_join
+
+
 class Member:
     """A consumer, and what came while it looked for something else."""
 
     def __init__(self, settings, topics):
         self.consumer, self.inbox, self.consumed = kafka.KafkaConsumer(**settings), [], {}
-        # One that leads its group before it knows the topics assigns nothing, and now and then never looks again.
-        for topic in topics:
-            self.consumer.partitions_for_topic(topic)
+        finish_joins_between_polls(self.consumer._coordinator)
         self.consumer.subscribe(topics)
+        self.consumer.topics()  # a leader that assigns before it has the metadata of its subscription rebalances again
 
     def poll(self, seconds):
-        # If a poll times out during a rejoin that new metadata caused, kafka-python 3.0 does not resume that rejoin.
-        if self.consumer._coordinator.rejoining:
-            self.consumer._coordinator.request_rejoin()
         for records in self.consumer.poll(timeout_ms=int(seconds * 1000)).values():
             self.inbox += records
 
