@@ -4,15 +4,17 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import unittest
 from xml.etree import ElementTree
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
-from publish import BEGIN, CHART, END, PAGE, ROOT, publish
+from publish import BEGIN, CHART, END, PAGE, ROOT
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
 
@@ -58,6 +60,15 @@ class CompareTest(unittest.TestCase):
 
 
 class Runs(CompareTest):
+    def dev_compare(self, *arguments):
+        """The exit code of ./dev compare's script in a checkout at self.directory. Its `braid compare` repeats the last results."""
+        scripts = shutil.copytree(ROOT / "compat-tests/compare", self.directory / "compat-tests/compare", dirs_exist_ok=True)
+        program = self.directory / "repeat"
+        program.write_text('#!/bin/sh\nmkdir -p "$3" && cp out/results.json "$3"\n')
+        program.chmod(0o755)
+        return subprocess.run([sys.executable, "-B", scripts / "run.py", "--kafka-home", "unused", *arguments], cwd=self.directory, check=False,
+                              env={**os.environ, "BRAID_PROGRAM": str(program), "PYTHONPATH": str(ROOT / "compat-tests")}).returncode
+
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "2", "--rounds", "1")
         self.assertTrue(results["complete"])
@@ -84,7 +95,12 @@ class Runs(CompareTest):
         page.parent.mkdir()
         readme.write_text((ROOT / "README.md").read_text())
         page.write_text(f"above\n{BEGIN}outdated\n{END}below\n")
-        publish(self.out / "results.json", self.directory)
+        before = page.read_text(), readme.read_text()
+        for arguments, status in (([], 0), (["--no-publish"], 0), (["--publish", "--no-kafka"], 2)):
+            self.assertEqual(self.dev_compare(*arguments), status)
+            self.assertEqual((page.read_text(), readme.read_text()), before, arguments)
+            self.assertFalse((self.directory / CHART).exists(), arguments)
+        self.assertEqual(self.dev_compare("--publish"), 0)
         self.assertRegex(page.read_text(), r"(?s)^above\n.*\| \*\*Durable writes\*\* \(acks/s\) \| 70 \| \d.*below\n$")
         self.assertEqual(readme.read_text().count(CHART), 1)
         self.assertNotIn("outdated", page.read_text())

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""./dev compare: runs `braid compare` with Apache Kafka from Maven as the third column, and publishes the results in docs/."""
+"""./dev compare: runs `braid compare` with Apache Kafka from Maven as the third column. It changes tracked files only with --publish."""
 
 import argparse
 import os
@@ -29,9 +29,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="./dev compare", description=__doc__, epilog="Other arguments go to `braid compare`.", allow_abbrev=False)
     parser.add_argument("--out", type=pathlib.Path, default=ROOT / "build/compare", help="where to write the report (default: build/compare)")
     parser.add_argument("--kafka-home", help="use this installation instead of the jars from Maven")
-    parser.add_argument("--no-kafka", action="store_true", help="compare only the two layouts; implies --no-publish")
-    parser.add_argument("--no-publish", action="store_true", help="leave docs/ as it is")
+    parser.add_argument("--no-kafka", action="store_true", help="compare only the two layouts")
+    parser.add_argument("--publish", action=argparse.BooleanOptionalAction, default=False,
+                        help="rewrite the tables in docs/performance.md and the README's chart")
     options, arguments = parser.parse_known_args()
+    if options.publish and options.no_kafka:
+        parser.error("--publish cannot be combined with --no-kafka: the published tables have a column for Kafka")
     if not options.no_kafka:
         print("compare: locating Apache Kafka (Maven downloads it the first time)", file=sys.stderr)
         try:
@@ -45,7 +48,7 @@ def main() -> int:
     program = os.environ.get("BRAID_PROGRAM", str(ROOT / "build/release/braid"))
     status = subprocess.run([program, "compare", "--out", options.out, *arguments], check=False).returncode
     # Status 1 with new results means that some cells failed. They are published as such.
-    if status in (0, 1) and modified_at(results) != before and not (options.no_publish or options.no_kafka):
+    if status in (0, 1) and modified_at(results) != before and options.publish:
         publish(results, ROOT)
     return status
 
