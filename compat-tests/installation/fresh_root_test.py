@@ -12,12 +12,10 @@ import subprocess
 import sys
 import tempfile
 
+import debian_root
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# How this machine reaches its package mirrors.
-HOST_SETTINGS = ["/etc/hosts", "/etc/resolv.conf", "/etc/apt/apt.conf.d", "/usr/local/share/ca-certificates"]
 APT_INSTALL = "sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
-# Mounts and processes end with the namespaces.
-ENTER = 'mount --rbind /dev "$0/dev" && mount -t proc proc "$0/proc" && exec chroot "$0" su - "$1" -c "set -ex; $2"'
 ROUND_TRIP = """
 {command} &
 until kcat -b 127.0.0.1:9092 -L >/dev/null 2>&1; do kill -0 $!; sleep 1; done
@@ -29,9 +27,7 @@ wait $!
 
 
 def inside(root, script, user="tester", own_network=False):
-    network, loopback = (["--net"], "ip link set lo up && ") if own_network else ([], "")
-    subprocess.run(["unshare", "--mount", "--pid", "--fork", "--kill-child", *network, "sh", "-c", loopback + ENTER, root, user, script],
-                   check=True, stdin=subprocess.DEVNULL, timeout=3 * 3600)
+    subprocess.run(debian_root.command(root, f"set -x; {script}", user, own_network), check=True, stdin=subprocess.DEVNULL, timeout=3 * 3600)
 
 
 def round_trip(root, command):
@@ -40,11 +36,7 @@ def round_trip(root, command):
 
 
 def create_root(root, suite):
-    subprocess.run(["debootstrap", "--variant=minbase", suite, root], check=True)
-    for setting in map(pathlib.Path, HOST_SETTINGS):
-        for path in setting.glob("*") if setting.is_dir() else [setting]:
-            if path.is_file() and b"Invoke" not in path.read_bytes():  # apt hooks call programs that the root lacks
-                subprocess.run(["install", "-D", "-m", "644", path, root / path.relative_to("/")], check=True)
+    debian_root.create(root, suite)
     subprocess.run(["git", "-C", ROOT, "bundle", "create", "-q", root / "braid.bundle", "HEAD"], check=True)
     inside(root, "apt-get update -qq; apt-get install -y -qq --no-install-recommends sudo git ca-certificates kcat; "
                  "useradd -m -s /bin/bash tester; echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester", user="root")
