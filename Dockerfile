@@ -11,10 +11,10 @@ RUN apt-get update \
  && useradd --uid 1000 --no-create-home braid \
  && install -d -o braid -g root -m 775 /var/lib/kafka/data
 COPY packaging/docker-run /etc/kafka/docker/run
+COPY packaging/docker-health /etc/kafka/docker/health
 USER 1000
-ENV KAFKA_HTTP_LISTENER=0.0.0.0:9404
 EXPOSE 9092 9404
 VOLUME /var/lib/kafka/data
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=10s --start-period=60s CMD braid health || exit 1
+HEALTHCHECK --interval=10s --start-period=60s CMD ["/etc/kafka/docker/health"]
 CMD ["/etc/kafka/docker/run"]

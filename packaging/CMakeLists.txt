@@ -5,12 +5,16 @@ install(FILES braid.service DESTINATION lib/systemd/system)
 install(FILES server.properties DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
 install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/braid RENAME copyright.chart.js OPTIONAL)  # embedded in the program
-install(FILES ../README.md DESTINATION share/doc/braid)
+install(FILES /usr/share/doc/libcli11-dev/copyright DESTINATION share/doc/braid RENAME copyright.cli11 OPTIONAL)  # compiled into the program
+install(FILES ../README.md ../CONTRIBUTING.md ../LICENSE DESTINATION share/doc/braid)
 install(DIRECTORY ../docs DESTINATION share/doc/braid)
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
 install(FILES server.properties DESTINATION /etc/braid COMPONENT debian EXCLUDE_FROM_ALL)
 
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(CPACK_GENERATOR DEB TGZ)
+set(CPACK_BRAID_PYTHON ${Python3_EXECUTABLE})
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/complete_package.cmake)
 set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_SOURCE_DIR}/per_generator.cmake)
 set(CPACK_PACKAGE_CONTACT "Braid maintainers")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Message broker for Kafka clients with one shared commit log")
@@ -19,5 +23,7 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+# For TLS to an identity provider or etcd without a trust store. The image installs no recommended packages.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS ca-certificates)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/conffiles)
 include(CPack)

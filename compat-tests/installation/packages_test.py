@@ -5,15 +5,18 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import tempfile
 import unittest
 
+import debian_root
 from harness.broker import PATIENCE_SECONDS, PROGRAM, clean_environment, eventually, run
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(PROGRAM).resolve().parent
+DOCKERFILE = (ROOT / "Dockerfile").read_text()
 UNPRIVILEGED = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
 INSTALLED = ["bin/braid", "share/man/man1/braid.1", "share/braid/server.properties", "lib/systemd/system/braid.service"]
 
@@ -37,8 +40,12 @@ class Packages(unittest.TestCase):
         cls.deb, = cls.folder.glob("*.deb")
         cls.root = cls.folder / "deb"
         output("dpkg-deb", "--raw-extract", cls.deb, cls.root)
+        cls.tarball = cls.folder / "tarball"
+        cls.tarball.mkdir()
+        output("tar", "-xf", *cls.folder.glob("*.tar.gz"), "-C", cls.tarball, "--strip-components=1")
+        for source, name in re.findall(r"(?m)^COPY (packaging/\S+) /etc/kafka/docker/(\w+)$", DOCKERFILE):
+            output("install", ROOT / source, cls.folder / name)
         cls.entry = cls.folder / "run"
-        output("install", ROOT / "packaging/docker-run", cls.entry)
 
     def setUp(self):
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
@@ -46,16 +53,17 @@ class Packages(unittest.TestCase):
         self.environment = clean_environment({"PATH": f"{self.root}/usr/bin:/usr/bin:/bin", "TMPDIR": str(self.work)})
 
     @contextlib.contextmanager
-    def serving(self, *command):
-        """Starts the broker as systemd would, yields its Kafka and HTTP addresses, and expects a clean shutdown."""
+    def serving(self, *command, user=UNPRIVILEGED, **variables):
+        """Starts the broker as systemd would, yields its Kafka and HTTP addresses, and expects a clean shutdown. None unsets a variable."""
         log, notify = self.work / "log", self.work / "notify"
         environment = {**self.environment, "NOTIFY_SOCKET": str(notify), "KAFKA_LOG_DIRS": str(self.work / "data"),
-                       "KAFKA_LISTENERS": "PLAINTEXT://127.0.0.1:0", "KAFKA_HTTP_LISTENER": "127.0.0.1:0"}
+                       "KAFKA_LISTENERS": "PLAINTEXT://127.0.0.1:0", "KAFKA_HTTP_LISTENER": "127.0.0.1:0", **variables}
+        environment = {name: value for name, value in environment.items() if value is not None}
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd, log.open("w") as errors:
             systemd.bind(str(notify))
             systemd.settimeout(PATIENCE_SECONDS)
             notify.chmod(0o777)
-            process = self.enterContext(subprocess.Popen(command, cwd="/", env=environment, stderr=errors, **UNPRIVILEGED))
+            process = self.enterContext(subprocess.Popen(command, cwd="/", env=environment, stderr=errors, **user))
             self.addCleanup(process.kill)
             self.assertEqual(systemd.recv(100), b"READY=1")
             yield eventually(lambda: re.search(r"connect to ([\d.:]+).*?http://([\d.:]+)", log.read_text(), re.DOTALL), "the addresses").groups()
@@ -75,15 +83,57 @@ class Packages(unittest.TestCase):
 
     def test_the_deb_serves_and_declares_its_libraries_and_configuration(self):
         self.expect_installed(self.root / "usr")
-        self.assertIn("libzstd1", output("dpkg-deb", "--field", self.deb, "Depends"))
+        self.assertLessEqual({"libzstd1", "ca-certificates"}, set(re.split(r"[,\s]+", output("dpkg-deb", "--field", self.deb, "Depends"))))
+        self.assertEqual(list(self.root.rglob("*.so*")), [])
         config = (self.root / "DEBIAN/conffiles").read_text().strip()
         self.assertTrue((self.root / config.lstrip("/")).is_file())
         self.assertIn(f"ExecStart=braid serve {config}\n", (self.root / "usr/lib/systemd/system/braid.service").read_text())
 
     def test_the_tarball_serves(self):
-        tarball, = self.folder.glob("*.tar.gz")
-        output("tar", "-xf", tarball, "-C", self.work, "--strip-components=1")
-        self.expect_installed(self.work)
+        self.expect_installed(self.tarball)
+
+    def bare_root(self):
+        """A root with only glibc's libraries and the tarball, and the command that runs its braid as nobody. It shares self.work."""
+        if not debian_root.can_mount():
+            self.skipTest("chroot needs root")
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        root.chmod(0o755)
+        for path in map(pathlib.Path, output("dpkg-query", "--listfiles", f"libc6:{output('dpkg', '--print-architecture').strip()}").splitlines()):
+            if path.is_file() and ".so." in path.name:
+                for prefix in (root, root / "usr"):  # /lib may be a link to /usr/lib
+                    output("install", "-D", path, prefix / str(path).removeprefix("/usr").lstrip("/"))
+        shutil.copytree(self.tarball, root / "opt/braid")
+        for folder in ("dev", "proc", self.work.relative_to("/")):
+            (root / folder).mkdir(parents=True)
+        enter = " && ".join([debian_root.MOUNT_KERNEL_FILES, f'mount --bind {self.work} "$0{self.work}"',
+                             f'exec {shutil.which("chroot")} --userspec=65534:65534 "$0" "$@"'])
+        return root, ["unshare", "--mount", "sh", "-c", enter, root, "/opt/braid/bin/braid"]
+
+    def test_the_tarball_needs_only_glibc(self):
+        _, braid = self.bare_root()
+        with self.serving(*braid, "serve", "/opt/braid/share/braid/server.properties", user={}) as (address, http):
+            output("kcat", "-b", address, "-P", "-t", "greetings", input="hello\n")
+            self.assertEqual(output(*braid, "health", "--address", http), "ready\n")
+
+    def test_the_tarball_has_the_licence_of_every_library_and_leaves_out_glibc(self):
+        libraries, licenses = self.tarball / "lib/braid", self.tarball / "share/doc/braid/third-party"
+        listed = dict(re.findall(r"(?m)^\| (\S+\.so\S*) \|.*\]\((.*)\) \|$", (licenses / "README.md").read_text()))
+        self.assertEqual(set(listed), {str(path.relative_to(libraries)) for path in libraries.rglob("*") if path.is_file()})
+        self.assertEqual(listed.keys() & {"libstdc++.so.6", "libc.so.6", "libm.so.6"}, {"libstdc++.so.6"})
+        for name in listed.values():
+            self.assertRegex((licenses / name).read_text(errors="replace"), "(?i)copyright")
+        self.assertIn("Apache License", (licenses / "common-licenses/Apache-2.0").read_text())
+
+    def test_the_manuals_have_no_dead_links(self):
+        for manual in (self.tarball / "share/doc/braid", self.root / "usr/share/doc/braid"):
+            links = [(page, target) for page in manual.rglob("*.md") for target in re.findall(r"\]\(([^)#:\s]+)[#)]", page.read_text())]
+            self.assertGreater(len(links), 100)
+            self.assertEqual([(page.name, target) for page, target in links if not (page.parent / target).exists()], [])
+
+    def test_the_version_names_the_release_and_the_format_version(self):
+        release = output("dpkg-deb", "--field", self.deb, "Version").strip()
+        documented, = re.findall(r"format version of the data directory, (\d+)", (ROOT / "docs/formats/commit_log.md").read_text())
+        self.assertRegex(run("--version").stdout, rf"^braid {release} \(commit \w+\), format version {documented}\n$")
 
     def test_cmake_install_serves(self):
         output("cmake", "--install", BUILD, "--prefix", self.work)
@@ -92,12 +142,37 @@ class Packages(unittest.TestCase):
     def test_the_container_entry_script_serves(self):
         self.expect_round_trip(self.entry)
 
-    def test_the_container_entry_script_combines_defaults_file_and_variables(self):
+    def in_container(self, mounted_text, **variables):
+        """The image's variables, and a mounted configuration file."""
         mounted = self.work / "server.properties"
-        mounted.write_text("num.partitions=5\nnode.id=3\n")
-        config = output(self.entry, "--print-config", env={**self.environment, "BRAID_CONFIG": str(mounted), "KAFKA_NODE_ID": "4"})
-        for line in ("log.dir=/var/lib/kafka/data", "num.partitions=5", "node.id=4"):
-            self.assertEqual(printed_setting(config, line), line)
+        mounted.write_text(mounted_text)
+        return {**dict(re.findall(r"(?m)^ENV (\w+)=(.*)$", DOCKERFILE)), "BRAID_CONFIG": str(mounted), **variables}
+
+    def test_the_container_entry_script_combines_defaults_file_and_variables(self):
+        local = "http.listener=127.0.0.1:1234"
+        for text, variables, expected in (
+                ("num.partitions=5\nnode.id=3\n", {"KAFKA_NODE_ID": "4"},
+                 ["log.dir=/var/lib/kafka/data", "http.listener=0.0.0.0:9404", "num.partitions=5", "node.id=4"]),
+                (f"{local}\nlog.dir=/data", {}, [local, "log.dir=/data"]),
+                (f"\N{BYTE ORDER MARK}{local}\n", {}, [local]),
+                ("http.listener=\n", {}, ["http.listener="]),
+                (f"{local}\n", {"KAFKA_HTTP_LISTENER": "127.0.0.1:5678"}, ["http.listener=127.0.0.1:5678"]),
+                ("", {"KAFKA_CFG_HTTP_LISTENER": "127.0.0.1:5678"}, ["http.listener=127.0.0.1:5678"])):
+            with self.subTest(text=text, variables=variables):
+                config = output(self.entry, "--print-config", env={**self.environment, **self.in_container(text, **variables)})
+                self.assertEqual([printed_setting(config, line) for line in expected], expected)
+
+    def test_the_container_health_check_follows_the_mounted_file(self):
+        def check(address):
+            return subprocess.run(self.folder / "health", env={**self.environment, **self.in_container(f"http.listener={address}\n")}, check=False,
+                                  stdout=subprocess.PIPE, text=True, timeout=PATIENCE_SECONDS, **UNPRIVILEGED)
+
+        with self.serving(self.entry, **self.in_container("http.listener=127.0.0.1:0\n", KAFKA_HTTP_LISTENER=None)) as (_, http):
+            files = sorted(self.work.iterdir())
+            self.assertEqual(check(http).stdout, "ready\n")
+            self.assertEqual(sorted(self.work.iterdir()), files, "it runs every few seconds, so it must leave no files")
+            self.assertEqual(check("").returncode, 1)
+        self.assertEqual(check(http).returncode, 1)
 
     def test_the_sample_configuration_shows_the_real_defaults(self):
         defaults = run("serve", "--print-config").stdout
