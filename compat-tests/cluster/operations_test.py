@@ -13,6 +13,7 @@ from harness.server_process import wait_until
 
 UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER, TOPIC_EXISTS, INVALID_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 3, 5, 6, 36, 38, 39, 40, 42
 LISTENER_NOT_FOUND, PREFERRED_NOT_AVAILABLE, NONE_ELIGIBLE, NOT_NEEDED, NO_REASSIGNMENT, NOT_REGISTERED = 72, 80, 83, 84, 85, 102
+REPLICA_NOT_AVAILABLE = 9
 MODES = ("sync", "async", "majority")
 OFFSETS = "__consumer_offsets"
 # No lease expires on a slow machine: these tests stop their brokers gracefully.
@@ -279,6 +280,9 @@ class ChangingCluster(OperationsCase):
         self.assertEqual(unregister(), INVALID_REQUEST)
         brokers[2].stop()
         self.await_state("t", isr_nodes={1}, offline_replicas=[2])
+        for version, expected in ((0, (REPLICA_NOT_AVAILABLE, [1])), (1, (0, [1, 2]))):
+            partition, = admin.call("metadata", version, topics=[{"name": "t"}])["topics"][0]["partitions"]
+            self.assertEqual((partition["error_code"], partition["replica_nodes"]), expected)
         self.assertEqual((fenced(), len(admin.metadata()["brokers"])), ([False, True], 1))
         for name in ("fencedbrokercount", "underreplicatedpartitions", "underminisrpartitioncount", "isrshrinks_total"):
             wait_until(lambda name=name: self.metric(name) == 1, name)

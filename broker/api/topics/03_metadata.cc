@@ -9,6 +9,7 @@
 //   INVALID_TOPIC_EXCEPTION.
 // - Live brokers are listed with their address on the client's listener. A partition without a live leader has
 //   LEADER_NOT_AVAILABLE; from 6 on, one whose leader lacks that listener has LISTENER_NOT_FOUND.
+//   Version 0 lists only live replicas, and reports REPLICA_NOT_AVAILABLE if it leaves one out.
 // - 8 authorised operations, for topics, known or not, and (8-10) the cluster. 7 leader epochs.
 #include "broker/api/handlers.h"
 
@@ -68,7 +69,9 @@ class MetadataAnswer {
       : node_(node),
         question_(question),
         image_(node.metadata.image()),
-        describer_(node.metadata, *image_, question.client.listener) {}
+        describer_(node.metadata, *image_, question.client.listener,
+                   question.head.version == 0 ? PartitionDescriber::OfflineReplicas::kOmit
+                                              : PartitionDescriber::OfflineReplicas::kList) {}
 
   Reply build() {
     if (names_by_id_too_early(question_.request, question_.head.version)) return refusal();

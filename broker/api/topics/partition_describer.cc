@@ -1,9 +1,22 @@
 #include "broker/api/topics/partition_describer.h"
 
+#include <algorithm>
+
 #include "broker/api/broker_address.h"
 #include "broker/cluster/model/cluster_image.h"
 
 namespace braid::broker {
+namespace {
+
+void omit_offline_replicas(PartitionDescription& description) {
+  const auto is_offline = [&](protocol::BrokerId id) { return std::ranges::count(description.offline, id) > 0; };
+  std::erase_if(description.replicas, is_offline);
+  std::erase_if(description.isr, is_offline);
+  if (!description.offline.empty() && description.error == protocol::ErrorCode::kNone)
+    description.error = protocol::ErrorCode::kReplicaNotAvailable;
+}
+
+}  // namespace
 
 const PartitionDescription& PartitionDescriber::describe(const PartitionState* state) {
   const auto [found, is_new] = descriptions_.try_emplace(state);
@@ -30,6 +43,7 @@ const PartitionDescription& PartitionDescriber::describe(const PartitionState* s
   description.eligible = wire_ids_of(state->eligible);
   for (const BrokerId replica : state->replicas)
     if (cluster.live_endpoint(replica, listener_) == nullptr) description.offline.emplace_back(replica);
+  if (offline_ == OfflineReplicas::kOmit) omit_offline_replicas(description);
   return description;
 }
 

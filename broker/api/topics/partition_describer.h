@@ -13,7 +13,7 @@ namespace braid::broker {
 
 /// A partition as the clients of one listener see it.
 struct PartitionDescription {
-  protocol::ErrorCode error = protocol::ErrorCode::kNone;  // why there is no leader
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;  // why a leader or a replica is missing
   protocol::BrokerId leader{-1};
   std::int32_t leader_epoch = -1;
   std::vector<protocol::BrokerId> replicas;
@@ -25,9 +25,13 @@ struct PartitionDescription {
 /// Describes the partitions of one response. Partitions in the same state share their lists.
 class PartitionDescriber {
  public:
+  /// kOmit leaves offline replicas out of all lists, and reports their partitions with REPLICA_NOT_AVAILABLE.
+  enum class OfflineReplicas : std::uint8_t { kList, kOmit };
+
   /// The arguments must outlive this object.
-  PartitionDescriber(const MetadataLog& metadata, const MetadataImage& image, std::string_view listener)
-      : metadata_(metadata), image_(image), listener_(listener) {}
+  PartitionDescriber(const MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
+                     OfflineReplicas offline = OfflineReplicas::kList)
+      : metadata_(metadata), image_(image), listener_(listener), offline_(offline) {}
 
   /// Sets the fields that Metadata and DescribeTopicPartitions have in common. The lists live as long as this object.
   template <class ResponsePartition>
@@ -48,6 +52,7 @@ class PartitionDescriber {
   const MetadataLog& metadata_;
   const MetadataImage& image_;
   const std::string_view listener_;
+  const OfflineReplicas offline_;
   std::unordered_map<const PartitionState*, PartitionDescription> descriptions_;
 };
 
