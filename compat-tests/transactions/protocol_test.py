@@ -172,5 +172,18 @@ class Operations(TransactionCase):
             self.assertEqual(metric(self.broker, name), 1, name)
 
 
+class Listing(TransactionCase):
+    def test_long_filters_select_transactions_and_name_each_unknown_state_once(self):
+        self.start().create("t")
+        ongoing, idle = Producer(self.session, "ongoing"), Producer(self.session, "idle")
+        ongoing.send("t", "a")
+        unknown = [f"state-{number}" for number in range(20_000)]
+        listed = self.session.call(None, "list_transactions", 0, state_filters=[*reversed(unknown), "Ongoing", *unknown, "Ongoing"],
+                                   producer_id_filters=[*range(30_000, 10_000, -1), idle.id, ongoing.id, ongoing.id])
+        self.assertEqual([each["transactional_id"] for each in listed["transaction_states"]], ["ongoing"])
+        self.assertEqual(listed["unknown_state_filters"], sorted(unknown))
+        self.assertEqual(self.session.call(None, "list_transactions", 0, state_filters=["unknown"])["transaction_states"], [])
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -8,9 +8,7 @@
 
 #include <re2/re2.h>
 #include <algorithm>
-#include <iterator>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -36,6 +34,30 @@ bool is_unknown_state(std::string_view name) {
   return std::ranges::count(kTransactionStateNames, name) == 0 && name != "Dead" && name != "PrepareEpochFence";
 }
 
+template <class T>
+void sort_and_deduplicate(std::vector<T>& values) {
+  std::ranges::sort(values);
+  values.erase(std::ranges::unique(values).begin(), values.end());
+}
+
+/// The filters of a request. They can have millions of entries, so they are prepared on a worker.
+struct TransactionFilters {
+  std::vector<std::string_view> known_states;
+  std::vector<std::string_view> unknown_states;
+  std::vector<protocol::ProducerId> producers;
+};
+
+TransactionFilters prepare_filters(const ListTransactionsRequest& request) {
+  TransactionFilters filters;
+  for (const std::string_view state : request.state_filters)
+    (is_unknown_state(state) ? filters.unknown_states : filters.known_states).push_back(state);
+  filters.producers.assign(request.producer_id_filters.begin(), request.producer_id_filters.end());
+  sort_and_deduplicate(filters.known_states);
+  sort_and_deduplicate(filters.unknown_states);
+  sort_and_deduplicate(filters.producers);
+  return filters;
+}
+
 /// Returns false if the pattern is invalid.
 bool keep_matching(std::string_view pattern, std::vector<ListedTransaction>& listed) {
   const re2::RE2 expression(re2::StringPiece(pattern.data(), pattern.size()), re2::RE2::Quiet);
@@ -47,13 +69,13 @@ bool keep_matching(std::string_view pattern, std::vector<ListedTransaction>& lis
 boost::asio::awaitable<void> list_transactions(Node& node,
                                                std::unique_ptr<KeptRequest<ListTransactionsRequest>> request) {
   const ListTransactionsRequest& message = request->message;
-  const std::set<std::string_view> states(message.state_filters.begin(), message.state_filters.end());
-  const std::set<protocol::ProducerId> producers(message.producer_id_filters.begin(),
-                                                 message.producer_id_filters.end());
+  TransactionFilters filters;
+  const auto prepare = [&] { filters = prepare_filters(message); };
+  co_await node.workers.finish(node.shard.lane().loop(), prepare);
   const std::int64_t now_ms = node.shard.age_now().milliseconds;
   const auto is_selected = [&](std::string_view id, const TransactionMetadata& metadata) {
-    return (states.empty() || states.contains(metadata.state_name())) &&
-           (producers.empty() || producers.contains(metadata.producer.id)) &&
+    return (message.state_filters.empty() || std::ranges::binary_search(filters.known_states, metadata.state_name())) &&
+           (filters.producers.empty() || std::ranges::binary_search(filters.producers, metadata.producer.id)) &&
            (message.duration_filter < 0 || metadata.started_at_ms < now_ms - message.duration_filter) &&
            request->client.permissions.allows(AclOperation::kDescribe, transactional_id_resource(id));
   };
@@ -72,12 +94,10 @@ boost::asio::awaitable<void> list_transactions(Node& node,
     if (!is_valid)
       co_return request->reply(ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression});
   }
-  std::vector<std::string_view> unknown;
-  std::ranges::copy_if(states, std::back_inserter(unknown), is_unknown_state);
   std::vector<ListTransactionsResponse::TransactionState> rows;
   rows.reserve(listed.size());
   for (const ListedTransaction& each : listed) rows.push_back({each.id, each.producer, each.state});
-  request->reply(ListTransactionsResponse{.unknown_state_filters = unknown, .transaction_states = rows});
+  request->reply(ListTransactionsResponse{.unknown_state_filters = filters.unknown_states, .transaction_states = rows});
 }
 
 }  // namespace
