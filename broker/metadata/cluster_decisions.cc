@@ -15,12 +15,18 @@ namespace {
 
 using PartitionRule = std::function<LeadershipDecision(const PartitionState&, const ReplicationPolicy&)>;
 
-PartitionChanges apply_to_all_partitions(const MetadataImage& image, const PartitionRule& rule) {
+PartitionChanges apply_to_all_partitions(const MetadataImage& image, PartitionCursor* cursor,
+                                         const PartitionRule& rule) {
+  const PartitionCursor from = cursor != nullptr ? std::exchange(*cursor, {}) : PartitionCursor{};
   PartitionChanges changes;
-  for (const auto& topic : image.by_name) {
+  for (auto next = image.by_name.from(from.topic); next != image.by_name.end(); ++next) {
+    const TopicImage* const topic = next->get();
     const ReplicationPolicy policy = replication_policy(image, *topic);
-    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (changes.full()) return changes;
+    for (std::int32_t index = topic->name == from.topic ? from.index : 0; index < topic->partition_count; ++index) {
+      if (changes.full()) {
+        if (cursor != nullptr) *cursor = {topic->name, index};
+        return changes;
+      }
       if (const PartitionState* const state = topic->partitions.find(index))
         changes.add(*topic, index, rule(*state, policy));
     }
@@ -46,15 +52,16 @@ void grow_internal_topic(const MetadataImage& image, const TopicImage& topic, Pa
 
 }  // namespace
 
-std::vector<MetadataRecord> reconcile_cluster(const MetadataImage& image) {
+std::vector<MetadataRecord> reconcile_cluster(const MetadataImage& image, PartitionCursor* cursor) {
   const MetadataRecord defaults =
       record_of_replication_defaults(replication_policy(*derive_topic_settings({}, *image.broker)));
   if (!image.replication_defaults || record_of_replication_defaults(*image.replication_defaults) != defaults)
     return {defaults};
   PartitionChanges changes =
-      apply_to_all_partitions(image, [&](const PartitionState& state, const ReplicationPolicy& policy) {
+      apply_to_all_partitions(image, cursor, [&](const PartitionState& state, const ReplicationPolicy& policy) {
         return reconcile_partition(state, policy, *image.cluster);
       });
+  if (changes.full()) return changes.records();
   for (const auto& topic : image.by_name)
     if (is_internal_topic(topic->name)) grow_internal_topic(image, *topic, changes);
   return changes.records();
@@ -67,12 +74,12 @@ std::vector<MetadataRecord> raise_feature_level(const MetadataImage& image) {
   return {record_of_feature_level(common)};
 }
 
-std::vector<MetadataRecord> balance_leaders(const MetadataImage& image) {
+std::vector<MetadataRecord> balance_leaders(const MetadataImage& image, PartitionCursor* cursor) {
   const auto restore_preferred = [&](const PartitionState& state, const ReplicationPolicy& policy) {
     if (state.leader == state.replicas.front()) return LeadershipDecision();
     return request_hand_over(state, state.replicas.front(), policy, *image.cluster);
   };
-  return apply_to_all_partitions(image, restore_preferred).records();
+  return apply_to_all_partitions(image, cursor, restore_preferred).records();
 }
 
 std::vector<MetadataRecord> apply_proposals(const MetadataImage& image, std::span<const ReplicaProposal> proposals) {

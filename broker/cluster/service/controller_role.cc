@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "broker/cluster/service/limits.h"
-#include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/cluster_records.h"
 
 namespace braid::broker {
@@ -53,14 +52,12 @@ asio::awaitable<Result<ClusterStep>> ControllerRole::step(const LeaseHolders& ho
   if (!absent.empty() || !in_office) {
     const Decision fence = [&](const MetadataImage& image) { return take_office_and_fence(image, absent); };
     changed = co_await commit(holders, absent, fence);
-  } else if (std::exchange(needs_reconciling_, false)) {
-    const Decision reconcile = reconcile_cluster;
-    changed = co_await commit(holders, absent, reconcile);
+  } else if (!reconcile_from_.at_start() || std::exchange(needs_reconciling_, false)) {
+    changed = co_await continue_pass(holders, reconcile_cluster, reconcile_from_);
     if (changed.has_error() || *changed > 0) needs_reconciling_ = true;
   } else if (clock_.now() >= balance_at_) {
-    const Decision balance = balance_leaders;
-    changed = co_await commit(holders, absent, balance);
-    if (changed.has_value() && *changed == 0) balance_at_ = next_balance_time();
+    changed = co_await continue_pass(holders, balance_leaders, balance_from_);
+    if (changed.has_value() && balance_from_.at_start()) balance_at_ = next_balance_time();
   } else {
     co_return ClusterStep::kIdle;
   }
@@ -93,6 +90,20 @@ asio::awaitable<Result<std::size_t>> ControllerRole::commit(const LeaseHolders& 
   const auto committed = co_await std::move(committing);
   if (committed.has_error()) co_return committed.error();
   co_return count;
+}
+
+/// The cursor moves only if the commit succeeds.
+asio::awaitable<Result<std::size_t>> ControllerRole::continue_pass(const LeaseHolders& holders, Pass pass,
+                                                                   PartitionCursor& cursor) {
+  const BrokerIds nobody;
+  PartitionCursor next;
+  const Decision decision = [&](const MetadataImage& image) {
+    next = cursor;
+    return pass(image, &next);
+  };
+  const Result<std::size_t> changed = co_await commit(holders, nobody, decision);
+  if (changed.has_value()) cursor = std::move(next);
+  co_return changed;
 }
 
 protocol::Instant ControllerRole::next_balance_time() const {

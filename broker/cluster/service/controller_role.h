@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "broker/cluster/service/broker_leases.h"
+#include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/shared/etcd_backend.h"
 
@@ -28,10 +29,13 @@ class ControllerRole {
 
  private:
   using Decision = std::function<MetadataDecision(const MetadataImage&)>;
+  using Pass = MetadataDecision (*)(const MetadataImage&, PartitionCursor*);
 
   BrokerIds brokers_to_fence(const LeaseHolders& holders) const;
   boost::asio::awaitable<protocol::Result<std::size_t>> commit(const LeaseHolders& holders, const BrokerIds& absent,
                                                                const Decision& decision);
+  boost::asio::awaitable<protocol::Result<std::size_t>> continue_pass(const LeaseHolders& holders, Pass pass,
+                                                                      PartitionCursor& cursor);
   protocol::Instant next_balance_time() const;
 
   MetadataLog& metadata_;
@@ -39,6 +43,8 @@ class ControllerRole {
   const BrokerLeases& leases_;
   const protocol::Clock& clock_;
   bool needs_reconciling_ = true;
+  PartitionCursor reconcile_from_;
+  PartitionCursor balance_from_;
   protocol::Instant fence_from_;
   protocol::Instant balance_at_;
 };
