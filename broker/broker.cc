@@ -172,6 +172,12 @@ void Broker::Wiring::log_banner() const {
 int Broker::Wiring::run() {
   log_banner();
   apply_quotas();
+  if (cluster != nullptr) {
+    disk->on_sample([this] {
+      cluster->report_disk(disk->state());
+      if (serving == cluster->has_withdrawn()) set_serving(!serving);
+    });
+  }
   for (const auto& listener : listeners) listener->start();
   for (const auto& server : http) server->start();
   std::vector<std::jthread> threads;

@@ -46,7 +46,7 @@ std::optional<std::string> replication_factor_error(const MetadataImage& image, 
         .append(" cannot be reached because only ")
         .append(std::to_string(image.cluster->brokers.size()))
         .append(" broker(s) are registered.");
-  if (image.cluster->active_brokers().empty()) return "All brokers are fenced or shutting down.";
+  if (image.cluster->active_brokers().empty()) return "All brokers are fenced, shutting down or out of disk space.";
   return std::nullopt;
 }
 
@@ -61,7 +61,7 @@ std::optional<std::string> assignments_error(const MetadataImage& image, const s
           .append(std::to_string(factor))
           .append(".");
     if (std::ranges::find_first_of(replicas, active) == replicas.end())
-      return "All brokers assigned to a partition are fenced or shutting down.";
+      return "All brokers assigned to a partition are fenced, shutting down or out of disk space.";
   }
   return std::nullopt;
 }

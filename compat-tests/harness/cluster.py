@@ -22,6 +22,7 @@ from harness.server_process import HOST, TIMEOUT_SECONDS, clean_environment, res
 
 ETCD = "etcd"  # stands for all members of etcd in a network partition
 LOG_LINES_ON_FAILURE = 30
+CLUSTER_DEFAULTS = {**TEST_DEFAULTS, "disk.stall.timeout.ms": 60_000}  # a busy test machine must cause no failover
 
 # A value of None selects the broker's default. "{id}", "{port}" and "{internal_port}" are replaced in values.
 Settings = Mapping[str, object]
@@ -68,7 +69,7 @@ class Cluster:
 
     def __init__(self, brokers: int = 3, settings: Settings | None = None, broker_settings: Mapping[int, Settings] | None = None,
                  etcd_members: int = 1, partitionable: bool = False, *, etcd_tls: EtcdTls | None = None, first_port: int = 0,
-                 defaults: Settings = TEST_DEFAULTS, parent_directory: str | None = None) -> None:
+                 defaults: Settings = CLUSTER_DEFAULTS, parent_directory: str | None = None) -> None:
         """With `partitionable`, brokers reach each other and etcd through relays, which are too slow for benchmarks."""
         self._temporary = tempfile.TemporaryDirectory(prefix="braid-cluster-", dir=parent_directory)
         self.directory = pathlib.Path(self._temporary.name).resolve()

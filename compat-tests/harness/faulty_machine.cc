@@ -41,6 +41,7 @@ extern "C" int fdatasync(int descriptor) {
   static const auto real = next<int (*)(int)>("fdatasync");
   constexpr int kLookAgainMs = 1;
   while (has("syncs-wait")) poll(nullptr, 0, kLookAgainMs);
+  if (const long delay_ms = number_of("sync-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("syncs-skipped")) return 0;
   return has("syncs-fail") ? fail(EIO) : real(descriptor);
 }

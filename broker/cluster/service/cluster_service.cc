@@ -12,6 +12,7 @@
 #include "broker/metadata/cluster_records.h"
 #include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -138,6 +139,8 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
     auto holders = co_await leases_.load();
     if (holders.has_error()) co_return holders.error();
     holders_ = std::move(*holders);
+  } else if (withdrawing_) {
+    co_return ClusterStep::kIdle;
   } else if (!holders_.contains(own_.id)) {
     done = co_await claim_lease();
   } else if (!holds_lease()) {
@@ -196,10 +199,47 @@ asio::awaitable<void> ClusterService::send_heartbeats() {
   while (!left_) {
     co_await delay(settings_.heartbeat_interval);
     // A broker that cannot apply metadata lets its lease expire, so that the others take over.
-    if (backend_.is_stuck()) continue;
+    if (backend_.is_stuck() || withdrawing_) continue;
     const auto renewed = co_await leases_.renew();
     if (renewed.has_error()) leases_changed();
   }
+}
+
+void ClusterService::report_disk(DiskState disk) {
+  const auto image = metadata_.image();
+  const bool cannot_write = disk == DiskState::kHung || disk == DiskState::kUnwritable ||
+                            backend_.error() == make_error_code(storage::StorageErrc::disk_full);
+  // A broker without peers stays in service, because only it can serve the reads and deletions.
+  const bool is_full = disk == DiskState::kFull && image->cluster->brokers.size() > 1;
+  if (!cannot_write && std::exchange(disk_full_, is_full) != is_full) {
+    log(is_full ? LogLevel::kWarning : LogLevel::kInfo, "cluster",
+        is_full ? "the disk is full; handing over partitions and leaving the ISRs"
+                : "the disk has space; rejoining the ISRs");
+    own_.status.stopping = shutting_down_ || is_full;
+    work_.fire();
+  }
+  const bool has_peers = holders_.size() > holders_.count(own_.id);
+  const bool withdraws = cannot_write && (withdrawing_ || (has_peers && !is_irreplaceable(*image)));
+  if (std::exchange(withdrawing_, withdraws) != withdraws) {
+    log(withdraws ? LogLevel::kWarning : LogLevel::kInfo, "cluster",
+        withdraws ? "the disk accepts no writes; giving up the lease and closing all connections"
+                  : "the disk works; rejoining the cluster");
+    leases_changed();
+  }
+  if (withdraws && !withdrawn_ && !std::exchange(giving_up_lease_, true))
+    asio::co_spawn(shard_.lane().loop(), give_up_lease(), asio::detached);
+  const bool etcd_is_lost = backend_.error() == make_error_code(MetadataErrc::unavailable);
+  if (!withdraws && ((holds_lease() && !holders_outdated_) || etcd_is_lost)) withdrawn_ = false;
+  if (withdraws || disk_full_) caught_up_ = false;
+}
+
+/// Not part of step(), which may be waiting for the disk. Without etcd nobody can take over, so the broker serves on.
+asio::awaitable<void> ClusterService::give_up_lease() {
+  Result<void> removed = protocol::ok();
+  if (holds_lease()) removed = co_await leases_.remove(holders_.at(own_.id));
+  withdrawn_ = removed.has_value();
+  giving_up_lease_ = false;
+  leases_changed();
 }
 
 bool ClusterService::holds_lease() const { return holders_.contains(own_.id) && leases_.is_own(holders_.at(own_.id)); }
@@ -233,7 +273,10 @@ std::vector<std::string_view> ClusterService::unready_reasons() {
   if (!etcd_is_lost && backend_.is_stuck()) reasons.emplace_back("metadata cannot be applied");
   if ((!etcd_is_lost && !holds_lease()) || !image->cluster->status(own_.id).alive)
     reasons.emplace_back("the broker is fenced");
-  caught_up_ = caught_up_ || !has_lagging_replica(*image);
+  if (disk_full_) reasons.emplace_back("the disk is full");
+  if (withdrawing_) reasons.emplace_back("the disk accepts no writes");
+  if (disk_full_ || withdrawing_) return reasons;
+  caught_up_ = caught_up_ || (!withdrawn_ && !has_lagging_replica(*image));
   if (!caught_up_) reasons.emplace_back("replicas are catching up");
   return reasons;
 }
@@ -241,7 +284,7 @@ std::vector<std::string_view> ClusterService::unready_reasons() {
 asio::awaitable<void> ClusterService::hand_over(std::chrono::milliseconds timeout) {
   const protocol::Instant deadline = shard_.clock().now() + timeout;
   log(LogLevel::kInfo, "cluster", "handing over partitions");
-  own_.status.stopping = true;
+  own_.status.stopping = shutting_down_ = true;
   work_.fire();
   while (!has_handed_over(*metadata_.image())) {
     if (backend_.error() || shard_.clock().now() >= deadline) {
@@ -249,7 +292,8 @@ asio::awaitable<void> ClusterService::hand_over(std::chrono::milliseconds timeou
       log(LogLevel::kWarning, "cluster", "stopping before all partitions were handed over", {{"cause", cause}});
       co_return;
     }
-    co_await delay(kHandOverCheckInterval);
+    co_await delay(kHandOverCheckInterval +
+                   kHandOverCheckIntervalPerPartition * static_cast<std::int64_t>(metadata_.image()->partition_count));
   }
 }
 

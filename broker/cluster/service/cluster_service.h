@@ -9,6 +9,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/cluster/service/controller_role.h"
+#include "broker/partition/disk_health.h"
 
 namespace braid::broker {
 
@@ -35,6 +36,12 @@ class ClusterService {
   void peer_down(BrokerId broker, BrokerEpoch peer_epoch);
   std::vector<std::string_view> unready_reasons();
 
+  /// Call it periodically once registered. A broker with a full disk hands over its partitions and leaves the ISRs as
+  /// if it were stopping. One that cannot write at all cannot hand over either, and withdraws: it gives up its lease.
+  void report_disk(DiskState disk);
+  /// From the end of its lease until it has a new one. Its metadata is outdated meanwhile, so it must serve nobody.
+  bool has_withdrawn() const { return withdrawn_; }
+
   // Shutdown, in this order.
 
   /// Waits until other brokers lead what this one led, or until the timeout or an error from etcd.
@@ -50,6 +57,7 @@ class ClusterService {
   boost::asio::awaitable<protocol::Result<void>> commit_registration();
   boost::asio::awaitable<protocol::Result<void>> commit_feature_level();
   boost::asio::awaitable<void> send_heartbeats();
+  boost::asio::awaitable<void> give_up_lease();
   bool level_is_announced() const;
   bool holds_lease() const;
   void leases_changed();
@@ -71,7 +79,12 @@ class ClusterService {
   LeaseHolders holders_;  // only step() changes it
   bool holders_outdated_ = true;
   bool registered_ = false;
-  bool caught_up_ = false;  // all replicas have been in sync since startup
+  bool caught_up_ = false;  // all replicas have been in sync since startup, or since the last fault
+  bool shutting_down_ = false;
+  bool disk_full_ = false;
+  bool withdrawing_ = false;  // it wants no lease
+  bool giving_up_lease_ = false;
+  bool withdrawn_ = false;
   bool left_ = false;
 };
 

@@ -9,7 +9,9 @@ namespace braid::broker {
 inline constexpr std::chrono::seconds kLeaseExpirySlack{3};
 /// Each fenced broker adds a condition to the transaction, and etcd allows 128.
 inline constexpr std::size_t kBrokersFencedAtOnceMax = 64;
-/// How often a stopping broker checks whether it has handed over all partitions.
+/// How often a stopping broker checks whether it has handed over all partitions. A check may visit every partition, so
+/// the interval grows with their number.
 inline constexpr std::chrono::milliseconds kHandOverCheckInterval{20};
+inline constexpr std::chrono::microseconds kHandOverCheckIntervalPerPartition{2};
 
 }  // namespace braid::broker

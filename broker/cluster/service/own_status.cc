@@ -37,6 +37,14 @@ bool has_handed_over(const MetadataImage& image) {
   return image.cluster->status(image.node_id).stopping && !any_local_replica(image, waits);
 }
 
+bool is_irreplaceable(const MetadataImage& image) {
+  const auto leads = [&](const PartitionState& state) { return state.leader == image.node_id; };
+  const auto shares = [&](const PartitionState& state) {
+    return delays_shutdown(state, image.node_id, *image.cluster);
+  };
+  return !any_local_replica(image, shares) && any_local_replica(image, leads);
+}
+
 bool has_lagging_replica(const MetadataImage& image) {
   const BrokerId self = image.node_id;
   const BrokerEpoch epoch = image.cluster->status(self).epoch;

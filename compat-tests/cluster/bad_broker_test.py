@@ -1,0 +1,198 @@
+"""One broker with a full, hung or slow disk, or without a connection to its peers, must not take partitions down. Each test runs on both
+layouts at once. Leases and the lag limit are long where they would also cause a failover."""
+
+import contextlib
+import socket
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import partition_calls as calls
+from harness.cluster import Cluster
+from harness.cluster_admin import ONE_RECORD
+from harness.cluster_calls import await_isr, live_brokers
+from harness.disks import BATCH, MIB, small_disk
+from harness.faults import Faults
+from harness.http_pages import scrape
+from harness.records_on_the_wire import produce_request
+from harness.server_process import wait_until
+from harness.wire import Client
+
+MODES = ("sync", "majority", "async")
+NOT_LEADER = 6
+PATIENT = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000, "min.insync.replicas": 2}
+
+
+def on_both_layouts(test):
+    def run(self):
+        with ThreadPoolExecutor() as pool:
+            for outcome in [pool.submit(test, self, layout) for layout in ("commitlog", "partition")]:
+                outcome.result()
+    return run
+
+
+@contextlib.contextmanager
+def cluster_with_faults(settings, own):
+    """Three brokers, and the faults of broker 1. Its fsyncs are skipped, so that only a test can make them slow."""
+    with Faults() as faults, Cluster(0, {**PATIENT, **settings}) as cluster:
+        faults.begin("syncs-skipped")
+        cluster.add_broker(own, start=False).environment.update(faults.environment)
+        for _ in range(2):
+            cluster.add_broker(start=False)
+        cluster.start_brokers()
+        yield cluster, faults
+
+
+def create(cluster, topic, replicas, mode="sync"):
+    """Returns once the topic has one record."""
+    leader = cluster.brokers[replicas[0]]
+    wait_until(lambda: len(live_brokers(leader)) == 3, "all brokers")
+    assert calls.create_topic(leader.port, topic, replicas, {"replication.mode": mode}) == 0
+    write(leader, topic)
+    wait_until(lambda: calls.list_offset(leader.port, topic)[:2] == (0, 1), "the record to be replicated")
+
+
+def create_in_all_modes(cluster):
+    for mode in MODES:
+        create(cluster, f"led-{mode}", [1, 2, 3], mode)
+        create(cluster, f"followed-{mode}", [2, 1, 3], mode)
+
+
+def write(broker, topic, batch=ONE_RECORD):
+    wait_until(lambda: calls.produce(broker.port, {topic: batch})[0].error == 0, f"broker {broker.id} to accept a write to {topic}")
+
+
+def gauge(broker, name):
+    return scrape(broker).sum(name)
+
+
+def await_return(cluster):
+    cluster.brokers[1].await_ready()
+    for mode in MODES:
+        for topic in (f"led-{mode}", f"followed-{mode}"):
+            await_isr(cluster.brokers[2], topic, [1, 2, 3])
+            leader = cluster.brokers[calls.leadership(cluster.brokers[2].port, topic).leader]
+            write(leader, topic)
+            wait_until(lambda: calls.fetch(cluster.brokers[1].port, topic, 0).high_watermark >= 2, f"broker 1 to copy {topic}")  # noqa: B023
+
+
+class DiskFaults(unittest.TestCase):
+    def check_withdrawal(self, layout, fault, metric):
+        with cluster_with_faults({"storage.layout": layout}, {"disk.stall.timeout.ms": 2000}) as (cluster, faults):
+            bad, good = cluster.brokers[1], cluster.brokers[2]
+            create_in_all_modes(cluster)
+            with Client(bad.port) as producer:
+                faults.begin(fault)
+                producer.send(produce_request("led-sync", 0, ONE_RECORD, timeout_ms=600_000))
+                producer.until_closed()
+            with Client(bad.port) as newcomer:
+                self.assertEqual(newcomer.until_closed(), b"", "its metadata is outdated")
+            for topic in ("led-sync", "led-majority", *(f"followed-{mode}" for mode in MODES)):
+                wait_until(lambda: any(calls.produce(cluster.brokers[node].port, {topic: ONE_RECORD})[0].error == 0 for node in (2, 3)), topic)  # noqa: B023
+            wait_until(lambda: calls.leadership(good.port, "led-async").leader == 2, "a read-only leader")
+            self.assertEqual(calls.produce(good.port, {"led-async": ONE_RECORD})[0].error, NOT_LEADER)
+            self.assertEqual(live_brokers(good), [2, 3])
+            self.assertIn("the disk accepts no writes", bad.readiness())
+            self.assertEqual(gauge(bad, metric), 1)
+            self.assertEqual(gauge(bad, "kafka_log_logmanager_offlinelogdirectorycount"), 1)
+            bad.logged("giving up the lease")
+
+            faults.end(fault)
+            await_return(cluster)
+            self.assertEqual(gauge(bad, metric), 0)
+            bad.logged("the disk accepts writes again")
+
+    @on_both_layouts
+    def test_a_broker_with_a_hung_disk_withdraws_and_returns(self, layout):
+        self.check_withdrawal(layout, "syncs-wait", "braid_disk_hung")
+
+    @on_both_layouts
+    def test_a_broker_that_cannot_write_at_all_withdraws_and_returns(self, layout):
+        self.check_withdrawal(layout, "over-quota", "braid_disk_full")
+
+    @on_both_layouts
+    def test_a_broker_with_a_full_disk_hands_over_and_returns_once_records_are_deleted(self, layout):
+        settings = {"storage.layout": layout, "commitlog.file.bytes": 2 * MIB, "log.segment.bytes": 2 * MIB, "log.cleaner.backoff.ms": 100}
+        with small_disk(32) as disk, Cluster(3, {**PATIENT, **settings}, {1: {"log.dirs": disk / "data"}}) as cluster:
+            full, good = cluster.brokers[1], cluster.brokers[2]
+            create(cluster, "large", [2, 1, 3])
+            for _ in range(16):
+                write(good, "large", BATCH)
+            create_in_all_modes(cluster)
+            create(cluster, "alone", [1])
+            for _ in range(32 * MIB // len(BATCH)):
+                self.assertEqual(calls.produce(good.port, {"large": BATCH})[0].error, 0)
+            for mode in MODES:
+                for topic in (f"led-{mode}", f"followed-{mode}"):
+                    await_isr(good, topic, [2, 3])
+                    write(good, topic)
+            self.assertEqual(full.readiness(), ["the disk is full"])
+            self.assertEqual([gauge(broker, "braid_disk_full") for broker in (full, good)], [1, 0])
+            full.logged("handing over partitions and leaving the ISRs")
+            self.assertEqual(calls.fetch(full.port, "alone", 0)[:2], (0, 1), "it serves what nobody else can")
+
+            for _ in range(8):
+                write(good, "large", BATCH)
+
+            self.assertEqual(calls.delete_records(good.port, "large", calls.list_offset(good.port, "large")[1] - 1)[0], 0)
+            await_isr(good, "large", [1, 2, 3])
+            await_return(cluster)
+            self.assertEqual(gauge(full, "braid_disk_full"), 0)
+
+    @on_both_layouts
+    def test_a_disk_that_is_slow_but_progresses_keeps_its_partitions(self, layout):
+        with cluster_with_faults({"storage.layout": layout}, {"disk.stall.timeout.ms": 2000}) as (cluster, faults):
+            slow = cluster.brokers[1]
+            create(cluster, "t", [1, 2, 3])
+            before = calls.leadership(slow.port, "t")
+            for milliseconds in (1000, 1000, 2600):
+                faults.begin("sync-milliseconds", milliseconds)
+                self.assertEqual(calls.produce(slow.port, {"t": ONE_RECORD})[0].error, 0)
+            self.assertEqual(calls.leadership(cluster.brokers[2].port, "t"), before)
+            self.assertNotIn("the disk is hung", slow.log())
+
+
+class Overload(unittest.TestCase):
+    @contextlib.contextmanager
+    def flooding(self, broker, topic):
+        """Sends acks=1 writes as fast as the broker reads them."""
+        def flood(client):
+            with contextlib.suppress(OSError):
+                while True:
+                    client.socket.sendall(produce_request(topic, 0, BATCH, acks=1))
+
+        with Client(broker.port) as client:
+            thread = threading.Thread(target=flood, args=(client,))
+            thread.start()
+            try:
+                yield
+            finally:
+                client.socket.shutdown(socket.SHUT_RDWR)
+                thread.join()
+
+    @on_both_layouts
+    def test_producers_and_replication_share_the_write_buffer_of_a_slow_disk(self, layout):
+        own = {"commitlog.tail.bytes": MIB, "queued.max.request.bytes": 4 * MIB}
+        with cluster_with_faults({"storage.layout": layout}, own) as (cluster, faults):
+            slow, other = cluster.brokers[1], cluster.brokers[2]
+            create(cluster, "own", [1])
+            create(cluster, "followed", [2, 1, 3])
+            faults.begin("syncs-wait")
+            with self.flooding(slow, "own"):
+                wait_until(lambda: gauge(slow, "braid_produce_waiting_for_room") > 0, "a full write buffer")
+                faults.begin("sync-milliseconds", 400)
+                faults.end("syncs-wait")
+                self.assertEqual([calls.produce(other.port, {"followed": BATCH})[0].error for _ in range(2)], [0, 0])
+            faults.end("sync-milliseconds")
+            write(slow, "own")
+
+            faults.begin("syncs-wait")
+            backlog = [calls.produce(other.port, {"followed": BATCH}, acks=1)[0].offset for _ in range(128)]
+            faults.begin("sync-milliseconds", 400)
+            faults.end("syncs-wait")
+            write(slow, "own", BATCH)
+            self.assertLess(calls.list_offset(other.port, "followed")[1], backlog[-1], "the producer did not wait for all replication")
+
+
+if __name__ == "__main__":
+    unittest.main()
