@@ -20,6 +20,7 @@ std::string Broker::Wiring::start_metadata(const std::string& cluster_id_if_new)
                                            authentication.etcd_tls());
   replication = std::make_unique<ReplicationService>(parts->shard, parts->metadata, parts->workers, parts->peers,
                                                      settings.node_id, data->files());
+  if (relocating != nullptr) replication->damage_watch().observe(*relocating, data->lost_synced_data());
   cluster = std::make_unique<ClusterService>(parts->shard, parts->metadata, std::move(etcd), [this] {
     give_up("forced shutdown: another process has registered with this node.id");
   });

@@ -11,6 +11,7 @@
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/metadata_topic.h"
+#include "broker/partition/hosted_replica.h"
 
 namespace braid::broker {
 
@@ -97,6 +98,10 @@ storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionK
   const ProducerTable& producers = shard_.producers(*partition);
   storage::CompactionConstraints found{.aborted = producers.find_aborted(begin, end),
                                        .replicated_end = partition->replicated_end()};
+  if (HostedReplica* const replica = partition->replica()) {
+    replica->request_purge(end);
+    found.pending_end = replica->watermarks().fully_replicated;
+  }
   for (const ProducerTable::Listed& each : producers.list())
     found.producers[each.producer.value] = {each.epoch, each.last_sequence, each.last_offset};
   return found;

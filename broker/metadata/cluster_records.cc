@@ -49,6 +49,7 @@ struct ByPartitionValue {
     std::size_t hash = boost::hash_value(partition->state.replicas);
     boost::hash_combine(hash, partition->state.partition_epoch);
     boost::hash_combine(hash, partition->last_lossy_election.end_offset);
+    boost::hash_combine(hash, partition->state.purge_end);
     for (const ReplicaVote& vote : partition->state.votes) boost::hash_combine(hash, vote.end_offset);
     return hash;
   }
@@ -81,7 +82,12 @@ StoredGroup encode_group(PartitionGroup& group) {
           .unclean_requested = state.unclean_requested,
           .lossy_leader_epoch = election.leader_epoch,
           .lossy_end_offset = election.end_offset,
-          .lossy_unclean = election.unclean};
+          .lossy_unclean = election.unclean,
+          .unverified = state.unverified,
+          .purge_end = state.purge_end,
+          .divergent_epoch = state.refusal.divergent_epoch,
+          .lost_epoch = state.refusal.lost_epoch,
+          .lost_end = state.refusal.lost_end};
 }
 
 protocol::Result<PartitionTable::Pointer> decode_group(const StoredGroup& group) {
@@ -106,7 +112,10 @@ protocol::Result<PartitionTable::Pointer> decode_group(const StoredGroup& group)
                      .mode = mode,
                      .fsync = group.fsync,
                      .phase = phase,
-                     .unclean_requested = group.unclean_requested};
+                     .unclean_requested = group.unclean_requested,
+                     .unverified = ids(group.unverified),
+                     .purge_end = group.purge_end,
+                     .refusal = {group.divergent_epoch, group.lost_epoch, group.lost_end}};
   for (const auto& vote : group.votes)
     partition.state.votes.push_back({vote.broker, vote.adopted_epoch, vote.end_offset});
   partition.last_lossy_election = {group.lossy_leader_epoch, group.lossy_end_offset, group.lossy_unclean};

@@ -78,7 +78,10 @@ TEST_F(ClusterRecords, ASnapshotKeepsEveryFieldAndTheEpochOfAnUnregisteredBroker
                              ReplicationMode::kMajority,
                              false,
                              PartitionPhase::kElecting,
-                             true};
+                             true,
+                             {18},
+                             19,
+                             {20, 21, 22}};
   PartitionChanges changes;
   changes.add(topic(), 1, LeadershipChange{state, ElectionKind::kUnclean, 99});
   changes.set(topic(), 1, state);

@@ -78,6 +78,16 @@ void log_lossy_election(const PartitionTransition& transition) {
        {"epoch", std::to_string(election.leader_epoch)}});
 }
 
+void log_refused_leader(const PartitionTransition& transition) {
+  log(LogLevel::kError, "metadata",
+      "a follower has committed records that its leader has lost; what that leader accepted since will be discarded",
+      {{"topic", transition.topic.name},
+       {"partition", std::to_string(transition.index)},
+       {"leader", std::to_string(transition.after.state.last_leader)},
+       {"high_watermark", std::to_string(transition.after.state.refusal.lost_end)},
+       {"first_discarded_epoch", std::to_string(transition.after.state.refusal.divergent_epoch)}});
+}
+
 void observe_transition(const MetadataImage& image, const PartitionTransition& transition, EventSummary& summary,
                         PartitionEvents& events) {
   const PartitionState& before = transition.before.state;
@@ -86,6 +96,8 @@ void observe_transition(const MetadataImage& image, const PartitionTransition& t
   const bool controls = image.cluster->controller == image.node_id;
   const bool lossy = transition.before.last_lossy_election != transition.after.last_lossy_election;
   if (lossy && (leads || controls)) log_lossy_election(transition);
+  const bool refused = after.refusal.divergent_epoch >= 0 && before.refusal.divergent_epoch < 0;
+  if (refused && (controls || has_broker(after.replicas, image.node_id))) log_refused_leader(transition);
   if (leads) {
     events.isr_shrinks += summary.add_if(has_others(before.isr, after.isr), "ISR shrank", transition);
     events.isr_expansions += summary.add_if(has_others(after.isr, before.isr), "ISR expanded", transition);

@@ -44,7 +44,7 @@ void log_dropped_records(LogLevel level, const char* message, const Partition& p
 
 }  // namespace
 
-HostedReplica::HostedReplica(Shard& shard, Partition& hosted, const Replicator& replicator)
+HostedReplica::HostedReplica(Shard& shard, Partition& hosted, Replicator& replicator)
     : shard_(shard), partition_(hosted), replicator_(replicator) {
   partition_.replica_ = this;
 }
@@ -54,6 +54,8 @@ std::optional<Offset> HostedReplica::follower_end(BrokerId follower) const {
 }
 
 std::int64_t HostedReplica::lag() const { return replicator_.lag(key()); }
+
+void HostedReplica::request_purge(Offset end) { replicator_.request_purge(key(), end); }
 
 void HostedReplica::set_state(const PartitionState& state, BrokerId self) {
   partition_.status_.has_other_replicas = state.replicas.size() > 1;

@@ -17,7 +17,7 @@ class HostedReplica {
   using Change = ReplicaLogs::Change;
 
   /// All arguments must outlive this object.
-  HostedReplica(Shard& shard, Partition& hosted, const Replicator& replicator);
+  HostedReplica(Shard& shard, Partition& hosted, Replicator& replicator);
   ~HostedReplica() { partition_.replica_ = nullptr; }
   HostedReplica(const HostedReplica&) = delete;
   HostedReplica& operator=(const HostedReplica&) = delete;
@@ -28,6 +28,7 @@ class HostedReplica {
   /// As in Replicator.
   std::optional<storage::Offset> follower_end(BrokerId follower) const;
   std::int64_t lag() const;
+  void request_purge(storage::Offset end);
   /// Whether a reassignment is adding that replica, or this one.
   bool is_adding(BrokerId follower) const { return has_broker(adding_, follower); }
   bool is_being_added() const { return being_added_; }
@@ -54,7 +55,7 @@ class HostedReplica {
 
   Shard& shard_;
   Partition& partition_;
-  const Replicator& replicator_;
+  Replicator& replicator_;
   ReplicaDuty duty_;
   ReplicaWatermarks watermarks_;
   std::size_t uncommitted_bytes_ = 0;

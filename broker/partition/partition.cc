@@ -29,7 +29,7 @@ void Partition::raise_high_watermark(storage::Offset end, std::size_t bytes) {
 
 storage::Offset Partition::replicated_end() const {
   if (!topic_->replicated) return high_watermark_;
-  return replica_ == nullptr ? storage::Offset{0} : std::min(replica_->watermarks().fully_replicated, high_watermark_);
+  return replica_ == nullptr ? storage::Offset{0} : std::min(replica_->watermarks().purge_limit, high_watermark_);
 }
 
 protocol::Result<void> Partition::check_writable(Acks acks) const {

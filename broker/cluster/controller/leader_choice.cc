@@ -1,8 +1,9 @@
 #include "broker/cluster/controller/leader_choice.h"
 
 #include <algorithm>
+#include <vector>
 
-#include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/protocol/recovery_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -15,37 +16,71 @@ bool all_live_voted(const PartitionState& state, const BrokerIds& replicas, cons
   return std::ranges::all_of(replicas, [&](BrokerId id) { return has_voted(state, id) || !brokers.status(id).alive; });
 }
 
+BrokerIds select_brokers(BrokerIds ids, const auto& is_selected) {
+  std::erase_if(ids, [&](BrokerId id) { return !is_selected(id); });
+  return ids;
+}
+
+bool is_candidate(const PartitionState& state, BrokerId broker) {
+  return has_broker(state.isr, broker) || has_broker(state.eligible, broker);
+}
+
+/// A leader that restarted at once is the only replica that is sure to have the records written with acks=1.
+bool prefers_last_leader(const PartitionState& state, const BrokerStatuses& brokers) {
+  return state.mode == ReplicationMode::kSync && has_broker(state.isr, state.last_leader) &&
+         brokers.status(state.last_leader).alive;
+}
+
+BrokerId best_of_equal_logs(const PartitionState& state, const BrokerIds& tied, const BrokerStatuses& brokers) {
+  if (prefers_last_leader(state, brokers) && has_broker(tied, state.last_leader)) return state.last_leader;
+  const BrokerIds intact = select_brokers(tied, [&](BrokerId id) {
+    return state.mode == ReplicationMode::kSync ? is_candidate(state, id) : !has_broker(state.recovering, id);
+  });
+  return first_live_replica(state, intact.empty() ? tied : intact, brokers);
+}
+
 LeaderChoice most_up_to_date(const PartitionState& state, ElectionKind kind, const BrokerStatuses& brokers) {
-  const ReplicaVote best = std::ranges::min(state.votes, is_ahead_of);
+  std::vector<ReplicaVote> votes = state.votes;
+  std::erase_if(votes, [&](const ReplicaVote& vote) { return is_divergent(state, vote); });
+  if (votes.empty()) votes = state.votes;
+  const ReplicaVote best = std::ranges::min(votes, is_ahead_of);
   BrokerIds tied;
-  for (const ReplicaVote& vote : state.votes)
+  for (const ReplicaVote& vote : votes)
     if (!is_ahead_of(best, vote)) tied.push_back(vote.broker);
-  return {first_live_replica(state, tied, brokers), kind, best.end_offset};
+  // What a refused leader has acknowledged is lost.
+  if (kind == ElectionKind::kClean && state.refusal.divergent_epoch >= 0) kind = ElectionKind::kLastResort;
+  return {best_of_equal_logs(state, tied, brokers), kind, best.end_offset};
 }
 
 BrokerId choose_without_votes(const PartitionState& state, const BrokerStatuses& brokers) {
-  // A leader that restarted at once is the only replica that is sure to have the records written with acks=1.
-  if (has_broker(state.isr, state.last_leader) && brokers.status(state.last_leader).alive) return state.last_leader;
-  const BrokerId in_sync = first_live_replica(state, state.isr, brokers);
-  return in_sync != kNoBroker ? in_sync : first_live_replica(state, state.eligible, brokers);
+  const auto verified = [&](BrokerId id) { return is_verified(state, id); };
+  if (prefers_last_leader(state, brokers)) return verified(state.last_leader) ? state.last_leader : kNoBroker;
+  const BrokerId in_sync = first_live_replica(state, select_brokers(state.isr, verified), brokers);
+  return in_sync != kNoBroker ? in_sync : first_live_replica(state, select_brokers(state.eligible, verified), brokers);
 }
 
-/// Whether one of the voters is known to have every record that the mode promises to keep.
-bool votes_suffice(const PartitionState& state, const BrokerStatuses& brokers) {
-  const auto voted = [&](BrokerId id) { return has_voted(state, id); };
+/// Whether one of these voters must have every record that the mode promises to keep, if their disks are intact.
+bool is_quorum(const PartitionState& state, const BrokerIds& voters, const BrokerStatuses& brokers) {
+  const bool has_candidate = std::ranges::any_of(voters, [&](BrokerId id) { return is_candidate(state, id); });
   switch (state.mode) {
     case ReplicationMode::kSync:
-      return false;
+      return has_candidate && (!prefers_last_leader(state, brokers) || has_voted(state, state.last_leader));
     case ReplicationMode::kAsync:
-      return last_leader_voted(state) && all_live_voted(state, state.isr, brokers) &&
-             (std::ranges::any_of(state.isr, voted) || std::ranges::any_of(state.eligible, voted));
+      return has_candidate && last_leader_voted(state) && all_live_voted(state, state.isr, brokers);
     case ReplicationMode::kMajority:
       break;
   }
-  BrokerIds intact;
-  for (const ReplicaVote& vote : state.votes)
-    if (!has_broker(state.recovering, vote.broker)) intact.push_back(vote.broker);
-  return is_majority_of(original_replicas(state), intact);
+  return is_majority_of(original_replicas(state), voters);
+}
+
+/// A quorum that relies on an unverified replica also waits for the other live ones, which may have more.
+bool votes_suffice(const PartitionState& state, const BrokerStatuses& brokers) {
+  const BrokerIds intact =
+      select_brokers(state.replicas, [&](BrokerId id) { return !has_broker(state.recovering, id); });
+  const BrokerIds voters = select_brokers(intact, [&](BrokerId id) { return has_voted(state, id); });
+  if (is_quorum(state, select_brokers(voters, [&](BrokerId id) { return is_verified(state, id); }), brokers))
+    return true;
+  return is_quorum(state, voters, brokers) && all_live_voted(state, intact, brokers);
 }
 
 }  // namespace

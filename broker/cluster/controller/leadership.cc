@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/controller/leader_choice.h"
-#include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/protocol/recovery_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -60,8 +60,8 @@ class LeadershipEdit {
     const BrokerId sender = proposal.sender.broker;
     if (proposal.leader_epoch != state_.leader_epoch || !has_broker(state_.replicas, sender)) return;
     if (proposal.sender.epoch != brokers_.status(sender).epoch) return;
-    const bool from_current_leader = sender == state_.leader && !electing() &&
-                                     proposal.partition_epoch == before_.partition_epoch && state_ == before_;
+    const bool is_current = !electing() && proposal.partition_epoch == before_.partition_epoch && state_ == before_;
+    const bool from_current_leader = is_current && sender == state_.leader;
     switch (proposal.kind) {
       case ReplicaProposal::Kind::kChangeIsr:
         if (from_current_leader) change_isr(proposal.isr);
@@ -74,10 +74,20 @@ class LeadershipEdit {
         break;
       case ReplicaProposal::Kind::kVote:
         if (electing() && std::ranges::find(state_.votes, sender, &ReplicaVote::broker) == state_.votes.end())
-          state_.votes.push_back({sender, proposal.vote.adopted_epoch, proposal.vote.end_offset});
+          add_vote({sender, proposal.vote.adopted_epoch, proposal.vote.end_offset}, proposal.refusal.divergent_epoch);
         break;
       case ReplicaProposal::Kind::kDamaged:
         release_for_repair(sender);
+        break;
+      case ReplicaProposal::Kind::kOutdated:
+        if (is_current && !from_current_leader) mark_recovering(sender);
+        break;
+      case ReplicaProposal::Kind::kRefusal:
+        if (!electing() && sender != state_.leader) refuse_leader(proposal.refusal);
+        break;
+      case ReplicaProposal::Kind::kRaisePurgeEnd:
+        if (is_current && may_raise_purge_end(state_))
+          state_.purge_end = std::max(state_.purge_end, proposal.purge_end);
         break;
     }
   }
@@ -116,6 +126,7 @@ class LeadershipEdit {
     insert_broker(state_.isr, replica);
     std::erase(state_.eligible, replica);
     std::erase(state_.recovering, replica);
+    std::erase(state_.unverified, replica);
   }
 
   void leave_isr(BrokerId replica) {
@@ -125,7 +136,20 @@ class LeadershipEdit {
   void mark_recovering(BrokerId replica) {
     std::erase(state_.isr, replica);
     std::erase(state_.eligible, replica);
+    std::erase(state_.unverified, replica);
     insert_broker(state_.recovering, replica);
+  }
+
+  void mark_unverified(BrokerId replica) {
+    if (brokers_.has_feature(FeatureLevel::kFaultRecovery) && !has_broker(state_.recovering, replica))
+      insert_broker(state_.unverified, replica);
+  }
+
+  void add_vote(const ReplicaVote& vote, std::int32_t divergent_epoch) {
+    if (divergent_epoch >= 0)
+      state_.refusal.divergent_epoch = std::min(state_.refusal.divergent_epoch, divergent_epoch);
+    state_.votes.push_back(vote);
+    if (is_divergent(state_, vote) || vote.end_offset < state_.purge_end) mark_recovering(vote.broker);
   }
 
   void discard_vote(BrokerId replica) {
@@ -139,6 +163,7 @@ class LeadershipEdit {
       if (replica == state_.leader) depose_leader();
       discard_vote(replica);
       if (may_have_lost_records(state_, status)) mark_recovering(replica);
+      if (needs_verification(state_, status)) mark_unverified(replica);
       if (replica == state_.last_leader && status.store_epoch > state_.broker_epoch) state_.last_leader = kNoBroker;
       // It no longer knows the high watermark, which it would need as a read-only leader.
       if (state_.mode == ReplicationMode::kAsync) leave_isr(replica);
@@ -174,6 +199,14 @@ class LeadershipEdit {
     raise_leader_epoch();
   }
 
+  /// Only their votes can show which replicas have followed this leader.
+  void refuse_leader(const LeaderRefusal& refusal) {
+    depose_leader();
+    mark_recovering(state_.last_leader);
+    for (const BrokerId replica : state_.replicas) mark_unverified(replica);
+    state_.refusal = refusal;
+  }
+
   void install_leader(BrokerId leader) {
     join_isr(leader);
     state_.leader = leader;
@@ -181,6 +214,7 @@ class LeadershipEdit {
     state_.successor = state_.last_leader = kNoBroker;
     state_.votes.clear();
     state_.unclean_requested = false;
+    state_.refusal = {};
     raise_leader_epoch();
   }
 
@@ -191,6 +225,7 @@ class LeadershipEdit {
       if (choice->kind != ElectionKind::kClean) {
         state_.isr.clear();
         state_.eligible.clear();
+        state_.purge_end = std::min(state_.purge_end, choice->end_offset);
       }
       install_leader(choice->leader);
       change_.election = choice->kind;
@@ -224,6 +259,7 @@ class LeadershipEdit {
   }
 
   void finish_draining() {
+    if (brokers_except(state_.isr, state_.unverified) != state_.isr) return;  // an earlier process acknowledged
     if (state_.phase == PartitionPhase::kHandingOver) return install_leader(state_.successor);
     if (state_.phase != PartitionPhase::kReconfiguring) return;
     if (reassignment_is_ready()) {
@@ -247,7 +283,7 @@ class LeadershipEdit {
 
   bool reassignment_is_ready() const {
     if (state_.adding.empty() && state_.removing.empty()) return false;
-    const BrokerIds staying = brokers_except(state_.isr, state_.removing);
+    const BrokerIds staying = brokers_except(brokers_except(state_.isr, state_.removing), state_.unverified);
     if (is_cancelled()) return !staying.empty();
     if (!brokers_except(brokers_except(state_.adding, state_.removing), staying).empty()) return false;
     const BrokerIds target = target_replicas(state_);
@@ -268,8 +304,8 @@ class LeadershipEdit {
   }
 
   void unassign(BrokerId replica) {
-    for (BrokerIds* ids :
-         {&state_.replicas, &state_.adding, &state_.removing, &state_.isr, &state_.eligible, &state_.recovering})
+    for (BrokerIds* ids : {&state_.replicas, &state_.adding, &state_.removing, &state_.isr, &state_.eligible,
+                           &state_.recovering, &state_.unverified})
       std::erase(*ids, replica);
     discard_vote(replica);
     raise_leader_epoch();  // its log is deleted, so nothing it reported may count if it is assigned again
@@ -288,6 +324,7 @@ PartitionState initial_partition_state(BrokerIds replicas, const ReplicationPoli
                                        const BrokerStatuses& brokers) {
   PartitionState state{.replicas = std::move(replicas), .mode = policy.mode, .fsync = policy.fsync};
   state.isr = state.replicas;
+  if (brokers.has_feature(FeatureLevel::kFaultRecovery)) state.purge_end = 0;
   state.min_isr = effective_min_isr(policy.mode, policy.min_isr, state.replicas.size());
   state.broker_epoch = newest_broker_epoch(state, brokers);
   state.leader = first_live_replica(state, state.replicas, brokers);
@@ -343,6 +380,9 @@ PartitionState restored_partition_state(PartitionState state, std::int32_t margi
   state.eligible.clear();
   state.votes.clear();
   state.unclean_requested = false;
+  state.unverified.clear();
+  state.purge_end = -1;
+  state.refusal = {};
   return state;
 }
 

@@ -77,6 +77,40 @@ TEST(Leadership, AsyncStaysReadOnlyAfterTheLeaderLostItsDiskUntilAnUncleanElecti
   EXPECT_EQ(cluster.election, ElectionKind::kUnclean);
 }
 
+TEST(Leadership, AfterACrashOfAllReplicasTheLongestLogOfTheLiveOnesWins) {
+  for (const auto mode : {ReplicationMode::kSync, ReplicationMode::kAsync, ReplicationMode::kMajority}) {
+    Fixture cluster(mode);
+    for (const BrokerId id : {1, 2, 3}) cluster.brokers[id] = {10 + id, 10 + id, id, true};
+    cluster.reconcile();
+    cluster.vote(1, 0, 1000);
+    cluster.vote(2, 0, 1000);
+    EXPECT_EQ(cluster.state.phase, PartitionPhase::kElecting);
+    cluster.vote(3, 0, 2000);
+    EXPECT_EQ(cluster.state.leader, 3);
+    EXPECT_EQ(cluster.election, ElectionKind::kClean);
+  }
+}
+
+TEST(Leadership, ARefusedLeaderAndItsFollowersLoseDespiteTheirHigherEpochs) {
+  Fixture cluster(ReplicationMode::kSync);
+  const auto propose = [&](Kind kind, ReplicaVote vote, LeaderRefusal refusal) {
+    cluster.commit(apply_proposal(cluster.state,
+                                  {.kind = kind,
+                                   .sender = {vote.broker, vote.broker},
+                                   .leader_epoch = cluster.state.leader_epoch,
+                                   .vote = vote,
+                                   .refusal = refusal},
+                                  cluster.policy, cluster));
+  };
+  propose(Kind::kRefusal, {3}, {8, 4, 2000});
+  cluster.vote(1, 8, 5000);
+  propose(Kind::kVote, {2, 7, 1000}, {7});  // an epoch without records, which the leader's log no longer shows
+  cluster.vote(3, 4, 2000);
+  EXPECT_EQ(cluster.state.leader, 3);
+  EXPECT_EQ(cluster.state.recovering, (BrokerIds{1, 2}));
+  EXPECT_EQ(cluster.election, ElectionKind::kLastResort);
+}
+
 TEST(Leadership, AStoppingLeaderIsNeededUntilItHasDrained) {
   Fixture cluster(ReplicationMode::kSync);
   cluster.brokers[1].stopping = true;

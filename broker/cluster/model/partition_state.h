@@ -60,6 +60,14 @@ struct ReplicaVote {
   bool operator==(const ReplicaVote&) const = default;
 };
 
+/// What a follower found when it refused a leader that had lost committed records.
+struct LeaderRefusal {
+  std::int32_t divergent_epoch = -1;  // logs that have adopted it or a later one continue that leader's; -1: no refusal
+  std::int32_t lost_epoch = -1;       // of the follower's last committed record
+  std::int64_t lost_end = -1;         // the follower's high watermark
+  bool operator==(const LeaderRefusal&) const = default;
+};
+
 /// The assignment and leadership of a partition. Only the functions of cluster/controller/leadership.h change it.
 struct PartitionState {
   BrokerIds replicas = {};    // the target of a reassignment in order of preference, followed by `removing`
@@ -81,6 +89,11 @@ struct PartitionState {
   PartitionPhase phase = PartitionPhase::kServing;
   bool unclean_requested = false;  // an operator allowed the current election to be unclean
 
+  // These keep their defaults below FeatureLevel::kFaultRecovery.
+  BrokerIds unverified = {};    // crashed, and not found in sync since; never also `recovering`
+  std::int64_t purge_end = -1;  // no replica has removed a tombstone or marker at or above it; -1: unknown
+  LeaderRefusal refusal = {};   // during the election that it caused
+
   bool operator==(const PartitionState&) const = default;
 };
 
@@ -94,11 +107,14 @@ struct ReplicaKey {
 /// A replica's request to change the state of its partition. It may be lost, delayed or applied twice.
 struct ReplicaProposal {
   enum class Kind : std::uint8_t {
-    kChangeIsr,   // leader: `isr` should be the ISR
-    kDrained,     // leader: appends are stopped, and every ISR member holds the whole log
-    kRaiseEpoch,  // leader: its log already has `vote.adopted_epoch`, which is above the leader epoch
-    kVote,        // any replica
-    kDamaged,     // any replica: it found a corrupt batch and wants to copy it again
+    kChangeIsr,      // leader: `isr` should be the ISR
+    kDrained,        // leader: appends are stopped, and every ISR member holds the whole log
+    kRaiseEpoch,     // leader: its log already has `vote.adopted_epoch`, which is above the leader epoch
+    kVote,           // any replica
+    kDamaged,        // any replica: it found a corrupt batch and wants to copy it again
+    kOutdated,       // follower: its log cannot catch up, and must be replaced
+    kRefusal,        // follower: the leader has lost committed records
+    kRaisePurgeEnd,  // any replica: all replicas hold the log below `purge_end`
   };
   struct Member {
     BrokerId broker = kNoBroker;
@@ -112,6 +128,8 @@ struct ReplicaProposal {
   std::int32_t partition_epoch = 0;
   std::vector<Member> isr = {};
   ReplicaVote vote = {};
+  LeaderRefusal refusal = {};  // with kVote, `divergent_epoch` is the voter's own if it lacks the lost records too
+  std::int64_t purge_end = -1;
 };
 
 }  // namespace braid::broker

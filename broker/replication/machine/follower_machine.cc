@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/replication/machine/limits.h"
-#include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/protocol/recovery_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -27,12 +27,39 @@ void note_gap_before(storage::Offset next, TrackedReplica::Term& term) {
   if (next > term.end) term.leader_start = kNoReplicaOffset;
 }
 
+/// Every epoch that the leader has beyond the follower's began without the lost records.
+LeaderRefusal describe_refusal(const ReplicaLogView& log, const ReplicaLogView& leader,
+                               storage::Offset high_watermark) {
+  const auto divergent = std::ranges::upper_bound(leader.epochs, log.last_epoch(), {}, &storage::EpochStart::epoch);
+  const std::int32_t lost_epoch =
+      log.epochs.empty() ? -1 : log.epoch_at(storage::Offset{high_watermark.value - 1}).value;
+  return {divergent->epoch.value, lost_epoch, high_watermark.value};
+}
+
 }  // namespace
 
-void FollowerMachine::step(TrackedReplica& replica) {
+std::optional<ReplicaProposal::Kind> FollowerMachine::step(TrackedReplica& replica) {
+  TrackedReplica::Term& term = replica.term;
+  move_high_watermark(replica, replica.watermarks.fully_replicated);
+  if (term.objection == ReplicaProposal::Kind::kOutdated && has_broker(replica.state.recovering, context_.self)) {
+    term.objection.reset();
+    term.reopen_due = true;
+  }
+  report_to_leader(replica);
+  return term.objection;
+}
+
+protocol::Result<void> FollowerMachine::object(TrackedReplica& replica, ReplicaProposal::Kind objection) {
+  replica.term.objection = objection;
+  replica.term.session = 0;
+  replica.term.reopen_due = false;
+  context_.table.changed(replica);
+  return protocol::ok();
+}
+
+void FollowerMachine::report_to_leader(TrackedReplica& replica) {
   TrackedReplica::Term& term = replica.term;
   const BrokerId leader = replica.state.leader;
-  move_high_watermark(replica, replica.watermarks.fully_replicated);
   if (!context_.peers.contains(leader)) return;  // the leader opens a session on every new stream
   if (term.reopen_due) {
     if (context_.now < term.reopen_at) return context_.table.push(ReplicaTable::List::kTimed, replica);
@@ -55,11 +82,23 @@ void FollowerMachine::abandon_session(TrackedReplica& replica) {
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamOpen& open) {
   const ReplicaLogView leader{open.start, open.end, open.epochs};
   const ReplicaLogView log = context_.logs.view(replica.key);
+  TrackedReplica::Term& term = replica.term;
+  if (term.objection == ReplicaProposal::Kind::kRefusal) return protocol::ok();
+  if (!term.started && context_.brokers.has_feature(FeatureLevel::kFaultRecovery) &&
+      leader_lost_records(log, leader, replica.watermarks.high_watermark, replica.lossy_epoch)) {
+    term.refusal = describe_refusal(log, leader, replica.watermarks.high_watermark);
+    return object(replica, ReplicaProposal::Kind::kRefusal);
+  }
   std::optional<storage::Offset> end = common_log_end(log, leader);
   const bool repairs = may_repair(replica, context_.self);
   if (repairs && end) {
     end = std::min(*end, replica.damaged_at);
     if (*end <= std::max(log.start, leader.start)) end.reset();
+  }
+  // Once the term has started, this leader removes no tombstone or marker that the follower lacks.
+  if (end && !term.started && must_copy_whole(replica.state, context_.self, log, leader, *end)) {
+    if (!has_broker(replica.state.recovering, context_.self)) return object(replica, ReplicaProposal::Kind::kOutdated);
+    end.reset();
   }
   if (end) {
     const storage::EpochStart next{leader.epoch_at(*end), *end};
@@ -73,7 +112,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   } else {
     context_.table.forget_durability(replica);
   }
-  TrackedReplica::Term& term = replica.term;
+  term.objection.reset();
   term.session = open.session.number;
   term.reopen_due = false;
   term.reset_due = !end;
@@ -131,6 +170,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   }
   term.leader_high_watermark = commit.high_watermark;
   move_high_watermark(replica, std::min(commit.fully_replicated, term.end));
+  if (replica.purge_wanted != kNoReplicaOffset) context_.table.changed(replica);
   return protocol::ok();
 }
 

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <optional>
+
 #include "broker/replication/machine/replica_table.h"
 #include "protocol/base/result.h"
 
@@ -10,8 +12,9 @@ class FollowerMachine {
  public:
   explicit FollowerMachine(ReplicatorContext& context) : context_(context) {}
 
-  /// Moves the high watermark over what has become durable, and sends what is due to the leader.
-  void step(TrackedReplica& replica);
+  /// Moves the high watermark over what has become durable, and sends what is due to the leader. Returns what the
+  /// replica should propose.
+  std::optional<ReplicaProposal::Kind> step(TrackedReplica& replica);
   /// Ends the session after an error. A new one is requested after a delay.
   void abandon_session(TrackedReplica& replica);
 
@@ -26,6 +29,9 @@ class FollowerMachine {
   protocol::Result<void> receive(TrackedReplica& replica, const StreamTrim& trim);
 
  private:
+  void report_to_leader(TrackedReplica& replica);
+  /// Declines the session, and proposes this change instead.
+  protocol::Result<void> object(TrackedReplica& replica, ReplicaProposal::Kind objection);
   void move_high_watermark(TrackedReplica& replica, storage::Offset fully_replicated) const;
   /// Acknowledges nothing more until the log, as it is now, is fsynced.
   void restart_from_log(TrackedReplica& replica);

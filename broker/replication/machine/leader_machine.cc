@@ -124,6 +124,7 @@ void LeaderMachine::open_session(const TrackedReplica& replica, FollowerProgress
   if (++last_session_ == 0) ++last_session_;
   follower.session = last_session_;
   follower.stage = FollowerProgress::Stage::kOpening;
+  follower.opened_end = replica.term.end;
   const ReplicaLogView log = context_.logs.view(replica.key);
   context_.host.send(
       follower.broker,
@@ -175,15 +176,28 @@ void LeaderMachine::review_isr(TrackedReplica& replica) {
   const auto belongs = [&](FollowerProgress& each) {
     return is_member(each) ? keeps_up(replica, each) : can_join(replica, each);
   };
+  const auto is_unverified = [&](const FollowerProgress& each) {
+    return has_broker(replica.state.unverified, each.broker);
+  };
   bool differs = false;
-  for (FollowerProgress& follower : replica.term.followers)
-    if (belongs(follower) != is_member(follower)) differs = true;
+  for (FollowerProgress& follower : replica.term.followers) {
+    const bool member = is_member(follower);
+    if (belongs(follower) != member || (member && is_unverified(follower) && is_confirmed(follower))) differs = true;
+  }
   if (!differs || !replica.proposal.isr.empty()) return;
 
   replica.proposal.isr.push_back({context_.self, context_.epoch});
-  for (FollowerProgress& follower : replica.term.followers)
-    if (belongs(follower))
-      replica.proposal.isr.push_back({follower.broker, context_.brokers.status(follower.broker).epoch});
+  for (FollowerProgress& follower : replica.term.followers) {
+    if (!belongs(follower)) continue;
+    // Without its epoch, a member stays in the ISR but remains unverified.
+    const bool vouches = !is_unverified(follower) || is_confirmed(follower);
+    replica.proposal.isr.push_back({follower.broker, vouches ? context_.brokers.status(follower.broker).epoch : 0});
+  }
+}
+
+bool LeaderMachine::is_confirmed(const FollowerProgress& follower) const {
+  return follower.acked_start != kNoReplicaOffset && follower.acked_end >= follower.opened_end &&
+         may_join_isr(context_.brokers.status(follower.broker), context_.peers.at(follower.broker).epoch);
 }
 
 bool LeaderMachine::keeps_up(TrackedReplica& replica, FollowerProgress& follower) {
@@ -205,6 +219,7 @@ bool LeaderMachine::can_join(TrackedReplica& replica, FollowerProgress& follower
   // An acknowledgement implies the log up to the epoch's start, which covers what earlier leaders committed.
   if (follower.stage != FollowerProgress::Stage::kLive || follower.acked_start == kNoReplicaOffset) return false;
   if (follower.acked_end < follower.lag_target) return false;
+  if (follower.acked_end < follower.opened_end && has_broker(replica.state.unverified, follower.broker)) return false;
   if (!may_join_isr(context_.brokers.status(follower.broker), context_.peers.at(follower.broker).epoch)) {
     context_.table.push(ReplicaTable::List::kTimed, replica);
     return false;

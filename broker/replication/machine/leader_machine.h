@@ -31,6 +31,8 @@ class LeaderMachine {
   void move_watermarks(TrackedReplica& replica);
   void send_commit(const TrackedReplica& replica, FollowerProgress& follower);
   void review_isr(TrackedReplica& replica);
+  /// Whether the follower's current process has acknowledged all that an earlier one could have.
+  bool is_confirmed(const FollowerProgress& follower) const;
   /// These two also schedule the replica for the next tick if time alone may change their answer.
   bool keeps_up(TrackedReplica& replica, FollowerProgress& follower);
   bool can_join(TrackedReplica& replica, FollowerProgress& follower);

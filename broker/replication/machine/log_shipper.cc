@@ -6,11 +6,20 @@
 #include "protocol/base/check.h"
 
 namespace braid::broker {
+namespace {
+
+void note_checked(FollowerProgress& follower, const CatchUpBatches& read) {
+  follower.checked_end = read.complete ? kNoReplicaOffset : read.batches.back().end;
+}
+
+}  // namespace
 
 void LogShipper::start(TrackedReplica& replica, FollowerProgress& follower, storage::Offset from) {
   const ReplicaLogView log = context_.logs.view(replica.key);
   follower.sent_end = from >= log.start && from <= log.end ? from : kNoReplicaOffset;
   follower.sent_epoch = log.epoch_at(from);
+  // A reset may discard the only intact copy of a batch that is corrupt here.
+  if (from == kNoReplicaOffset && log.is_compacted) follower.checked_end = log.start;
   if (!has_broker(replica.state.isr, follower.broker)) follower.needs_producers = true;
   proceed(replica, follower);
 }
@@ -101,7 +110,8 @@ void LogShipper::plan_chunk(BrokerId peer, Channel& channel) {
     if (replica == nullptr) continue;
     const ReplicaLogView log = context_.logs.view(replica->key);
     follower->stage = FollowerProgress::Stage::kReading;
-    channel.chunk.push_back({{replica->key, std::max(follower->sent_end, log.start), log.end}, follower->session});
+    const storage::Offset from = std::max({follower->sent_end, follower->checked_end, log.start});
+    channel.chunk.push_back({{replica->key, from, log.end}, follower->session});
   }
   if (channel.chunk.empty()) return;
   channel.stage = Channel::Stage::kPlanned;
@@ -139,6 +149,11 @@ void LogShipper::send_chunk(const ChannelId& id, Channel& channel, std::span<con
     if (replica == nullptr) continue;
     if (!has_result) {
       proceed(*replica, *follower);
+      continue;
+    }
+    if (follower->checked_end != kNoReplicaOffset) {
+      note_checked(*follower, results[i]);
+      served.emplace_back(replica, follower);
       continue;
     }
     const std::size_t bytes = send_range(*replica, *follower, chunk[i].range, results[i]);

@@ -19,6 +19,7 @@ namespace braid::broker {
 struct ReplicatorSettings {
   std::chrono::milliseconds lag_time_max{30'000};    // replica.lag.time.max.ms
   std::chrono::milliseconds stream_timeout{10'000};  // a stream that is silent for so long is closed
+  std::chrono::milliseconds voter_wait{5'000};       // replica.election.wait.ms
   std::int64_t leader_bytes_per_second = 0;          // leader.replication.throttled.rate; 0: unlimited
   std::int64_t follower_bytes_per_second = 0;        // follower.replication.throttled.rate; 0: unlimited
   std::size_t unsent_bytes_max = 16 << 20;           // above it, a slow peer is served from the log instead
@@ -86,6 +87,7 @@ struct ReplicaWatermarks {
   storage::Offset high_watermark = {};    // falls only on a follower, after an election that lost records
   storage::Offset fully_replicated = {};  // every assigned replica holds the log below it; may fall
   storage::Offset low_watermark = {};     // on a leader, the lowest log start in the ISR
+  storage::Offset purge_limit = {};       // tombstones and markers below it may be removed
   bool operator==(const ReplicaWatermarks&) const = default;
 };
 

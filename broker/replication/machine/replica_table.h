@@ -8,6 +8,7 @@
 #include <unordered_map>
 
 #include "broker/replication/machine/tracked_replica.h"
+#include "broker/replication/protocol/recovery_rules.h"
 
 namespace braid::broker {
 
@@ -88,7 +89,8 @@ struct ReplicatorContext {
   std::map<BrokerId, Peer> peers = {};  // those with a stream
   protocol::Instant now = {};           // of the latest flush
 
-  void publish(TrackedReplica& replica, const ReplicaWatermarks& watermarks) const {
+  void publish(TrackedReplica& replica, ReplicaWatermarks watermarks) const {
+    watermarks.purge_limit = purge_limit(replica.state, watermarks.fully_replicated, brokers);
     if (watermarks == replica.watermarks) return;
     replica.watermarks = watermarks;
     host.watermarks_changed(replica.key, watermarks);

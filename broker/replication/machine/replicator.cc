@@ -11,7 +11,7 @@
 #include "broker/replication/machine/limits.h"
 #include "broker/replication/machine/log_shipper.h"
 #include "broker/replication/machine/replica_table.h"
-#include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/protocol/recovery_rules.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 
@@ -61,20 +61,36 @@ struct Replicator::Parts {
         kind = leader.step(replica);
         break;
       case Role::kFollower:
-        follower.step(replica);
+        kind = follower.step(replica);
         break;
     }
     if (!kind && wants_repair(replica)) kind = Kind::kDamaged;
+    if (!kind && wants_purge(replica)) kind = Kind::kRaisePurgeEnd;
     propose(replica, kind);
   }
 
   /// A vote describes a fsynced log, so that the winner still has it after a crash.
   std::optional<Kind> step_voter(TrackedReplica& replica) {
-    if (!std::exchange(replica.term.started, true)) context.table.await_fsync(replica, context.logs.sync(), true);
+    if (!std::exchange(replica.term.started, true)) {
+      context.table.await_fsync(replica, context.logs.sync(), true);
+      replica.term.vote_by = context.now + context.settings.voter_wait;
+    }
     const std::vector<ReplicaVote>& votes = replica.state.votes;
     if (!replica.term.synced || std::ranges::find(votes, context.self, &ReplicaVote::broker) != votes.end())
       return std::nullopt;
-    return Kind::kVote;
+    if (context.now >= replica.term.vote_by || !awaits_more_voters(replica.state, context.brokers)) return Kind::kVote;
+    context.table.push(List::kTimed, replica);
+    return std::nullopt;
+  }
+
+  bool wants_purge(TrackedReplica& replica) const {
+    if (replica.purge_wanted == kNoReplicaOffset) return false;
+    replica.purge_wanted = std::min(replica.purge_wanted, replica.watermarks.high_watermark);
+    if (replica.state.purge_end >= replica.purge_wanted.value) {
+      replica.purge_wanted = kNoReplicaOffset;
+      return false;
+    }
+    return replica.watermarks.fully_replicated >= replica.purge_wanted && may_raise_purge_end(replica.state);
   }
 
   bool wants_repair(TrackedReplica& replica) const {
@@ -193,7 +209,8 @@ protocol::Instant Replicator::flush(protocol::Instant now) {
   return table.empty(Parts::List::kTimed) ? next : std::min(next, parts_->tick_at);
 }
 
-void Replicator::update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed) {
+void Replicator::update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed,
+                        storage::LeaderEpoch lossy_epoch) {
   ReplicatorContext& context = parts_->context;
   const auto [entry, is_new] = context.table.all().try_emplace(key);
   TrackedReplica& replica = entry->second;
@@ -203,6 +220,7 @@ void Replicator::update(const ReplicaKey& key, const PartitionState& state, stor
   const bool new_term = is_new || role != replica.term.role || state.leader_epoch != replica.state.leader_epoch;
   replica.key = key;
   replica.state = state;
+  replica.lossy_epoch = lossy_epoch;
   replica.proposal = {};
   if (new_term) {
     replica.term = {.role = role};
@@ -226,14 +244,21 @@ std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
     const TrackedReplica* replica = context.table.pop(Parts::List::kProposing);
     if (replica == nullptr) break;
     if (!replica->proposal.kind) continue;
+    if (replica->proposal.kind == Parts::Kind::kRaisePurgeEnd &&
+        replica->watermarks.fully_replicated < replica->purge_wanted)
+      continue;
     const ReplicaLogView log = context.logs.view(replica->key);
+    LeaderRefusal refusal = replica->term.refusal;
+    if (lacks_lost_records(log, replica->state.refusal)) refusal.divergent_epoch = log.last_epoch().value;
     proposals.push_back({.key = replica->key,
                          .kind = *replica->proposal.kind,
                          .sender = {context.self, context.epoch},
                          .leader_epoch = replica->state.leader_epoch,
                          .partition_epoch = replica->state.partition_epoch,
                          .isr = replica->proposal.isr,
-                         .vote = {context.self, log.last_epoch().value, log.end.value}});
+                         .vote = {context.self, log.last_epoch().value, log.end.value},
+                         .refusal = refusal,
+                         .purge_end = replica->watermarks.fully_replicated.value});
   }
   return proposals;
 }
@@ -278,11 +303,22 @@ void Replicator::read_finished(std::uint64_t read_id, std::span<const CatchUpBat
   parts_->shipper.read_finished(read_id, results);
 }
 
-void Replicator::damaged(const ReplicaKey& key, storage::Offset offset) {
+bool Replicator::damaged(const ReplicaKey& key, storage::Offset offset) {
   TrackedReplica* replica = parts_->context.table.find(key);
-  if (replica == nullptr) return;
-  if (replica->damaged_at == kNoReplicaOffset || offset < replica->damaged_at) replica->damaged_at = offset;
+  if (replica == nullptr || (replica->damaged_at != kNoReplicaOffset && replica->damaged_at <= offset)) return false;
+  replica->damaged_at = offset;
   parts_->context.table.changed(*replica);
+  return true;
+}
+
+void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
+  ReplicatorContext& context = parts_->context;
+  TrackedReplica* replica = context.table.find(key);
+  if (replica == nullptr || !context.brokers.has_feature(FeatureLevel::kFaultRecovery)) return;
+  if (end.value <= replica->state.purge_end || replica->purge_wanted != kNoReplicaOffset) return;
+  // The first value must also cover what replicas removed before the metadata recorded it.
+  replica->purge_wanted = replica->state.purge_end < 0 ? replica->watermarks.high_watermark : end;
+  context.table.changed(*replica);
 }
 
 std::optional<storage::Offset> Replicator::follower_end(const ReplicaKey& key, BrokerId follower) const {

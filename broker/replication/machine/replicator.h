@@ -30,7 +30,9 @@ class Replicator {
 
   /// Reports the committed state of a partition that is assigned here and exists in the logs. States may be skipped.
   /// `committed` is a high watermark remembered from before a restart, if any; only the first call uses it.
-  void update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed = {});
+  /// `lossy_epoch` is the one that the last election started that may have lost records.
+  void update(const ReplicaKey& key, const PartitionState& state, storage::Offset committed = {},
+              storage::LeaderEpoch lossy_epoch = storage::LeaderEpoch{-1});
   /// Call it before the partition leaves the logs.
   void remove(const ReplicaKey& key);
   /// The caller commits the result of apply_proposal() for each. It need not report the outcome: a proposal is offered
@@ -56,7 +58,10 @@ class Replicator {
   /// There is one result for each range.
   void read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results);
   /// The batch that holds `offset` is corrupt. The replica copies its log again once enough others are in sync.
-  void damaged(const ReplicaKey& key, storage::Offset offset);
+  /// Returns false if no further repair is needed for it.
+  bool damaged(const ReplicaKey& key, storage::Offset offset);
+  /// Compaction has reached `end`. The purge limit will pass it once every replica holds the log that far.
+  void request_purge(const ReplicaKey& key, storage::Offset end);
 
   // -- inspection
 

@@ -30,6 +30,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   std::size_t unsent = 0;
   std::uint64_t last_read = 0;
   bool closed = false;
+  bool is_compacted = false;
   std::vector<StreamMessage> sent;
   ReplicaDuty duty;
   FeatureLevel level = kSupportedFeatureLevel;
@@ -62,7 +63,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     return LogPosition{};
   }
 
-  ReplicaLogView view(const ReplicaKey&) const override { return {Offset{0}, end, epochs}; }
+  ReplicaLogView view(const ReplicaKey&) const override { return {Offset{0}, end, epochs, {}, is_compacted}; }
   Change append(const ReplicaKey&, const ReplicaBatch&, bool) override { return change(); }
   Change advance(const ReplicaKey&, EpochStart) override { return change(); }
   Change truncate(const ReplicaKey&, EpochStart) override { return change(); }
@@ -148,6 +149,26 @@ TEST(Replicator, AProducerSnapshotIsSentAgainUnlessItWasAcknowledged) {
     broker.deliver(StreamOpened{{{}, kEpoch.value, 2}, broker.end});
     EXPECT_EQ(broker.count_sent(StreamProducers{}), acknowledged ? 1 : 2);
   }
+}
+
+TEST(Replicator, AFollowerKeepsItsCompactedLogUntilTheLeaderHasReadAllOfItsOwn) {
+  Fixture broker;
+  broker.is_compacted = true;
+  broker.start(kSelf, {kSelf});
+  broker.deliver(StreamOpened{kSession, kNoReplicaOffset});
+  const auto finish_read = [&](const CatchUpBatches& read) {
+    broker.replicator.read_finished(broker.last_read, {&read, 1});
+    broker.deliver(StreamChunkAck{CatchUpClass::kLagging});
+    broker.wait(1s);
+  };
+  const CatchUpBatches first{{{Offset{0}, Offset{5}}}, false};
+  finish_read(first);
+  for (int failures = 0; failures < 3; ++failures) finish_read({});
+  finish_read({{{Offset{5}, Offset{10}}}, true});
+  EXPECT_EQ(broker.count_sent(StreamReset{}) + broker.count_sent(StreamAppend{}), 0);
+  finish_read(first);
+  EXPECT_EQ(broker.count_sent(StreamReset{}), 1);
+  EXPECT_EQ(broker.count_sent(StreamAppend{}), 1);
 }
 
 TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {

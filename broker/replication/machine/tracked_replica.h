@@ -34,7 +34,9 @@ struct FollowerProgress {
   bool needs_producers = false;  // it may have missed batches that the log no longer has
   bool commit_due = false;
   storage::LeaderEpoch sent_epoch = {};
+  storage::Offset opened_end = {};  // the leader's log end when the session was opened
   storage::Offset sent_end = kNoReplicaOffset;
+  storage::Offset checked_end = kNoReplicaOffset;   // while the log is read once before a reset
   storage::Offset producers_at = kNoReplicaOffset;  // the log end of a snapshot that is not acknowledged yet
   storage::Offset acked_start = kNoReplicaOffset;
   storage::Offset acked_end = kNoReplicaOffset;
@@ -62,7 +64,12 @@ struct TrackedReplica {
     storage::Offset epoch_start = {};
     std::vector<FollowerProgress> followers = {};
 
+    // -- a voter's
+    protocol::Instant vote_by = {};  // it waits for more voters until then at most
+
     // -- a follower's
+    std::optional<ReplicaProposal::Kind> objection = {};  // why it has not accepted the leader's session
+    LeaderRefusal refusal = {};
     std::uint32_t session = 0;  // 0: none
     storage::LeaderEpoch log_epoch = {};
     storage::Offset leader_start = kNoReplicaOffset;
@@ -87,7 +94,9 @@ struct TrackedReplica {
   ReplicaDuty duty;              // as last reported to the host
   ReplicaWatermarks watermarks;  // likewise
   storage::Offset damaged_at = kNoReplicaOffset;
-  std::uint8_t lists = 0;  // one bit for each list of the ReplicaTable that it is in
+  storage::Offset purge_wanted = kNoReplicaOffset;  // the cleaner waits for `state.purge_end` to reach it
+  storage::LeaderEpoch lossy_epoch{-1};             // that the last lossy election started
+  std::uint8_t lists = 0;                           // one bit for each list of the ReplicaTable that it is in
 
   ReplicaSession session(std::uint32_t number) const { return {key, state.leader_epoch, number}; }
   storage::LeaderEpoch epoch() const { return storage::LeaderEpoch{state.leader_epoch}; }

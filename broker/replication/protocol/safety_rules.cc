@@ -87,7 +87,7 @@ bool must_hold_tombstones(const PartitionState& state, BrokerId follower) {
 }
 
 bool can_spare_replica(PartitionState state, BrokerId replica) {
-  std::erase(state.isr, replica);
+  std::erase_if(state.isr, [&](BrokerId id) { return id == replica || has_broker(state.unverified, id); });
   state.min_isr = 1;
   return state.phase == PartitionPhase::kServing && has_enough_replicas(state);
 }

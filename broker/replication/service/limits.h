@@ -32,6 +32,12 @@ inline constexpr std::chrono::milliseconds kStreamSlicePause{1};
 /// After a metadata commit has failed.
 inline constexpr std::chrono::milliseconds kProposalRetryPause{100};
 
+/// For reading all replicas after recovery has found damage. Rebuilding an index can delay a read for minutes.
+inline constexpr std::size_t kVerifyReadBytes = std::size_t{1} << 20;
+inline constexpr std::chrono::milliseconds kVerifyRetryDelay{200};
+inline constexpr int kVerifyRetriesMax = 3000;
+inline constexpr std::chrono::seconds kVerifyProgressInterval{10};
+
 /// Enough for two million partitions.
 inline constexpr std::uint64_t kHighWatermarkFileBytesMax = std::uint64_t{64} << 20;
 

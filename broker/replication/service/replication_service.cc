@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "broker/cluster/model/cluster_image.h"
+#include "broker/cluster/model/partition_image.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/cluster_decisions.h"
@@ -35,6 +36,7 @@ ReplicatorSettings replicator_settings(const Config& config) {
   };
   return {.lag_time_max = configured_interval(config, "replica.lag.time.max.ms"),
           .stream_timeout = configured_interval(config, "replica.socket.timeout.ms"),
+          .voter_wait = std::chrono::milliseconds(config.integer("replica.election.wait.ms")),
           .leader_bytes_per_second = rate("leader.replication.throttled.rate"),
           .follower_bytes_per_second = rate("follower.replication.throttled.rate")};
 }
@@ -54,7 +56,9 @@ ReplicationService::ReplicationService(Shard& shard, MetadataLog& metadata, Work
               replicator_->read_finished(read_id, results);
               flush_soon();
             }),
-      timer_(shard.lane().loop()) {
+      damage_watch_(shard, workers),
+      timer_(shard.lane().loop()),
+      save_soon_(shard.lane().loop()) {
   const storage::TopicId metadata_topic = protocol::uuid_from_halves(0, 1);
   shard_.replicate(*this, metadata_topic);
 }
@@ -81,6 +85,11 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
   load_watermarks();
   for (const auto& topic : image_->by_id) follow_topic(nullptr, *topic);
   remembered_.clear();
+  std::vector<ReplicaKey> hosted;
+  hosted.reserve(replicas_.size());
+  for (const auto& entry : replicas_) hosted.push_back(entry.first);
+  damage_watch_.start(std::move(hosted),
+                      [this](const ReplicaKey& key, storage::Offset offset) { repair(key, offset); });
   metadata_.listen([this](const MetadataChange& change) { follow(change); });
   if (files_ != nullptr) asio::co_spawn(shard_.lane().loop(), keep_saving_watermarks(), asio::detached);
   flush_soon();
@@ -109,6 +118,7 @@ void ReplicationService::follow_brokers() {
     }
   }
   streams_->set_live_brokers(std::move(live));
+  save_soon_.fire();  // one failure is often followed by another
 }
 
 void ReplicationService::follow_topic(const TopicImage* before, const TopicImage& topic) {
@@ -126,7 +136,8 @@ void ReplicationService::follow_partition(const TopicImage& topic, std::int32_t 
   replicas_.try_emplace(key, shard_, *partition, *replicator_).first->second.set_state(*state, self_);
   const auto saved = remembered_.find(key);
   replicator_->update(key, *state,
-                      saved == remembered_.end() ? storage::Offset{} : saved->second.within(shard_.view(*partition)));
+                      saved == remembered_.end() ? storage::Offset{} : saved->second.within(shard_.view(*partition)),
+                      storage::LeaderEpoch{topic.partitions.image(index)->last_lossy_election.leader_epoch});
   partition->changed();  // the ISR decides which replica serves a waiting consumer
 }
 
@@ -184,11 +195,19 @@ void ReplicationService::start_moved(Partition& partition) {
 
 // Posted, because the read may have been made during a call from the Replicator.
 void ReplicationService::found_corrupt(const Partition& partition, storage::Offset offset) {
-  asio::post(shard_.lane().loop(), [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] {
-    if (!replicas_.contains(key)) return;
-    replicator_->damaged(key, offset);
-    flush_soon();
-  });
+  asio::post(shard_.lane().loop(),
+             [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] { repair(key, offset); });
+}
+
+void ReplicationService::repair(const ReplicaKey& key, storage::Offset offset) {
+  if (!replicas_.contains(key)) return;
+  if (replicator_->damaged(key, offset))
+    log(LogLevel::kWarning, "replication",
+        "found a corrupt batch; the replica will be copied again once others are in sync",
+        {{"topic", logs_.replica(key).partition().topic().name},
+         {"partition", std::to_string(key.index)},
+         {"offset", std::to_string(offset.value)}});
+  flush_soon();
 }
 
 void ReplicationService::removed(Partition& partition) {
@@ -278,7 +297,7 @@ void ReplicationService::save_watermarks(const std::vector<SavedHighWatermark>& 
 asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
   const auto interval = configured_interval(*image_->broker, "replica.high.watermark.checkpoint.interval.ms");
   while (!shard_.failed()) {
-    co_await delay(interval);
+    static_cast<void>(co_await save_soon_.wait(interval));
     if (!watermarks_unsaved_) continue;
     const auto save = [this, all = take_watermarks()] { save_watermarks(all); };
     co_await workers_.finish(shard_.lane().loop(), save);

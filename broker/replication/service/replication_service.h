@@ -13,9 +13,11 @@
 #include "broker/metrics/replication_traffic.h"
 #include "broker/partition/replication_hooks.h"
 #include "broker/replication/machine/replicator.h"
+#include "broker/replication/service/damage_watch.h"
 #include "broker/replication/service/high_watermark_file.h"
 #include "broker/replication/service/peer_streams.h"
 #include "broker/replication/service/shard_logs.h"
+#include "broker/runtime/trigger.h"
 
 namespace braid::broker {
 
@@ -28,6 +30,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
                      storage::FileSystem* files);
 
+  DamageWatch& damage_watch() { return damage_watch_; }
   /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callback.
   void start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
   /// Saves the high watermarks, once the lane and the workers have stopped.
@@ -59,6 +62,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void follow_brokers();
   void follow_topic(const TopicImage* before, const TopicImage& topic);
   void follow_partition(const TopicImage& topic, std::int32_t index);
+  void repair(const ReplicaKey& key, storage::Offset offset);
   void flush_soon();
   void flush();
   boost::asio::awaitable<void> commit_proposals();
@@ -77,11 +81,13 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
 
   std::shared_ptr<const MetadataImage> image_;
   ShardLogs logs_;
+  DamageWatch damage_watch_;
   std::optional<Replicator> replicator_;  // these two exist once started
   std::optional<PeerStreams> streams_;
   std::map<ReplicaKey, HostedReplica> replicas_;
   std::map<ReplicaKey, SavedHighWatermark> remembered_;  // during start()
   boost::asio::steady_timer timer_;
+  Trigger save_soon_;
   std::optional<protocol::Instant> timer_due_;
   storage::Progress reported_;
   std::uint64_t sent_bytes_ = 0;

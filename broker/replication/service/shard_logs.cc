@@ -52,8 +52,10 @@ HostedReplica& ShardLogs::replica(const ReplicaKey& key) const {
 }
 
 ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
-  const storage::PartitionView stored = shard_.view(replica(key).partition());
-  return {stored.start, stored.end, stored.epochs};
+  const Partition& partition = replica(key).partition();
+  const storage::PartitionView stored = shard_.view(partition);
+  return {stored.start, stored.end, stored.epochs, stored.compacted_end,
+          partition.settings().cleaning.compacts || stored.compacted_end > stored.start};
 }
 
 ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {

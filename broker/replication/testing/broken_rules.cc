@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/protocol/recovery_rules.h"
 
 namespace braid::broker {
 namespace {
@@ -22,9 +22,16 @@ constexpr BrokenRule kAsyncFailover{6, "async elects without the last leader"};
 constexpr BrokenRule kResumeEpoch{7, "a restarted broker resumes its old role"};
 constexpr BrokenRule kEarlyLogStart{8, "a follower applies the log start while catching up"};
 constexpr BrokenRule kIsrTombstones{8, "tombstones wait for the ISR only"};
-constexpr std::array kBrokenRules{&kNoTruncation,  &kEarlyShrink,   &kLateExpansion,  &kNoBrokerEpoch, &kNoMinimum,
-                                  &kTrustNewStore, &kTrustUnsynced, &kMinorityElects, &kLongestWins,   &kNoDrain,
-                                  &kAsyncFailover, &kResumeEpoch,   &kEarlyLogStart,  &kIsrTombstones};
+constexpr BrokenRule kPartialRepair{11, "a repair keeps the log before the damage"};
+constexpr BrokenRule kOldLogCatchesUp{11, "an old directory catches up past removed tombstones and markers"};
+constexpr BrokenRule kTrustSnapshot{12, "a replica that crashed leads without a comparison"};
+constexpr BrokenRule kSilentTruncation{12, "a follower truncates below its high watermark"};
+constexpr BrokenRule kDivergentVotes{12, "the election after a refusal counts the refused leader's epochs"};
+constexpr std::array kBrokenRules{&kNoTruncation,  &kEarlyShrink,      &kLateExpansion, &kNoBrokerEpoch,
+                                  &kNoMinimum,     &kTrustNewStore,    &kTrustUnsynced, &kMinorityElects,
+                                  &kLongestWins,   &kNoDrain,          &kAsyncFailover, &kResumeEpoch,
+                                  &kEarlyLogStart, &kIsrTombstones,    &kPartialRepair, &kOldLogCatchesUp,
+                                  &kTrustSnapshot, &kSilentTruncation, &kDivergentVotes};
 
 const BrokenRule* active_fault = nullptr;
 
@@ -52,6 +59,10 @@ BRAID_WRAP(last_leader_voted, "_ZN5braid6broker17last_leader_votedERKNS0_14Parti
 BRAID_WRAP(accounts_for, "_ZN5braid6broker12accounts_forERKNS0_14PartitionStateEl");
 BRAID_WRAP(may_follow_log_start, "_ZN5braid6broker20may_follow_log_startERKNS0_14ReplicaLogViewENS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
 BRAID_WRAP(must_hold_tombstones, "_ZN5braid6broker20must_hold_tombstonesERKNS0_14PartitionStateEi");
+BRAID_WRAP(must_copy_whole, "_ZN5braid6broker15must_copy_wholeERKNS0_14PartitionStateEiRKNS0_14ReplicaLogViewES6_NS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
+BRAID_WRAP(needs_verification, "_ZN5braid6broker18needs_verificationERKNS0_14PartitionStateERKNS0_12BrokerStatusE");
+BRAID_WRAP(leader_lost_records, "_ZN5braid6broker19leader_lost_recordsERKNS0_14ReplicaLogViewES3_NS_8protocol9StrongIntINS_7storage9OffsetTagElEENS5_INS6_14LeaderEpochTagEiEE");
+BRAID_WRAP(is_divergent, "_ZN5braid6broker12is_divergentERKNS0_14PartitionStateERKNS0_11ReplicaVoteE");
 // clang-format on
 
 std::optional<storage::Offset> broken_common_log_end(const ReplicaLogView& follower, const ReplicaLogView& leader) {
@@ -108,6 +119,26 @@ bool broken_may_follow_log_start(const ReplicaLogView& leader, storage::Offset s
 
 bool broken_must_hold_tombstones(const PartitionState& state, BrokerId follower) {
   return active_fault == &kIsrTombstones ? has_broker(state.isr, follower) : real_must_hold_tombstones(state, follower);
+}
+
+bool broken_must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLogView& follower,
+                            const ReplicaLogView& leader, storage::Offset common_end) {
+  const bool repairs = common_end != real_common_log_end(follower, leader);
+  if (active_fault == (repairs ? &kPartialRepair : &kOldLogCatchesUp)) return false;
+  return real_must_copy_whole(state, self, follower, leader, common_end);
+}
+
+bool broken_needs_verification(const PartitionState& state, const BrokerStatus& status) {
+  return active_fault != &kTrustSnapshot && real_needs_verification(state, status);
+}
+
+bool broken_leader_lost_records(const ReplicaLogView& follower, const ReplicaLogView& leader,
+                                storage::Offset high_watermark, storage::LeaderEpoch lossy_epoch) {
+  return active_fault != &kSilentTruncation && real_leader_lost_records(follower, leader, high_watermark, lossy_epoch);
+}
+
+bool broken_is_divergent(const PartitionState& state, const ReplicaVote& vote) {
+  return active_fault != &kDivergentVotes && real_is_divergent(state, vote);
 }
 
 }  // namespace braid::broker

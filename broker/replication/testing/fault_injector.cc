@@ -8,7 +8,7 @@ namespace braid::broker {
 FaultInjector::FaultInjector(SimulatedCluster& cluster)
     : cluster_(cluster), random_(cluster.world.random), destroys_last_copies_(random_.percent(10)) {
   while (faults_.empty()) {
-    for (const std::vector<Fault>& group : {process_faults(), network_faults(), operator_actions()})
+    for (const std::vector<Fault>& group : {process_faults(), restores(), network_faults(), operator_actions()})
       for (const Fault& fault : group)
         if (random_.percent(60)) faults_.insert(faults_.end(), static_cast<std::size_t>(fault.weight), fault);
   }
@@ -39,9 +39,21 @@ std::vector<FaultInjector::Fault> FaultInjector::process_faults() {
       {"pause", 3, [](FaultInjector&, const Target& t) { t.broker.stalls().process = t.until; }},
       {"slow writes", 1, [](FaultInjector&, const Target& t) { t.broker.stalls().writes = t.until; }},
       {"slow fsyncs", 2, [](FaultInjector&, const Target& t) { t.broker.stalls().fsyncs = t.until; }},
-      {"corrupt batch", 1,
+      {"corrupt batch", 3,
        [](FaultInjector& self, const Target& t) {
          if (!self.may_have_hidden_loss(t.partition)) t.broker.damage(t.partition);
+       }},
+  };
+}
+
+std::vector<FaultInjector::Fault> FaultInjector::restores() {
+  return {
+      {"restore from a backup", 3, [](FaultInjector& self, const Target& t) { self.restore(t.broker, t.until); }},
+      {"crash everywhere, and a restore", 1,
+       [](FaultInjector& self, const Target& t) {
+         self.restore(t.broker, self.cluster_.world.now);
+         for (SimulatedBroker& each : self.cluster_.brokers)
+           self.crash(each, SimulatedBroker::Exit::kKill, self.random_.percent(70) ? t.until : self.cluster_.world.now);
        }},
   };
 }
@@ -77,6 +89,10 @@ std::vector<FaultInjector::Fault> FaultInjector::operator_actions() {
   return {
       {"controlled shutdown", 2,
        [](FaultInjector& self, const Target& t) { self.cluster_.change_status(t.broker.id()).stopping = true; }},
+      {"end of a rolling upgrade", 1,
+       [](FaultInjector& self, const Target& /*target*/) {
+         self.cluster_.world.metadata.emplace_back(self.cluster_.metadata()).level = kSupportedFeatureLevel;
+       }},
       {"configuration change", 2,
        [](FaultInjector& self, const Target& t) {
          self.cluster_.policies[t.partition] = self.cluster_.random_policy();
@@ -105,7 +121,7 @@ void FaultInjector::crash(SimulatedBroker& victim, SimulatedBroker::Exit how, pr
   if (!victim.is_running()) return;
   std::vector<std::size_t> losing;
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
-    if (how == Exit::kDiskLoss || (how == Exit::kPowerLoss && !cluster_.state(partition).fsync))
+    if (how >= Exit::kDiskLoss || (how == Exit::kPowerLoss && !cluster_.state(partition).fsync))
       losing.push_back(partition);
   const auto survives = [&](std::size_t partition) { return has_other_copy(partition, victim.id()); };
   if (!destroys_last_copies_ && !std::ranges::all_of(losing, survives)) {
@@ -115,10 +131,17 @@ void FaultInjector::crash(SimulatedBroker& victim, SimulatedBroker::Exit how, pr
   }
   for (const std::size_t partition : losing) {
     cluster_.world.checkers[partition].excuse_async_loss();
+    if (how == Exit::kRestore && victim.backup_is_of_last_run()) cluster_.world.checkers[partition].note_rollback();
     if (!survives(partition)) cluster_.world.checkers[partition].excuse_loss();
   }
   victim.exit(how);
   victim.stalls().process = until;
+}
+
+void FaultInjector::restore(SimulatedBroker& victim, protocol::Instant until) {
+  // Level 0 makes no promise about a snapshot of the last run.
+  if (!victim.has_backup() || (victim.backup_is_of_last_run() && cluster_.starts_at_level_0)) return;
+  crash(victim, SimulatedBroker::Exit::kRestore, until);
 }
 
 void FaultInjector::cut(const BrokerIds& side, protocol::Instant until) {

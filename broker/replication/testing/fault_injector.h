@@ -28,10 +28,12 @@ class FaultInjector {
   };
 
   static std::vector<Fault> process_faults();
+  static std::vector<Fault> restores();
   static std::vector<Fault> network_faults();
   static std::vector<Fault> operator_actions();
 
   void crash(SimulatedBroker& victim, SimulatedBroker::Exit how, protocol::Instant until);
+  void restore(SimulatedBroker& victim, protocol::Instant until);
   void cut(const BrokerIds& side, protocol::Instant until);
   bool has_other_copy(std::size_t partition, BrokerId victim);
   /// Whether a loss may be unknown to the controller, so that deleting another copy could delete the last one.

@@ -5,14 +5,6 @@
 namespace braid::broker {
 namespace {
 
-/// Whether the log has the batch, or was entitled to delete it.
-bool covers(const SimulatedLog& log, const SimulatedBatch& batch) {
-  if (batch.end <= log.start) return true;
-  const auto rest = log.from(batch.base);
-  if (rest.empty() || rest.front().base >= batch.end) return is_obsolete(batch.content) && batch.end <= log.end;
-  return rest.front() == batch;
-}
-
 std::size_t copies_promised(const PartitionState& state) {
   if (state.mode == ReplicationMode::kMajority) return (state.replicas.size() - state.adding.size()) / 2 + 1;
   return std::max(state.isr.size(), static_cast<std::size_t>(state.min_isr));
@@ -20,27 +12,29 @@ std::size_t copies_promised(const PartitionState& state) {
 
 }  // namespace
 
-void SafetyChecker::require(bool condition, std::string_view otherwise) {
-  if (!condition && !excused_ && violation_.empty()) violation_ = otherwise;
+void SafetyChecker::require(bool condition, std::string_view otherwise) { insist(condition || excused_, otherwise); }
+
+void SafetyChecker::insist(bool condition, std::string_view otherwise) {
+  if (!condition && violation_.empty()) violation_ = otherwise;
 }
 
-BatchContent SafetyChecker::new_content() {
+std::uint32_t SafetyChecker::new_batch_id() {
   copies_.emplace_back();
-  return static_cast<BatchContent>(copies_.size() - 1);
+  return static_cast<std::uint32_t>(copies_.size() - 1);
 }
 
 void SafetyChecker::stored(BrokerId broker, const LogOperation& operation, bool synced) {
   storage::Offset& highest = highest_ends_[broker];
   highest = std::max({highest, operation.at.start, operation.batch.end});
   if (operation.kind != LogOperation::Kind::kAppend) return;
-  Copies& copies = copies_[operation.batch.content];
+  Copies& copies = copies_[operation.batch.content.id];
   (synced ? copies.synced : copies.written).set(static_cast<std::size_t>(broker));
 }
 
 void SafetyChecker::acknowledged_by_leader_alone(const SimulatedBatch& batch, storage::LeaderEpoch epoch) {
-  require(
-      leaders_.rbegin()->first == epoch || batch.end <= committed_end() || copies_[batch.content].written.count() > 1,
-      "a replaced leader acknowledged a record alone");
+  require(leaders_.rbegin()->first == epoch || batch.end <= committed_end() ||
+              copies_[batch.content.id].written.count() > 1,
+          "a replaced leader acknowledged a record alone");
   acknowledged_.push_back({batch, epoch});
 }
 
@@ -49,13 +43,14 @@ void SafetyChecker::became_leader(const SimulatedLog& log, storage::LeaderEpoch 
   const auto is_kept = [&](const Promise& promise) { return promise.epoch >= epoch || covers(log, promise.batch); };
   require(std::ranges::all_of(committed_, is_kept), "a new leader lacks a committed record");
   require(std::ranges::all_of(acknowledged_, is_kept), "a new leader lacks a record acknowledged in async mode");
+  check_view(log);
 }
 
 void SafetyChecker::committed(const SimulatedLog& log, const PartitionState& state,
                               const ReplicaWatermarks& watermarks) {
   for (const SimulatedBatch& batch : log.from(committed_end())) {
     if (batch.end > watermarks.high_watermark) break;
-    const Copies& copies = copies_[batch.content];
+    const Copies& copies = copies_[batch.content.id];
     require(batch.base == committed_end(), "committed offsets have a gap or an overlap");
     require((state.fsync ? copies.synced : copies.written).count() >= copies_promised(state),
             "a record was committed with too few copies");
@@ -82,6 +77,28 @@ void SafetyChecker::follower_trimmed(storage::Offset start, const SimulatedLog& 
   const auto below = rewritten_below_.find(start);
   require(below == rewritten_below_.end() || log.end >= below->second,
           "a follower deleted records before it had their rewritten copies");
+}
+
+void SafetyChecker::check_view(const SimulatedLog& log) {
+  if (excused_ || !is_full_copy(log)) return;
+  std::vector<SimulatedBatch> all(committed_.size());
+  std::ranges::transform(committed_, all.begin(), &Promise::batch);
+  const CommittedView expected = read_committed(all, log.start, committed_end());
+  const CommittedView served = read_committed(log.batches, log.start, committed_end());
+  require(served.first_open_transaction == expected.first_open_transaction,
+          "a replica has an open transaction that has ended");
+  require(served.latest_values == expected.latest_values, "a replica serves a deleted, aborted or outdated value");
+}
+
+bool SafetyChecker::covers(const SimulatedLog& log, const SimulatedBatch& batch) const {
+  if (batch.end <= log.start) return true;
+  const auto rest = log.from(batch.base);
+  if (rest.empty() || rest.front().base >= batch.end) return is_compacted(batch) && batch.end <= log.end;
+  return rest.front() == batch;
+}
+
+bool SafetyChecker::has_all_committed(const SimulatedLog& log) const {
+  return std::ranges::all_of(committed_, [&](const Promise& promise) { return covers(log, promise.batch); });
 }
 
 bool SafetyChecker::is_full_copy(const SimulatedLog& log) const {

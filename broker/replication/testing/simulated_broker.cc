@@ -27,9 +27,10 @@ ReplicaBatch borrow(const SimulatedBatch& batch) {
 
 void SimulatedBroker::start() {
   BrokerStatus& registration = world_.metadata.emplace_back(world_.metadata.back()).brokers[id_];
+  const bool new_store = last_exit_ == Exit::kDiskLoss || (last_exit_ == Exit::kRestore && !backup_is_of_last_run());
   registration.epoch = epoch_ = std::ssize(world_.metadata);
   if (last_exit_ != Exit::kClean) registration.crash_epoch = epoch_;
-  if (last_exit_ == Exit::kDiskLoss) registration.store_epoch = epoch_;
+  if (new_store) registration.store_epoch = epoch_;
   registration.alive = true;
   registration.stopping = false;
 
@@ -51,12 +52,18 @@ void SimulatedBroker::exit(Exit how) {
   advance_disk(kept, kept);
   disk_.drop_unsynced();
   if (how == Exit::kDiskLoss) disk_ = {};
+  if (how == Exit::kRestore) {
+    disk_ = backup_->disk;
+    disk_.drop_unsynced();
+    damaged_at_ = backup_->damaged_at;
+    saved_watermarks_ = backup_->saved_watermarks;
+  }
 
   last_exit_ = how;
   replicator_.reset();
   replicas_ = {};
   reads_.clear();
-  sync_requested_ = {};
+  sync_requested_ = compacted_at_ = {};
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition)
     if (damaged_at_[partition] >= log(partition).end) damaged_at_[partition].reset();
   for (SimulatedLink& link : world_.links[id_].values) link.open = false;
@@ -88,16 +95,49 @@ void SimulatedBroker::step() {
   if (version_ < newest && world_.now >= stalls_.metadata && random.percent(60))
     apply_metadata(random.between(version_ + 1, newest));
   step_disk();
+  if (random.percent(10)) save_watermarks();
+  if (world_.has_faults && random.between(0, 150) == 0) backup_ = {disk_, damaged_at_, saved_watermarks_, epoch_};
   for (BrokerId peer = 0; peer < world_.broker_count; ++peer) receive_from(peer);
   if (!reads_.empty() && random.percent(70)) finish_read();
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
     if (!replicas_[partition].assigned) continue;
     serve_clients(partition);
-    if (random.percent(3)) clean(partition);
+    if (random.percent(world_.has_retention ? 3 : 8)) clean(partition);
   }
   // Only after an event or when asked to, so that a forgotten timer shows as a lack of progress.
   if (world_.now >= flush_at_) flush_at_ = replicator_->flush(world_.now);
   if (replicator_->has_proposals()) submit_proposals();
+}
+
+void SimulatedBroker::save_watermarks() {
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+    const storage::Offset offset = watermarks(partition).high_watermark;
+    saved_watermarks_[partition] = {};
+    if (offset > log(partition).start)
+      saved_watermarks_[partition] = {offset, log(partition).view().epoch_at(storage::Offset{offset.value - 1})};
+  }
+}
+
+storage::Offset SimulatedBroker::load_watermark(std::size_t partition) const {
+  const SavedWatermark& saved = saved_watermarks_[partition];
+  return log(partition).has_record_before(saved.offset, saved.epoch) ? saved.offset : storage::Offset{};
+}
+
+void SimulatedBroker::note_open(const StreamOpen& open) {
+  const std::size_t partition = partition_of(open.session.key);
+  if (open.session.leader_epoch != world_.metadata[version_].partitions[partition].leader_epoch) return;
+  const storage::Offset last{watermarks(partition).high_watermark.value - 1};
+  const ReplicaLogView leader{open.start, open.end, open.epochs};
+  replicas_[partition].leader_lacks_committed =
+      last >= std::max(leader.start, log(partition).start) &&
+      (last >= leader.end || leader.epoch_at(last) != log(partition).view().epoch_at(last));
+}
+
+void SimulatedBroker::check_discard(std::size_t partition) {
+  const bool loss_is_known = world_.metadata[version_].lossy_epochs[partition] > log(partition).epochs.last();
+  const bool leader_lacks_committed = std::exchange(replicas_[partition].leader_lacks_committed, false);
+  world_.checkers[partition].insist(!leader_lacks_committed || loss_is_known,
+                                    "a follower silently dropped committed records that its leader lacks");
 }
 
 void SimulatedBroker::apply_metadata(std::size_t version) {
@@ -107,7 +147,8 @@ void SimulatedBroker::apply_metadata(std::size_t version) {
     const PartitionState& state = world_.metadata[version].partitions[partition];
     if (has_broker(state.replicas, id_)) {
       replicas_[partition].assigned = true;
-      replicator_->update(key_of(partition), state);
+      replicator_->update(key_of(partition), state, load_watermark(partition),
+                          world_.metadata[version].lossy_epochs[partition].value_or(storage::LeaderEpoch{-1}));
     } else if (replicas_[partition].assigned || log(partition).end.value > 0) {
       replicator_->remove(key_of(partition));
       replicas_[partition] = {};
@@ -123,6 +164,7 @@ void SimulatedBroker::receive_from(BrokerId peer) {
     const auto message = decode_stream_message(std::span(link.frames.front()).subspan(protocol::kFramePrefixBytes));
     protocol::check(message.has_value(), "every message that a broker sends is valid");
     flush_at_ = world_.now;
+    if (const auto* const open = std::get_if<StreamOpen>(&*message)) note_open(*open);
     if (!replicator_->receive(peer, *message)) return;
     link.size_bytes -= link.frames.front().size();
   }
@@ -182,7 +224,8 @@ void SimulatedBroker::serve_clients(std::size_t partition) {
   if (!replica.duty.writable || !world_.has_clients || !world_.random.percent(partition == 0 ? 50 : 5)) return;
 
   const storage::Offset base = log(partition).end;
-  const SimulatedBatch batch{base, storage::Offset{base.value + world_.random.between(1, 3)}, checker.new_content()};
+  const SimulatedBatch batch{base, storage::Offset{base.value + world_.random.between(1, 3)},
+                             random_content(partition)};
   const storage::LogPosition position =
       submit({Operation::kAppend, partition, {replica.duty.leader_epoch, base}, batch});
   if (replica.duty.fsync) sync();
@@ -191,21 +234,42 @@ void SimulatedBroker::serve_clients(std::size_t partition) {
   flush_at_ = world_.now;
 }
 
+BatchContent SimulatedBroker::random_content(std::size_t partition) {
+  using Kind = BatchContent::Kind;
+  SeededRandom& random = world_.random;
+  BatchContent content{world_.checkers[partition].new_batch_id(), random.between<std::uint16_t>(0, kSimulatedKeys - 1)};
+  if (random.percent(25)) content.kind = Kind::kTombstone;
+  if (random.percent(70)) return content;
+  content.producer = random.between<std::uint8_t>(1, kSimulatedProducers);
+  if (random.percent(50)) content.kind = random.percent(50) ? Kind::kCommitMarker : Kind::kAbortMarker;
+  return content;
+}
+
 void SimulatedBroker::clean(std::size_t partition) {
   if (!world_.has_clients) return;
   flush_at_ = world_.now;
-  if (is_damaged(partition)) replicator_->damaged(key_of(partition), *damaged_at_[partition]);
+  const bool overlooks_damage = world_.has_faults && !world_.has_retention && world_.random.percent(95);
+  if (is_damaged(partition) && !overlooks_damage) replicator_->damaged(key_of(partition), *damaged_at_[partition]);
   const storage::Offset high_watermark = watermarks(partition).high_watermark;
   if (!world_.has_faults || high_watermark <= log(partition).start) return;
   storage::Offset offset{world_.random.between(log(partition).start.value + 1, high_watermark.value)};
-  if (world_.random.percent(25)) offset = high_watermark;
-  if (replicas_[partition].duty.writable && world_.random.percent(40)) {
+  if (world_.random.percent(world_.has_retention ? 25 : 80)) offset = high_watermark;
+  if (replicas_[partition].duty.writable && world_.has_retention && world_.random.percent(40)) {
     if (rewrites_records(key_of(partition))) world_.checkers[partition].leader_trimmed(offset, high_watermark);
     submit({Operation::kTrim, partition, {{}, offset}});
     replicator_->trimmed(key_of(partition));
-  } else {
-    submit({Operation::kCompact, partition, {{}, offset}});
+  } else if (!is_damaged(partition)) {
+    compact_log(partition, offset);
   }
+}
+
+void SimulatedBroker::compact_log(std::size_t partition, storage::Offset end) {
+  if (disk_.written().position < compacted_at_) return;  // reads see one pass before the next one begins
+  replicator_->request_purge(key_of(partition), end);
+  const CompactionPass pass{end, watermarks(partition).purge_limit};
+  for (const std::uint32_t id : compact(log(partition).batches, log(partition).compacted_end, pass).removed_ids)
+    world_.checkers[partition].note_compacted(id);
+  compacted_at_ = submit({.kind = Operation::kCompact, .partition = partition, .pass = pass});
 }
 
 void SimulatedBroker::submit_proposals() {
@@ -248,10 +312,12 @@ ReplicaLogs::Change SimulatedBroker::advance(const ReplicaKey& key, storage::Epo
 }
 
 ReplicaLogs::Change SimulatedBroker::truncate(const ReplicaKey& key, storage::EpochStart next) {
+  check_discard(partition_of(key));
   return try_submit({Operation::kTruncate, partition_of(key), next});
 }
 
 ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::EpochStart next) {
+  check_discard(partition_of(key));
   const SimulatedLog& old = log(partition_of(key));
   const bool is_inside = next.start >= old.start && next.start <= old.end;
   TRY_DO(try_submit({is_inside ? Operation::kTrim : Operation::kRemove, partition_of(key), next}));

@@ -17,7 +17,7 @@ namespace braid::broker {
 /// The real Replicator with a simulated disk, network, metadata watch, clients and cleaner.
 class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
  public:
-  enum class Exit : std::uint8_t { kClean, kKill, kPowerLoss, kDiskLoss };
+  enum class Exit : std::uint8_t { kClean, kKill, kPowerLoss, kDiskLoss, kRestore };
   /// Each activity is suspended until the given time.
   struct Stalls {
     protocol::Instant process;
@@ -38,6 +38,10 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   const ReplicaWatermarks& watermarks(std::size_t partition) const { return replicas_[partition].watermarks; }
   bool is_damaged(std::size_t partition) const { return damaged_at_[partition].has_value(); }
 
+  bool has_backup() const { return backup_.has_value(); }
+  /// Whether Exit::kRestore would look like a crash, because the backup is of the broker's last run.
+  bool backup_is_of_last_run() const { return backup_ && backup_->epoch == epoch_; }
+
   /// Registers a new process.
   void start();
   void exit(Exit how);
@@ -54,6 +58,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     ReplicaDuty duty;
     ReplicaWatermarks watermarks;
     std::deque<std::pair<storage::LogPosition, SimulatedBatch>> async_requests;
+    bool leader_lacks_committed = false;  // according to its last StreamOpen
   };
   struct Read {
     std::uint64_t id = 0;
@@ -61,6 +66,23 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     std::size_t bytes_max = 0;
   };
 
+  struct SavedWatermark {
+    storage::Offset offset;
+    storage::LeaderEpoch epoch;
+  };
+  struct Backup {
+    SimulatedDisk disk;
+    PerPartition<std::optional<storage::Offset>> damaged_at;
+    PerPartition<SavedWatermark> saved_watermarks;
+    BrokerEpoch epoch = 0;
+  };
+
+  void save_watermarks();
+  storage::Offset load_watermark(std::size_t partition) const;
+  void note_open(const StreamOpen& open);
+  void check_discard(std::size_t partition);
+  BatchContent random_content(std::size_t partition);
+  void compact_log(std::size_t partition, storage::Offset end);
   void apply_metadata(std::size_t version);
   void receive_from(BrokerId peer);
   void advance_disk(storage::LogPosition written, storage::LogPosition synced);
@@ -99,6 +121,8 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   Stalls stalls_;
   SimulatedDisk disk_;
   PerPartition<std::optional<storage::Offset>> damaged_at_;
+  PerPartition<SavedWatermark> saved_watermarks_;
+  std::optional<Backup> backup_;
   Exit last_exit_ = Exit::kDiskLoss;
 
   // -- the process
@@ -108,6 +132,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   PerPartition<Replica> replicas_;
   std::deque<Read> reads_;
   storage::LogPosition sync_requested_;
+  storage::LogPosition compacted_at_;
   protocol::Instant flush_at_;
 };
 

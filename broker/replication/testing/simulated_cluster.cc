@@ -21,11 +21,14 @@ SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace) : world{Seede
   world.broker_count = world.random.percent(50) ? 3 : 5;
   world.settings = {.lag_time_max = std::chrono::milliseconds(world.random.between(400, 1200)),
                     .stream_timeout = std::chrono::milliseconds(world.random.between(800, 3000)),
-                    .leader_bytes_per_second = 2000,
-                    .follower_bytes_per_second = 1000,
+                    .voter_wait = std::chrono::milliseconds(world.random.between(0, 1500)),
+                    .leader_bytes_per_second = 4000,
+                    .follower_bytes_per_second = 2000,
                     .unsent_bytes_max = world.random.between<std::size_t>(600, 4000),
-                    .chunk_bytes_max = world.random.between<std::size_t>(32, 200)};
-  world.metadata.emplace_back();
+                    .chunk_bytes_max = world.random.between<std::size_t>(64, 400)};
+  world.has_retention = world.random.percent(50);
+  starts_at_level_0 = world.random.percent(15);
+  world.metadata.emplace_back().level = starts_at_level_0 ? FeatureLevel::kInitial : kSupportedFeatureLevel;
   for (BrokerId id = 0; id < world.broker_count; ++id) brokers.emplace_back(world, id).start();
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
     policies[partition] = random_policy();
@@ -50,10 +53,20 @@ void SimulatedCluster::step() {
 
 void SimulatedCluster::commit(std::size_t partition, const LeadershipDecision& decision) {
   if (!decision) return;
+  const PartitionState& before = state(partition);
   world.metadata.emplace_back(metadata()).partitions[partition] = decision->state;
+  if (decision->election == ElectionKind::kLastResort || decision->election == ElectionKind::kUnclean)
+    world.metadata.back().lossy_epochs[partition] = storage::LeaderEpoch{decision->state.leader_epoch};
   if (decision->election != ElectionKind::kNone) ++election_count;
   if (decision->election == ElectionKind::kUnclean && policies[partition].unclean_election)
     world.checkers[partition].excuse_loss();
+  if (decision->election != ElectionKind::kNone) check_election(partition, before);
+  const PartitionState& after = state(partition);
+  world.checkers[partition].insist(after.refusal == LeaderRefusal{} || world.checkers[partition].had_rollback(),
+                                   "a follower refused an intact leader");
+  world.checkers[partition].insist(
+      metadata().has_feature(FeatureLevel::kFaultRecovery) || (after.unverified.empty() && after.purge_end < 0),
+      "the metadata uses a feature above its level");
   // The real controller does not look at a partition again merely because its state changed.
   world.checkers[partition].require(!reconcile_partition(state(partition), policies[partition], metadata()),
                                     "a decision left work for the controller");
@@ -136,12 +149,40 @@ void SimulatedCluster::commit_proposals() {
   }
 }
 
+/// A replica that returned from a snapshot may win only while every full copy is away.
+void SimulatedCluster::check_election(std::size_t partition, const PartitionState& before) {
+  SafetyChecker& checker = world.checkers[partition];
+  const BrokerId leader = state(partition).leader;
+  if (!checker.had_rollback() || !is_known(partition, leader)) return;
+  const SimulatedLog& elected = broker(leader).log(partition);
+  const auto is_present = [&](BrokerId id) { return metadata().brokers[id].alive && is_known(partition, id); };
+
+  const storage::Offset lost_end{before.refusal.lost_end};
+  const storage::LeaderEpoch lost_epoch{before.refusal.lost_epoch};
+  for (const ReplicaVote& vote : before.votes) {
+    if (is_present(vote.broker) && broker(vote.broker).log(partition).has_record_before(lost_end, lost_epoch))
+      checker.insist(elected.start >= lost_end || elected.has_record_before(lost_end, lost_epoch),
+                     "the election after a refusal lost the same records again");
+  }
+
+  if (checker.has_all_committed(elected)) return;
+  for (const BrokerId id : before.replicas) {
+    checker.require(!is_present(id) || has_broker(state(partition).recovering, id) ||
+                        !checker.is_full_copy(broker(id).log(partition)),
+                    "a disk snapshot won an election against an intact copy");
+  }
+  checker.excuse_loss();
+}
+
 void SimulatedCluster::check_copies(std::size_t partition) {
   const PartitionState& current = state(partition);
   SafetyChecker& checker = world.checkers[partition];
   const auto is_behind = [&](BrokerId id) {
-    return broker(id).log(partition).end < checker.committed_end() && is_known(partition, id);
+    return broker(id).log(partition).end < checker.committed_end() && is_known(partition, id) &&
+           !has_broker(current.unverified, id);
   };
+  if (const BrokerId id = world.random.pick(current.replicas); world.random.percent(5) && has_broker(current.isr, id))
+    checker.check_view(broker(id).log(partition));
   if (current.mode != ReplicationMode::kMajority) {
     checker.require(std::ranges::none_of(current.isr, is_behind), "an in-sync replica lacks a committed record");
     checker.require(std::ranges::none_of(current.eligible, is_behind), "an eligible replica lacks a committed record");
@@ -165,9 +206,11 @@ void SimulatedCluster::trace_state(std::size_t partition) {
   print_brokers("isr", current.isr);
   print_brokers("eligible", current.eligible);
   print_brokers("recovering", current.recovering);
+  print_brokers("unverified", current.unverified);
   print_brokers("adding", current.adding);
   print_brokers("removing", current.removing);
-  std::cout << " committed=" << world.checkers[partition].committed_end().value;
+  if (current.refusal.divergent_epoch >= 0) std::cout << " divergent_epoch=" << current.refusal.divergent_epoch;
+  std::cout << " purge_end=" << current.purge_end << " committed=" << world.checkers[partition].committed_end().value;
   for (const BrokerId id : current.replicas) {
     const SimulatedLog& log = broker(id).log(partition);
     std::cout << ' ' << id << ":[" << log.start.value << ',' << log.end.value << ")@" << log.epochs.last().value;

@@ -39,11 +39,13 @@ class SimulatedCluster {
   protocol::Instant etcd_down_until;
   protocol::Instant controller_down_until;
   std::uint64_t election_count = 0;
+  bool starts_at_level_0 = false;
 
  private:
   void supervise(SimulatedBroker& each);
   void reconnect();
   void commit_proposals();
+  void check_election(std::size_t partition, const PartitionState& before);
   void check_copies(std::size_t partition);
   void trace_state(std::size_t partition);
 

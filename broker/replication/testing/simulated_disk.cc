@@ -1,6 +1,7 @@
 #include "broker/replication/testing/simulated_disk.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "protocol/base/check.h"
 
@@ -33,6 +34,7 @@ void SimulatedLog::apply(const LogOperation& operation) {
       protocol::check(offset >= start && offset <= end, "a truncation is inside the log");
       for (end = offset; !batches.empty() && batches.back().end > offset; batches.pop_back())
         end = std::clamp(batches.back().base, start, end);
+      compacted_end = std::min(compacted_end, end);
       epochs.truncate(end);
       epochs.begin(operation.at.epoch, end);
       break;
@@ -46,10 +48,12 @@ void SimulatedLog::apply(const LogOperation& operation) {
       epochs.trim(start);
       std::erase_if(batches, [&](const SimulatedBatch& batch) { return batch.end <= start; });
       break;
-    case LogOperation::Kind::kCompact:
-      std::erase_if(batches,
-                    [&](const SimulatedBatch& batch) { return batch.end <= offset && is_obsolete(batch.content); });
+    case LogOperation::Kind::kCompact: {
+      CompactionOutcome outcome = compact(batches, compacted_end, operation.pass);
+      batches = std::move(outcome.kept);
+      compacted_end = outcome.compacted_end;
       break;
+    }
     case LogOperation::Kind::kInstallProducers:
       lacks_producers = false;
       break;
@@ -57,6 +61,10 @@ void SimulatedLog::apply(const LogOperation& operation) {
       *this = {};
       break;
   }
+}
+
+bool SimulatedLog::has_record_before(storage::Offset offset, storage::LeaderEpoch epoch) const {
+  return offset > start && offset <= end && view().epoch_at(storage::Offset{offset.value - 1}) == epoch;
 }
 
 std::span<const SimulatedBatch> SimulatedLog::from(storage::Offset offset) const {

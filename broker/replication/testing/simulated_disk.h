@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/replication/protocol/safety_rules.h"
+#include "broker/replication/testing/log_contents.h"
 #include "storage/epoch_history.h"
 
 namespace braid::broker {
@@ -17,19 +18,6 @@ inline constexpr std::size_t kSimulatedPartitions = 2;
 template <class Value>
 using PerPartition = std::array<Value, kSimulatedPartitions>;
 
-/// The content of a batch is a number that no other batch has.
-using BatchContent = std::uint32_t;
-
-/// Whether compaction may remove a batch once it is committed.
-inline bool is_obsolete(BatchContent content) { return content % 3 == 0; }
-
-struct SimulatedBatch {
-  storage::Offset base = {};
-  storage::Offset end = {};
-  BatchContent content = 0;
-  bool operator==(const SimulatedBatch&) const = default;
-};
-
 struct LogOperation {
   enum class Kind : std::uint8_t { kAppend, kAdvance, kTruncate, kReset, kTrim, kCompact, kInstallProducers, kRemove };
 
@@ -37,6 +25,7 @@ struct LogOperation {
   std::size_t partition = 0;
   storage::EpochStart at = {};
   SimulatedBatch batch = {};
+  CompactionPass pass = {};
 };
 
 struct SimulatedLog {
@@ -45,9 +34,12 @@ struct SimulatedLog {
   std::vector<SimulatedBatch> batches;
   storage::EpochHistory epochs;
   bool lacks_producers = false;  // it skipped batches, and has had no snapshot since
+  storage::Offset compacted_end = {};
 
   void apply(const LogOperation& operation);
-  ReplicaLogView view() const { return {start, end, epochs.starts()}; }
+  ReplicaLogView view() const { return {start, end, epochs.starts(), compacted_end, true}; }
+  /// Whether the record before `offset` is there, and was written in this epoch.
+  bool has_record_before(storage::Offset offset, storage::LeaderEpoch epoch) const;
   /// The batches that end above `offset`.
   std::span<const SimulatedBatch> from(storage::Offset offset) const;
 };

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "broker/cluster/model/partition_state.h"
@@ -28,6 +29,7 @@ struct PerBroker {
 struct SimulatedMetadata final : BrokerStatuses {
   PerBroker<BrokerStatus> brokers;
   PerPartition<PartitionState> partitions;
+  PerPartition<std::optional<storage::LeaderEpoch>> lossy_epochs;
   FeatureLevel level = kSupportedFeatureLevel;
 
   BrokerStatus status(BrokerId broker) const override { return brokers[broker]; }
@@ -50,6 +52,7 @@ struct SimulatedWorld {
   ReplicatorSettings settings = {};
   bool has_faults = true;
   bool has_clients = true;
+  bool has_retention = true;  // without it, old values stay long enough to outlive their tombstones
   PerBroker<PerBroker<SimulatedLink>> links = {};                    // by sender and receiver
   std::deque<SimulatedMetadata> metadata = {};                       // every version so far
   std::multimap<protocol::Instant, ReplicaProposal> proposals = {};  // by the time at which they reach etcd

@@ -21,7 +21,7 @@ class Simulation {
 
   std::string_view run(SimulationCounts& counts) {
     FaultInjector injector(cluster_);
-    const int fault_percent = world_.random.between(2, 10);
+    const int fault_percent = world_.random.between(world_.has_retention ? 2 : 1, world_.has_retention ? 10 : 6);
     for (int i = 0; i < kFaultSteps + kFaultDurationSteps && cluster_.violation().empty(); ++i) {
       world_.has_faults = i < kFaultSteps;
       if (world_.has_faults && world_.random.percent(fault_percent)) {
@@ -99,10 +99,11 @@ class Simulation {
     const auto retained = [&](const SimulatedLog& each) {
       std::vector<SimulatedBatch> batches;
       for (const SimulatedBatch& batch : each.from(log.start))
-        if (!is_obsolete(batch.content)) batches.push_back(batch);
+        if (!world_.checkers[partition].is_compacted(batch)) batches.push_back(batch);
       return batches;
     };
     world_.checkers[partition].exposed(log, log.start, log.end);
+    world_.checkers[partition].check_view(log);
     const ReplicaWatermarks& watermarks = replica.watermarks(partition);
     return log.start >= expected.start && log.end == expected.end && watermarks.high_watermark == log.end &&
            watermarks.fully_replicated == log.end && retained(log) == retained(expected);

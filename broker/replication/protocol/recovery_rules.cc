@@ -1,0 +1,68 @@
+#include "broker/replication/protocol/recovery_rules.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace braid::broker {
+
+storage::Offset purge_limit(const PartitionState& state, storage::Offset fully_replicated,
+                            const BrokerStatuses& brokers) {
+  if (!brokers.has_feature(FeatureLevel::kFaultRecovery)) return fully_replicated;
+  return std::min(fully_replicated, storage::Offset{std::max<std::int64_t>(state.purge_end, 0)});
+}
+
+bool may_raise_purge_end(const PartitionState& state) {
+  return state.phase == PartitionPhase::kServing && state.recovering.empty() && state.unverified.empty();
+}
+
+bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLogView& follower,
+                     const ReplicaLogView& leader, storage::Offset common_end) {
+  const bool recovering = has_broker(state.recovering, self);
+  // A crash during an earlier reset may have left only the end of the old log.
+  if (recovering && follower.start > leader.start) return true;
+  if (common_end <= follower.start) return false;
+  // Compaction has removed records in favour of later ones that are now truncated.
+  if (common_end < follower.compacted_end) return true;
+  if (state.purge_end >= 0) return common_end < std::min(storage::Offset{state.purge_end}, leader.end);
+  return follower.is_compacted && common_end < leader.end && (recovering || has_broker(state.adding, self));
+}
+
+bool needs_verification(const PartitionState& state, const BrokerStatus& status) {
+  return state.replicas.size() > 1 && status.crash_epoch > state.broker_epoch;
+}
+
+bool is_verified(const PartitionState& state, BrokerId replica) {
+  return !has_broker(state.recovering, replica) && !has_broker(state.unverified, replica);
+}
+
+bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers) {
+  const auto is_live_and_verified = [&](BrokerId id) { return brokers.status(id).alive && is_verified(state, id); };
+  const auto is_missed = [&](BrokerId id) {
+    return !brokers.status(id).alive && !has_broker(state.recovering, id) && !has_broker(state.adding, id);
+  };
+  return !state.unverified.empty() && std::ranges::none_of(state.replicas, is_live_and_verified) &&
+         std::ranges::any_of(state.replicas, is_missed);
+}
+
+bool leader_lost_records(const ReplicaLogView& follower, const ReplicaLogView& leader, storage::Offset high_watermark,
+                         storage::LeaderEpoch lossy_epoch) {
+  if (lossy_epoch > follower.last_epoch() || leader.last_epoch() <= follower.last_epoch()) return false;
+  // The epochs of deleted records may be gone before the log start shows it.
+  if (high_watermark <= std::max(leader.start, leader.epochs.front().start)) return false;
+  if (high_watermark <= follower.start) return high_watermark > leader.end;
+  const auto common_end = common_log_end(follower, leader);
+  return !common_end || *common_end < high_watermark;
+}
+
+bool lacks_lost_records(const ReplicaLogView& log, const LeaderRefusal& refusal) {
+  const storage::LeaderEpoch epoch{refusal.lost_epoch};
+  const storage::Offset end{refusal.lost_end};
+  if (log.last_epoch() <= epoch || end <= std::max(log.start, log.epochs.front().start)) return false;
+  return log.end < end || log.epoch_at(storage::Offset{end.value - 1}) > epoch;
+}
+
+bool is_divergent(const PartitionState& state, const ReplicaVote& vote) {
+  return state.refusal.divergent_epoch >= 0 && vote.adopted_epoch >= state.refusal.divergent_epoch;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,42 @@
+#pragma once
+
+#include "broker/replication/protocol/safety_rules.h"
+
+/// Rules 11 and 12 of docs/decisions/replication.md, for logs that have gone back in time: after a repair, or a
+/// return from an old directory or a disk snapshot. The simulation must detect faulty versions of them.
+namespace braid::broker {
+
+/// Rule 11: a replica may remove the tombstones and transaction markers below this offset.
+storage::Offset purge_limit(const PartitionState& state, storage::Offset fully_replicated,
+                            const BrokerStatuses& brokers);
+
+/// Rule 11: whether every replica is known to still hold what it has acknowledged.
+bool may_raise_purge_end(const PartitionState& state);
+
+/// Rule 11: whether the follower's records below `common_end` may lack changes that catching up would not bring.
+bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLogView& follower,
+                     const ReplicaLogView& leader, storage::Offset common_end);
+
+/// Rule 12: whether a broker has restarted after a crash that the state does not account for. Its disk may be a
+/// snapshot, which only a comparison with other replicas can show.
+bool needs_verification(const PartitionState& state, const BrokerStatus& status);
+
+/// Whether the replica is neither recovering nor unverified.
+bool is_verified(const PartitionState& state, BrokerId replica);
+
+/// Rule 12: whether all live replicas have crashed, and one that may be intact is still down.
+bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& brokers);
+
+/// Rule 12: whether the leader lacks records below the follower's high watermark, and no election has reported that.
+/// `lossy_epoch` is the one that the last lossy election started.
+bool leader_lost_records(const ReplicaLogView& follower, const ReplicaLogView& leader, storage::Offset high_watermark,
+                         storage::LeaderEpoch lossy_epoch);
+
+/// Rule 12: whether a log has moved on to a later epoch without the records that a refused leader lost. That leader's
+/// own log may not show this epoch, if it wrote nothing in it.
+bool lacks_lost_records(const ReplicaLogView& log, const LeaderRefusal& refusal);
+
+/// Rule 12: whether the vote is for a log that continues that of a leader that had lost records.
+bool is_divergent(const PartitionState& state, const ReplicaVote& vote);
+
+}  // namespace braid::broker

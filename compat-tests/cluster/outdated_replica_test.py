@@ -1,0 +1,224 @@
+"""Replicas whose logs go back in time: after damage, from an old directory, or from a disk snapshot. Brokers 1 and 3 use the commitlog layout and
+broker 2 the partition layout. Leases are long, so only a killed or stopped broker leaves an ISR."""
+
+import contextlib
+import shutil
+import struct
+import subprocess
+import unittest
+
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.cluster_calls import await_isr, create, first_partition
+from harness.odd_batches import batch, record
+from harness.server_process import wait_until
+from harness.transaction_calls import Producer, Session, sized
+
+TOPIC, BROKER, PREFERRED = 2, 4, 0
+ALL = [1, 2, 3]
+MODES = ("sync", "async", "majority")
+COMPACTED = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0"}
+SETTINGS = {"broker.session.timeout.ms": 60_000, "replica.lag.time.max.ms": 120_000, "commitlog.file.bytes": 4 << 20, "log.cleaner.backoff.ms": 50,
+            "transaction.state.log.num.partitions": 1, "auto.leader.rebalance.enable": "false"}
+LAYOUTS = {node: {"storage.layout": "partition" if node == 2 else "commitlog"} for node in ALL}
+DAMAGE_FOUND = "found a corrupt batch"
+
+
+def flip(folder, text):
+    """Corrupts every log file that holds the text, and returns whether there was one."""
+    found = False
+    for path in folder.rglob("0*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError), path.open("r+b") as file:
+            if (position := file.read().find(text.encode())) >= 0:
+                file.seek(position)
+                file.write(b"?")
+                found = True
+    return found
+
+
+class OutdatedReplicas(unittest.TestCase):
+    @contextlib.contextmanager
+    def running(self, settings=None):
+        with Cluster(3, SETTINGS | (settings or {}), LAYOUTS) as self.cluster:
+            self.brokers = self.cluster.brokers
+            with contextlib.closing(Session(*(broker.port for broker in self.brokers.values()))) as self.session:
+                yield
+
+    def create(self, topic, replicas, configs=None):
+        self.assertEqual(create(self.brokers[1], topic, replicas, configs), 0)
+
+    def put(self, topic, key, value):
+        data = [{"index": 0, "records": batch(record(0, sized(key), sized(value), b"\0"), 1)}]
+        self.session.call((topic, 0), "produce", 7, acks=-1, timeout_ms=30_000, topic_data=[{"name": topic, "partition_data": data}])
+
+    def records(self, topic):
+        return [(key, value) for fetched in self.session.fetch_all(topic) for _, key, value in fetched.records]
+
+    def compact_until(self, topic, condition, what):
+        """Compaction keeps the last batch, so this keeps appending."""
+        wait_until(lambda: condition() or self.put(topic, "filler", "x"), what, poll_seconds=0.1)
+
+    def delete_key(self, topic, key):
+        self.put(topic, key, None)
+        self.compact_until(topic, lambda: key not in dict(self.records(topic)), "the tombstone to be removed")
+
+    def make_leader(self, topic, node):
+        broker, admin = self.brokers[node], Admin(self.brokers[node].port)
+        self.assertEqual(admin.reassign(topic, sorted(ALL, key=lambda other: other != node)), 0)
+
+        def leads():
+            admin.elect(PREFERRED, topic)
+            return first_partition(broker, topic)["leader_id"] == node
+        wait_until(leads, f"broker {node} to lead {topic}")
+
+    def take_snapshot(self, node):
+        broker = self.brokers[node]
+        broker.pause()
+        subprocess.run(["cp", "-a", broker.directory, self.cluster.directory / f"snapshot-{node}"], check=True)
+        broker.resume()
+
+    def restore_snapshot(self, node):
+        self.brokers[node].wipe()
+        shutil.move(self.cluster.directory / f"snapshot-{node}", self.brokers[node].directory)
+
+    def crash_all(self):
+        for broker in self.brokers.values():
+            broker.pause()
+        for broker in self.brokers.values():
+            broker.kill()
+
+    def damage_relocated(self, topic, node):
+        """Leaves an intact old value before the damage."""
+        self.create(topic, ALL, COMPACTED)
+        self.put(topic, "deleted", "old")
+        self.put(topic, "kept", f"the value in {topic}")
+        wait_until(lambda: flip(self.brokers[node].directory / "shard-0/relocated", f"the value in {topic}"), "a relocated segment")
+
+    def assert_repaired(self, topic, node):
+        self.make_leader(topic, node)
+        self.assertEqual([each for each in self.records(topic) if each[0] != "filler"], [("kept", f"the value in {topic}")])
+
+    def test_the_cleaner_of_a_follower_starts_a_repair(self):
+        with self.running():
+            for node in (2, 3):
+                topic = f"cleaned{node}"
+                self.damage_relocated(topic, node)
+                self.delete_key(topic, "deleted")
+                self.compact_until(topic, lambda node=node: "discarded the log" in self.brokers[node].log(), "a repair without any fetch")
+                self.assert_repaired(topic, node)
+
+    def test_a_repair_after_the_tombstone_has_gone_does_not_bring_the_key_back(self):
+        with self.running():
+            for node in (2, 3):
+                topic, admin = f"late{node}", Admin(self.brokers[node].port)
+                self.damage_relocated(topic, node)
+                self.assertEqual(admin.configure(BROKER, node, {"log.cleaner.backoff.ms": 1 << 40}), 0)
+                self.delete_key(topic, "deleted")
+                self.make_leader(topic, node)
+                wanted = {"topic": topic, "partitions": [{"fetch_offset": 1, "partition_max_bytes": 1 << 20}]}
+
+                def fetch_finds_damage(admin=admin, wanted=wanted, node=node):
+                    admin.call("fetch", 10, topics=[wanted])
+                    return any(text in self.brokers[node].log() for text in ("discarded the log", "below its high watermark"))
+                wait_until(fetch_finds_damage, "the repair")
+                self.assert_repaired(topic, node)
+
+    def test_recovery_and_the_indexer_start_a_repair(self):
+        with self.running():
+            for topic in ("indexed", "recovered"):
+                self.create(topic, ALL)
+            self.put("indexed", "kept", "the value in indexed")
+            for node in (2, 3):
+                self.assertEqual(self.brokers[node].stop(), 0)
+                self.assertTrue(flip(self.brokers[node].directory, "the value in indexed"))
+                self.brokers[node].start()
+                await_isr(self.brokers[node], "indexed", ALL)
+            self.assertEqual(Admin(self.brokers[1].port).configure(TOPIC, "indexed", {"index.enable": "true"}), 0)
+            for node in (2, 3):
+                self.brokers[node].logged(DAMAGE_FOUND)
+                self.brokers[node].logged("discarded the log")
+                self.assert_repaired("indexed", node)
+
+            self.put("recovered", "kept", "the value in recovered")
+            for _ in range(3):  # later fsyncs prove that the batch was once complete
+                self.put("recovered", "filler", "x" * 5000)
+            self.brokers[3].kill()
+            self.assertTrue(flip(self.brokers[3].directory, "the value in recovered"))
+            self.brokers[3].start()
+            wait_until(lambda: any("topic=recovered" in line for line in self.brokers[3].logged("discarded the log")), "a repair without any fetch")
+            self.assert_repaired("recovered", 3)
+
+    def test_an_old_directory_does_not_bring_back_aborted_or_deleted_records(self):
+        with self.running():
+            for node, restarts in ((2, True), (3, True), (3, False)):
+                topic = f"old{node}{restarts}"
+                self.create(topic, ALL, COMPACTED)
+                self.put(topic, "deleted", "old")
+                producer = Producer(self.session, topic)
+                producer.send(topic, "aborted", key="a")
+                self.take_snapshot(node)
+                if restarts:  # otherwise the return looks like a crash
+                    self.assertEqual(self.brokers[node].stop(), 0)
+                    self.brokers[node].start()
+                producer.end(commit=False)
+                producer.send(topic, "committed", key="c")
+                producer.end(commit=True)
+                self.delete_key(topic, "deleted")
+                self.compact_until(topic, lambda topic=topic: all(each.marker != "abort" for each in self.session.batches(topic)), "the marker to be removed")
+
+                self.restore_snapshot(node)
+                self.brokers[node].start()
+                self.make_leader(topic, node)
+                self.assertEqual([each for each in self.records(topic) if each[0] != "filler"], [("c", "committed")], topic)
+
+    def fill_around_a_snapshot(self, leader, modes):
+        """Returns the records of each topic, of which the snapshot has half."""
+        expected = [(str(number), "v") for number in range(10)]
+        for mode in modes:
+            self.create(mode, sorted(ALL, key=lambda node: node != leader), {"replication.mode": mode})
+        for number, (key, value) in enumerate(expected):
+            if number == 5:
+                self.take_snapshot(leader)
+            for mode in modes:
+                self.put(mode, key, value)
+        for mode in modes:
+            wait_until(lambda mode=mode: all(Admin(each.port).stored(mode)[0]["offset_lag"] == 0 for each in self.brokers.values()), "the followers")
+            wait_until(lambda mode=mode: self.records(mode) == expected, "the high watermark")
+        return expected
+
+    def test_after_a_crash_of_all_brokers_an_intact_copy_wins_against_a_snapshot(self):
+        for leader in (1, 2):
+            with self.running({"replica.election.wait.ms": 600_000, "replica.high.watermark.checkpoint.interval.ms": 600_000}):
+                expected = self.fill_around_a_snapshot(leader, MODES)
+                self.crash_all()
+                self.restore_snapshot(leader)
+                self.brokers[leader].start()
+                self.cluster.start_brokers()
+                for mode in MODES:
+                    self.put(mode, "new", "v")
+                    await_isr(self.brokers[leader], mode, ALL)
+                    self.make_leader(mode, leader)
+                    wait_until(lambda mode=mode: self.records(mode)[-1] == ("new", "v"), "the new record")
+                    self.assertEqual(self.records(mode), [*expected, ("new", "v")], mode)
+
+    def test_followers_that_return_late_refuse_a_leader_that_has_lost_records(self):
+        settings = {"replica.election.wait.ms": 0, "replica.high.watermark.checkpoint.interval.ms": 10, "broker.session.timeout.ms": 5000}
+        with self.running(settings):
+            expected = self.fill_around_a_snapshot(1, ["sync"])
+            saved = [self.brokers[node].directory / "shard-0/high-watermarks" for node in (2, 3)]
+            wait_until(lambda: all(path.exists() and path.read_bytes()[-12:-4] == struct.pack(">q", 10) for path in saved), "saved high watermarks")
+            self.crash_all()
+            self.restore_snapshot(1)
+            self.brokers[1].start()
+            for _ in range(20):
+                self.put("sync", "divergent", "v")
+
+            self.cluster.start_brokers()
+            await_isr(self.brokers[1], "sync", ALL)
+            self.make_leader("sync", 1)
+            self.assertEqual(self.records("sync"), expected)
+            self.brokers[1].logged("a follower has committed records that its leader has lost")
+
+
+if __name__ == "__main__":
+    unittest.main()
