@@ -1,4 +1,5 @@
 # Meaning, and the program braid.
+find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
 find_package(CLI11 REQUIRED)
@@ -77,12 +78,12 @@ braid_embed(braid_explorer_assets
   kExplorerTrace http/explorer/web/trace.js
   kExplorerTransactions http/explorer/web/transactions.js)
 
-# What `braid bench` shares with the broker, to connect with TLS and SASL.
-set(foundation_folders logging runtime config metrics transport security/sasl)
+# The Kafka client, and what it shares with the broker to connect with TLS and SASL.
+set(foundation_folders logging runtime config metrics transport security/sasl client)
 braid_library(braid_broker_foundation
   FOLDERS ${foundation_folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
-  DEPS braid_messages braid_storage braid_boost spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
+  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
 add_dependencies(braid_broker_foundation braid_revision)
 target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
 

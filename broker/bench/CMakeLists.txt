@@ -1,5 +1,4 @@
-# `braid bench` and `braid compare`. They are clients of a broker, and share only its TLS and SASL client code.
-find_package(fmt REQUIRED)
+# `braid bench` and `braid compare`. They reach a broker only as its clients, through broker/client.
 find_file(BRAID_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js REQUIRED DOC "Chart.js 3 (Debian: libjs-chart.js)")
 
 braid_embed(braid_report_assets

@@ -19,7 +19,7 @@ namespace {
 void print_bench_message(const std::string& line) { std::fprintf(stderr, "%s\n", protocol::printable(line).c_str()); }
 
 int fail_bench_command(const std::string& name, const std::string& message, int exit_code = kExitFailure) {
-  const int interrupt = bench::interrupt_signal();
+  const int interrupt = client::interrupt_signal();
   print_bench_message("braid " + name + ": " + (interrupt != 0 ? "interrupted" : message));
   return interrupt != 0 ? bench::exit_code_of_signal(interrupt) : exit_code;
 }
@@ -28,7 +28,7 @@ int fail_bench_command(const std::string& name, const std::string& message, int 
 
 int run_bench(const BenchCommand& command) {
   if (!command.usage_error.empty()) return fail_bench_command("bench", command.usage_error, kExitUsage);
-  bench::catch_interrupts();
+  client::catch_interrupts();
   bench::tune_load_generator();
   const auto result = bench::run_benchmark(command.options, print_bench_message);
   if (result.has_error()) return fail_bench_command("bench", result.error().message);
@@ -37,7 +37,7 @@ int run_bench(const BenchCommand& command) {
 
 int run_compare(const CompareCommand& command) {
   if (!command.usage_error.empty()) return fail_bench_command("compare", command.usage_error, kExitUsage);
-  bench::catch_interrupts();
+  client::catch_interrupts();
   bench::tune_load_generator();
   bench::CompareOptions options = command.options;
   std::error_code error;

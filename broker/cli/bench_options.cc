@@ -164,7 +164,7 @@ CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
       ->delimiter(',')
       ->take_all()
       ->check([&options](const std::string& text) -> std::string {
-        const auto address = bench::parse_address(text);
+        const auto address = client::parse_address(text);
         if (address.has_error()) return address.error().message;
         options.bootstrap_servers.push_back(*address);
         return {};

@@ -23,7 +23,6 @@
 #include <vector>
 
 #include "broker/bench/client/frames.h"
-#include "broker/bench/client/inbox.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/records/record_batch.h"

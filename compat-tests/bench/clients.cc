@@ -10,8 +10,8 @@
 #include <cmath>
 #include <utility>
 
-#include "broker/bench/client/inbox.h"
-#include "broker/bench/client/load.h"
+#include "broker/bench/client/frames.h"
+#include "broker/client/connection.h"
 
 namespace braid::bench {
 
@@ -64,7 +64,10 @@ void Clients::wait(double until_seconds) {
 }
 
 protocol::Bytes ask(std::uint16_t port, const PreparedRequest& request) {
-  return must(round_trip({.port = port}, request, patience()));
+  client::Connection connection({.port = port}, std::string(kClientId));
+  must(connection.open(patience()));
+  const ByteView frame = must(connection.exchange(request, patience()));
+  return {frame.begin(), frame.end()};
 }
 
 }  // namespace braid::bench

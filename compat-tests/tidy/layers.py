@@ -31,7 +31,7 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
-               "transport", "security/sasl", "security/acl", "security/quota",
+               "transport", "security/sasl", "client", "security/acl", "security/quota",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition", "etcd", "metadata", "metadata/shared",
                "peer", "replication/service", "cluster/service", "indexing", "cleaner",

@@ -58,8 +58,8 @@ def namespaces(path, numbered):
     top = path.parts[0]
     if path.suffix not in CODE or top not in TOP_FOLDERS:
         return []
-    if path.parts[:2] == ("broker", "bench"):  # a client library, whose names would collide with the broker's
-        top = "bench"
+    if path.parts[:2] in (("broker", "client"), ("broker", "bench")):  # clients, whose names would collide with the broker's
+        top = path.parts[1]
     allowed = {f"braid::{top}"}
     if path.name.endswith("_test.cc"):  # the tests of a folder share a translation unit, so each file may have its own namespace
         allowed.add(f"braid::{top}::{path.stem.lstrip('0123456789_')}")

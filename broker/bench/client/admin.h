@@ -1,19 +1,19 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <optional>
 #include <set>
+#include <span>
 #include <string>
 
+#include "broker/bench/client/frames.h"
 #include "broker/bench/client/topic.h"
-#include "protocol/base/arena.h"
-#include "protocol/base/bytes.h"
-#include "protocol/messages/api_key.h"
+#include "broker/client/cluster.h"
+#include "broker/client/offsets.h"
+#include "broker/client/topics.h"
 
 namespace braid::bench {
 
-using Settings = std::map<std::string, std::string>;
+using client::Settings;
 
 struct NewTopic {
   std::string name = {};
@@ -22,15 +22,14 @@ struct NewTopic {
   std::int16_t replication_factor = 1;
 };
 
-/// Topic administration for any Kafka-compatible cluster. Each request uses a new connection, so the object stays valid
-/// when a broker restarts.
+/// Manages the topics of a benchmark on any Kafka-compatible cluster. The object stays valid when a broker restarts.
 class Admin {
  public:
-  /// The special timestamps of ListOffsets.
-  enum class Position : std::int64_t { kLatest = -1, kEarliest = -2 };
+  enum class Position : std::int64_t { kLatest = client::kLatest, kEarliest = client::kEarliest };
 
-  /// Negotiates API versions and finds the controller. Must succeed before any other call.
+  /// One of the two must succeed before any other call.
   Outcome<> connect(const Address& bootstrap, const Deadline& deadline);
+  Outcome<> connect_to_any(std::span<const Address> bootstrap, const Deadline& deadline);
 
   /// Creates a topic and waits until all its partitions are served. Fails if the topic exists.
   Outcome<Topic> create_topic(const NewTopic& wanted, const Deadline& deadline);
@@ -49,30 +48,15 @@ class Admin {
   Outcome<> await_transaction_log(const Deadline& deadline);
 
   /// Whether there are several brokers, so that leaders can change.
-  bool is_cluster() const { return brokers_.size() > 1; }
-  Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+  bool is_cluster() const { return cluster_.has_several_brokers(); }
+  Outcome<std::int16_t> version_of(protocol::ApiKey key, const Deadline& deadline);
 
  private:
-  /// The response is valid until the next call.
-  template <class Response, class Request>
-  Outcome<Response> call(const Address& address, const Request& request, const Deadline& deadline);
-  /// Gets the brokers and the controller from `address`.
-  Outcome<> find_brokers(const Address& address, const Deadline& deadline);
-  /// In a cluster, replaces the controller if it does not respond.
-  Outcome<> find_live_broker(const Deadline& deadline);
-  Outcome<> send_create_topics(const NewTopic& wanted, const Deadline& deadline);
-  Outcome<> grow_topic(const std::string& name, std::int32_t partitions, const Deadline& deadline);
-  // These two return false while a partition is not served yet.
-  Outcome<bool> find_leaders(Topic& topic, const Deadline& deadline);
-  Outcome<bool> list_offsets(const Topic& topic, const Leader& leader, Position position, Offsets& found,
-                             const Deadline& deadline);
+  /// One attempt of refresh_leaders().
+  Outcome<> find_leaders(Topic& topic, const Deadline& deadline);
 
-  Address controller_;
-  std::map<std::int32_t, Address> brokers_;  // all that were ever listed
-  std::map<protocol::ApiKey, std::int16_t> versions_;
+  client::Cluster cluster_{{.client_id = std::string(kClientId), .waits_for_restart = false}};
   std::set<std::string> own_topics_;
-  protocol::Bytes frame_;
-  protocol::Arena arena_;
 };
 
 }  // namespace braid::bench

@@ -8,32 +8,13 @@
 #include <cerrno>
 #include <chrono>
 #include <deque>
-#include <optional>
 #include <span>
 #include <utility>
-
-#include "broker/bench/client/inbox.h"
 
 namespace braid::bench {
 namespace {
 
 constexpr std::size_t kPiecesMax = 512;  // per sendmsg; the kernel's limit is 1,024
-
-class SingleRequest final : public Dialogue {
- public:
-  explicit SingleRequest(PreparedRequest request) : request_(std::move(request)) {}
-
-  PreparedRequest next() override { return request_; }
-  Outcome<> complete(ByteView frame) override {
-    response_.emplace(frame.begin(), frame.end());
-    return {};
-  }
-  std::optional<protocol::Bytes>& response() { return response_; }
-
- private:
-  const PreparedRequest request_;
-  std::optional<protocol::Bytes> response_;
-};
 
 }  // namespace
 
@@ -178,14 +159,6 @@ Outcome<> Load::handle_events() {
     TRY_DO(static_cast<Connection*>(event.data.ptr)->handle(event.events));
   }
   return {};
-}
-
-Outcome<protocol::Bytes> round_trip(const Address& address, PreparedRequest request, const Deadline& deadline) {
-  SingleRequest dialogue(std::move(request));
-  Load load;
-  TRY_DO(load.connect(address, dialogue, {}, deadline));
-  TRY_DO(load.run_until([&] { return dialogue.response().has_value(); }, deadline));
-  return *std::move(dialogue.response());
 }
 
 }  // namespace braid::bench

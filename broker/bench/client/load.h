@@ -54,7 +54,4 @@ class Load {
   std::vector<std::unique_ptr<Connection>> connections_;
 };
 
-/// Sends one request on a new connection and returns the frame of its response.
-Outcome<protocol::Bytes> round_trip(const Address& address, PreparedRequest request, const Deadline& deadline);
-
 }  // namespace braid::bench

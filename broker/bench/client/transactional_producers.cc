@@ -164,7 +164,7 @@ TransactionalProducers::~TransactionalProducers() = default;
 Outcome<Transfer> TransactionalProducers::run(Admin& admin, std::size_t connections, const Quota& quota,
                                               const Deadline& deadline) {
   protocol::check(topic_.leaders.size() == 1 && producers_.empty(), "transactions run once, on a single broker");
-  TRY(end_txn_version_, admin.version_of(protocol::ApiKey::kEndTxn));
+  TRY(end_txn_version_, admin.version_of(protocol::ApiKey::kEndTxn, deadline));
   Load load;
   for (std::size_t i = 0; i < connections; ++i) {
     producers_.push_back(std::make_unique<Producer>(*this, fmt::format("{}-{}", topic_.name, i)));

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/bench/host/outcome.h"
+#include "broker/bench/host/client_names.h"
 #include "storage/env/descriptor.h"
 
 namespace braid::bench {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/bench/host/deadline.h"
+#include "broker/bench/host/client_names.h"
 
 namespace braid::bench {
 

@@ -3,24 +3,18 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
-#include <algorithm>
+#include <vector>
 
 namespace braid::bench {
 namespace {
 
 Outcome<> connect_to_any(Admin& admin, const BenchOptions& options) {
-  constexpr double kConnectSecondsMax = 10;
-  std::string reasons;
   broker::OrProblem<broker::ClientSecurity> security;
   if (!options.command_config.empty()) security = broker::load_client_security(options.command_config);
   if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().text)};
-  for (Address address : options.bootstrap_servers) {
-    address.security = *security;
-    const Outcome<> connected = admin.connect(address, Deadline(std::min(options.timeout_seconds, kConnectSecondsMax)));
-    if (connected.has_value()) return {};
-    reasons.append(reasons.empty() ? "" : "; ").append(connected.error().message);
-  }
-  return Failure{reasons};
+  std::vector<Address> servers = options.bootstrap_servers;
+  for (Address& address : servers) address.security = *security;
+  return admin.connect_to_any(servers, Deadline(options.timeout_seconds));
 }
 
 Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, const BenchOptions& options,

@@ -4,7 +4,7 @@
 #include <limits>
 #include <string>
 
-namespace braid::bench {
+namespace braid::client {
 
 /// A time or duration in seconds that is never reached.
 inline constexpr double kNever = std::numeric_limits<double>::infinity();
@@ -16,4 +16,4 @@ std::int64_t wall_time_ms();
 /// The current UTC time in ISO 8601 format.
 std::string wall_time_text();
 
-}  // namespace braid::bench
+}  // namespace braid::client

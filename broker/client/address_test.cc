@@ -1,8 +1,8 @@
-#include "broker/bench/host/socket.h"
+#include "broker/client/address.h"
 
 #include <gtest/gtest.h>
 
-namespace braid::bench::socket_test {
+namespace braid::client::address_test {
 
 TEST(Address, ParsesNamesAndBothIpVersions) {
   for (const char* text : {"localhost:1", "127.0.0.1:9092", "[::1]:65535"}) {
@@ -18,4 +18,4 @@ TEST(Address, RejectsMalformedText) {
     EXPECT_TRUE(parse_address(text).has_error()) << text;
 }
 
-}  // namespace braid::bench::socket_test
+}  // namespace braid::client::address_test

@@ -1,4 +1,4 @@
-#include "broker/bench/client/inbox.h"
+#include "broker/client/inbox.h"
 
 #include <boost/asio/error.hpp>
 #include <cstring>
@@ -6,7 +6,7 @@
 
 #include "protocol/wire/frame.h"
 
-namespace braid::bench {
+namespace braid::client {
 
 Failure connection_failure(const boost::system::error_code& error) {
   if (error == boost::asio::error::eof) return {"connection closed by the broker", true};
@@ -46,4 +46,4 @@ Outcome<> Inbox::take_frames(const Take& take) {
   }
 }
 
-}  // namespace braid::bench
+}  // namespace braid::client

@@ -8,16 +8,18 @@
 #include <utility>
 
 #include "protocol/base/result.h"
+#include "protocol/messages/error_code.h"
 
-namespace braid::bench {
+namespace braid::client {
 
 /// Why an operation failed, in words for the user.
 struct Failure {
   std::string message;
   bool retriable = false;  // a broker is gone or a leader has moved, so the operation may succeed elsewhere
+  protocol::ErrorCode code = protocol::ErrorCode::kNone;  // if a broker returned one
 };
 
-/// A value or a Failure. Works with TRY and TRY_DO. Unlike protocol::Result it carries text, because a benchmark
+/// A value or a Failure. Works with TRY and TRY_DO. Unlike protocol::Result it carries text, because a client
 /// reports the errors of other programs.
 template <class T = void>
 class [[nodiscard]] Outcome : public boost::system::result<T, Failure> {
@@ -37,4 +39,4 @@ inline Failure system_failure(const std::string& what, int error = errno) {
   return {what + ": " + std::generic_category().message(error)};
 }
 
-}  // namespace braid::bench
+}  // namespace braid::client

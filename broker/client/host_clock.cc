@@ -1,10 +1,10 @@
-#include "broker/bench/host/host_clock.h"
+#include "broker/client/host_clock.h"
 
 #include <array>
 #include <chrono>
 #include <ctime>
 
-namespace braid::bench {
+namespace braid::client {
 
 double seconds_now() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -22,4 +22,4 @@ std::string wall_time_text() {
   return {text.data(), std::strftime(text.data(), text.size(), "%FT%TZ", ::gmtime_r(&now, &fields))};
 }
 
-}  // namespace braid::bench
+}  // namespace braid::client

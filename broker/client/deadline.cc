@@ -1,4 +1,4 @@
-#include "broker/bench/host/deadline.h"
+#include "broker/client/deadline.h"
 
 #include <fmt/core.h>
 #include <poll.h>
@@ -7,7 +7,7 @@
 #include <csignal>
 #include <cstdint>
 
-namespace braid::bench {
+namespace braid::client {
 namespace {
 
 volatile std::sig_atomic_t caught_signal = 0;
@@ -39,6 +39,13 @@ Deadline Deadline::uninterruptible() const {
   return copy;
 }
 
+Deadline Deadline::within(double seconds) const {
+  if (seconds_left() <= seconds) return *this;
+  Deadline shorter(seconds);
+  shorter.interruptible_ = interruptible_;
+  return shorter;
+}
+
 Outcome<> Deadline::check(std::string_view what) const {
   if (interruptible_ && caught_signal != 0) return Failure{"interrupted"};
   if (seconds_left() <= 0) return Failure{fmt::format("timed out after {:.4g} s waiting for {}", seconds_, what)};
@@ -65,4 +72,4 @@ Outcome<> Deadline::poll(std::string_view what, const std::function<Outcome<bool
   }
 }
 
-}  // namespace braid::bench
+}  // namespace braid::client

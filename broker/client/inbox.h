@@ -3,12 +3,12 @@
 #include <cstddef>
 #include <functional>
 
-#include "broker/bench/client/limits.h"
-#include "broker/bench/host/outcome.h"
+#include "broker/client/limits.h"
+#include "broker/client/outcome.h"
 #include "broker/transport/socket_channel.h"
 #include "protocol/base/bytes.h"
 
-namespace braid::bench {
+namespace braid::client {
 
 /// Describes an error of SocketChannel.
 Failure connection_failure(const boost::system::error_code& error);
@@ -35,4 +35,4 @@ class Inbox {
   std::size_t used_bytes_ = 0;
 };
 
-}  // namespace braid::bench
+}  // namespace braid::client

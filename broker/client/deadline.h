@@ -3,10 +3,10 @@
 #include <functional>
 #include <string_view>
 
-#include "broker/bench/host/host_clock.h"
-#include "broker/bench/host/outcome.h"
+#include "broker/client/host_clock.h"
+#include "broker/client/outcome.h"
 
-namespace braid::bench {
+namespace braid::client {
 
 /// From now on SIGINT, SIGTERM and SIGHUP expire every Deadline instead of ending the process, so that it can clean up.
 void catch_interrupts();
@@ -26,6 +26,8 @@ class Deadline {
 
   /// The same deadline, for work that must finish even after Ctrl-C.
   Deadline uninterruptible() const;
+  /// This deadline, or `seconds` from now if that is earlier.
+  Deadline within(double seconds) const;
   double seconds_left() const { return end_ - seconds_now(); }
 
   /// Fails once the time is up or the user has interrupted the program.
@@ -42,4 +44,4 @@ class Deadline {
   bool interruptible_ = true;
 };
 
-}  // namespace braid::bench
+}  // namespace braid::client

@@ -1,0 +1,136 @@
+#include "broker/client/connection.h"
+
+#include <fmt/core.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include "protocol/messages/18_api_versions.h"
+
+namespace braid::client {
+
+using protocol::ApiKey;
+
+namespace {
+
+struct VersionRange {
+  ApiKey key;
+  std::int16_t first;
+  std::int16_t last;
+};
+
+/// The versions that this client speaks. All of them identify topics by name, and take one group per request.
+constexpr VersionRange kClientVersions[] = {
+    {ApiKey::kProduce, 3, 12},
+    {ApiKey::kFetch, 4, 12},
+    {ApiKey::kListOffsets, 1, 7},
+    {ApiKey::kMetadata, 4, 12},
+    {ApiKey::kOffsetCommit, 2, 8},
+    {ApiKey::kOffsetFetch, 2, 7},
+    {ApiKey::kFindCoordinator, 1, 3},
+    {ApiKey::kDescribeGroups, 0, 5},
+    {ApiKey::kListGroups, 0, 5},
+    {ApiKey::kCreateTopics, 2, 7},
+    {ApiKey::kDeleteTopics, 1, 5},
+    {ApiKey::kInitProducerId, 0, 4},
+    {ApiKey::kEndTxn, 1, 5},
+    {ApiKey::kDescribeConfigs, 1, 4},
+    {ApiKey::kCreatePartitions, 0, 3},
+    {ApiKey::kDeleteGroups, 0, 2},
+    {ApiKey::kIncrementalAlterConfigs, 0, 1},
+    {ApiKey::kConsumerGroupDescribe, 0, 1},
+};
+
+}  // namespace
+
+Outcome<> Connection::open(const Deadline& deadline) {
+  close();
+  Outcome<Descriptor> socket = connect_to(address_, deadline);
+  if (socket.has_error()) return Failure{socket.error().message, true};
+  const double login_ms = std::clamp<double>(deadline.seconds_left() * 1000, 1, kLoginTimeoutMs);
+  auto channel = broker::secure_socket(address_.security, socket->number(), address_.host,
+                                       std::chrono::milliseconds(static_cast<std::int64_t>(login_ms)));
+  if (channel.has_error()) return Failure{address_.text() + ": " + channel.error().text, true};
+  socket_ = *std::move(socket);
+  channel_ = *std::move(channel);
+  inbox_.emplace(address_.security.tls != nullptr);
+  return {};
+}
+
+Outcome<> Connection::negotiate_versions(const Deadline& deadline) {
+  versions_ = {{ApiKey::kApiVersions, std::int16_t{0}}};
+  const auto supported = call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, deadline);
+  if (supported.has_error() || supported->error_code != protocol::ErrorCode::kNone) close();
+  if (supported.has_error()) return supported.error();
+  TRY_DO(require_no_error("negotiate API versions", supported->error_code));
+  for (const auto& theirs : supported->api_keys)
+    for (const VersionRange& ours : kClientVersions)
+      if (static_cast<std::int16_t>(ours.key) == theirs.api_key && ours.first <= theirs.max_version &&
+          theirs.min_version <= ours.last)
+        versions_[ours.key] = std::min(ours.last, theirs.max_version);
+  return {};
+}
+
+bool Connection::is_open() const { return socket_.number() >= 0 && !wait_for_events(socket_.number(), POLLRDHUP, 0); }
+
+Outcome<std::int16_t> Connection::version_of(ApiKey key) const {
+  if (const auto found = versions_.find(key); found != versions_.end()) return found->second;
+  return Failure{fmt::format("the broker supports no compatible version of {}",
+                             protocol::find_api(static_cast<std::int16_t>(key))->name)};
+}
+
+Outcome<ByteView> Connection::exchange(PreparedRequest request, const Deadline& deadline) {
+  if (socket_.number() < 0) return Failure{address_.text() + ": not connected", true};
+  request.set_correlation_id(static_cast<std::int32_t>(++correlation_id_));
+  Outcome<> outcome = send(request, deadline);
+  if (outcome.has_value()) outcome = receive(deadline);
+  if (outcome.has_value()) return ByteView(response_);
+  close();
+  return Failure{address_.text() + ": " + outcome.error().message, outcome.error().retriable};
+}
+
+Outcome<> Connection::send(const PreparedRequest& request, const Deadline& deadline) {
+  std::vector<ByteView> pieces;
+  for (std::size_t sent = 0; sent < request.size_bytes();) {
+    TRY_DO(wait(POLLOUT, deadline));
+    pieces.clear();
+    request.add_pieces(sent, pieces);
+    const auto count = channel_.try_write(pieces);
+    if (count.has_error()) return connection_failure(count.error());
+    sent += *count;
+  }
+  return {};
+}
+
+Outcome<> Connection::receive(const Deadline& deadline) {
+  bool received = false;
+  const auto take = [&](ByteView frame) -> Outcome<> {
+    if (received || protocol::Reader(frame).u32() != correlation_id_)
+      return Failure{"a response has an unexpected correlation id"};
+    response_.assign(frame.begin(), frame.end());
+    received = true;
+    return {};
+  };
+  while (!received) {
+    TRY_DO(wait(POLLIN, deadline));
+    Outcome<> read = inbox_->receive(channel_, take);
+    // The broker may close the connection right after a complete response.
+    if (read.has_error() && !(received && read.error().retriable)) return read;
+  }
+  return {};
+}
+
+Outcome<> Connection::wait(short events, const Deadline& deadline) const {
+  const Outcome<> ready = deadline.wait(socket_.number(), events, "the broker to respond");
+  if (ready.has_error()) return Failure{ready.error().message, true};
+  return {};
+}
+
+void Connection::close() {
+  channel_ = broker::SocketChannel();
+  socket_ = Descriptor();
+}
+
+}  // namespace braid::client

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/client/address.h"
+#include "broker/client/frames.h"
+#include "broker/client/inbox.h"
+
+namespace braid::client {
+
+/// A blocking connection to one broker, with one request in flight. A network error or timeout closes it and is
+/// retriable; it can then be opened again. One thread.
+class Connection {
+ public:
+  Connection(Address address, std::string client_id) : address_(std::move(address)), client_id_(std::move(client_id)) {}
+
+  /// Connects, and performs the TLS handshake and the SASL login.
+  Outcome<> open(const Deadline& deadline);
+  /// Asks for the broker's API versions, which call() needs.
+  Outcome<> negotiate_versions(const Deadline& deadline);
+  /// False also if the broker has closed the connection since the last request.
+  bool is_open() const;
+
+  const Address& address() const { return address_; }
+  /// The newest version that both sides support.
+  Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+
+  /// Sends a request in that version. The response is valid until the next call.
+  template <class Response, class Request>
+  Outcome<Response> call(const Request& request, const Deadline& deadline) {
+    TRY(const std::int16_t version, version_of(static_cast<protocol::ApiKey>(Request::kApiKey)));
+    TRY(const ByteView frame, exchange(prepare(request, version, client_id_), deadline));
+    arena_.reset();
+    return decode_response<Response>(frame, version, arena_);
+  }
+  /// Returns the frame of the response without its length prefix. It is valid until the next call.
+  Outcome<ByteView> exchange(PreparedRequest request, const Deadline& deadline);
+
+ private:
+  Outcome<> send(const PreparedRequest& request, const Deadline& deadline);
+  Outcome<> receive(const Deadline& deadline);
+  Outcome<> wait(short events, const Deadline& deadline) const;
+  void close();
+
+  const Address address_;
+  const std::string client_id_;
+  Descriptor socket_;
+  broker::SocketChannel channel_;
+  std::optional<Inbox> inbox_;
+  std::map<protocol::ApiKey, std::int16_t> versions_;
+  std::uint32_t correlation_id_ = 0;
+  protocol::Bytes response_;
+  protocol::Arena arena_;
+};
+
+}  // namespace braid::client

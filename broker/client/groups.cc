@@ -1,0 +1,190 @@
+#include "broker/client/groups.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/messages/08_offset_commit.h"
+#include "protocol/messages/09_offset_fetch.h"
+#include "protocol/messages/15_describe_groups.h"
+#include "protocol/messages/16_list_groups.h"
+#include "protocol/messages/42_delete_groups.h"
+#include "protocol/messages/69_consumer_group_describe.h"
+#include "protocol/messages/data_consumer_protocol_assignment.h"
+
+namespace braid::client {
+
+using protocol::ErrorCode;
+
+namespace {
+
+using MaybeGroup = std::optional<GroupDescription>;
+
+template <class Response, class Request>
+Outcome<Response> call_coordinator(Cluster& cluster, const std::string& group, const Request& request,
+                                   const Deadline& deadline) {
+  TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
+  return coordinator->call<Response>(request, deadline.within(kRequestSecondsMax));
+}
+
+/// The bytes come from the group's leader, which is any client. If they are no assignment, the member has none.
+void read_classic_assignment(ByteView bytes, GroupMember& member) {
+  protocol::Reader in(bytes);
+  protocol::Arena arena;
+  protocol::ConsumerProtocolAssignmentData assignment;
+  static_cast<void>(in.i16());  // the version; all of them begin with the fields of the first
+  if (protocol::decode(in, 0, arena, assignment).has_error()) return;
+  for (const auto& topic : assignment.assigned_partitions)
+    member.assignment[std::string(topic.topic)].assign(topic.partitions.begin(), topic.partitions.end());
+}
+
+template <class Member>
+GroupMember to_member(const Member& member, std::optional<std::string_view> instance_id) {
+  return {std::string(member.member_id), std::optional<std::string>(instance_id), std::string(member.client_id),
+          std::string(member.client_host)};
+}
+
+Outcome<MaybeGroup> describe_classic_group(Connection& coordinator, std::string_view group, const Deadline& deadline) {
+  const protocol::DescribeGroupsRequest request{.groups = {&group, 1}};
+  TRY(const auto response, coordinator.call<protocol::DescribeGroupsResponse>(request, deadline));
+  if (response.groups.size() != 1) return Failure{"a DescribeGroups response lacks the group"};
+  const auto& found = response.groups.front();
+  if (found.error_code == ErrorCode::kGroupIdNotFound) return MaybeGroup();
+  TRY_DO(require_no_error(fmt::format("describe group {}", group), found.error_code));
+  if (found.group_state == "Dead") return MaybeGroup();
+  GroupDescription description{
+      {std::string(group), "classic", std::string(found.protocol_type), std::string(found.group_state)},
+      std::string(found.protocol_data)};
+  for (const auto& member : found.members) {
+    description.members.push_back(to_member(member, member.group_instance_id));
+    if (found.protocol_type == "consumer")
+      read_classic_assignment(member.member_assignment, description.members.back());
+  }
+  return MaybeGroup(std::move(description));
+}
+
+/// None also if the group is a classic one.
+Outcome<MaybeGroup> describe_consumer_group(Connection& coordinator, std::string_view group, const Deadline& deadline) {
+  if (coordinator.version_of(protocol::ApiKey::kConsumerGroupDescribe).has_error()) return MaybeGroup();
+  const protocol::ConsumerGroupDescribeRequest request{.group_ids = {&group, 1}};
+  TRY(const auto response, coordinator.call<protocol::ConsumerGroupDescribeResponse>(request, deadline));
+  if (response.groups.size() != 1) return Failure{"a ConsumerGroupDescribe response lacks the group"};
+  const auto& found = response.groups.front();
+  if (found.error_code == ErrorCode::kGroupIdNotFound || found.error_code == ErrorCode::kUnsupportedVersion)
+    return MaybeGroup();
+  TRY_DO(require_no_error(fmt::format("describe group {}", group), found.error_code, found.error_message));
+  GroupDescription description{{std::string(group), "consumer", "consumer", std::string(found.group_state)},
+                               std::string(found.assignor_name)};
+  for (const auto& member : found.members) {
+    auto& assignment = description.members.emplace_back(to_member(member, member.instance_id)).assignment;
+    for (const auto& topic : member.assignment.topic_partitions)
+      assignment[std::string(topic.topic_name)].assign(topic.partitions.begin(), topic.partitions.end());
+  }
+  return MaybeGroup(std::move(description));
+}
+
+}  // namespace
+
+Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline) {
+  return cluster.retry(deadline, [&]() -> Outcome<std::vector<GroupSummary>> {
+    TRY_DO(cluster.any_broker(deadline));
+    std::vector<GroupSummary> groups;
+    for (const std::int32_t id : cluster.live_brokers()) {
+      TRY(Connection* const connection, cluster.broker(id, deadline));
+      TRY(const auto response, connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{},
+                                                                              deadline.within(kRequestSecondsMax)));
+      TRY_DO(require_no_error(fmt::format("list the groups of broker {}", id), response.error_code));
+      for (const auto& group : response.groups)
+        groups.push_back({std::string(group.group_id),
+                          std::string(group.group_type.empty() ? "classic" : group.group_type),
+                          std::string(group.protocol_type), std::string(group.group_state)});
+    }
+    std::ranges::sort(groups, {}, &GroupSummary::id);
+    // Two brokers list a group whose coordinator is moving.
+    groups.erase(std::ranges::unique(groups, {}, &GroupSummary::id).begin(), groups.end());
+    return groups;
+  });
+}
+
+Outcome<MaybeGroup> describe_group(Cluster& cluster, const std::string& group, const Deadline& deadline) {
+  return cluster.retry(deadline, [&]() -> Outcome<MaybeGroup> {
+    TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
+    const Deadline limit = deadline.within(kRequestSecondsMax);
+    TRY(MaybeGroup found, describe_consumer_group(*coordinator, group, limit));
+    if (found) return found;
+    return describe_classic_group(*coordinator, group, limit);
+  });
+}
+
+Outcome<> require_inactive(Cluster& cluster, const std::string& group, const Deadline& deadline) {
+  TRY(const MaybeGroup found, describe_group(cluster, group, deadline));
+  if (!found || found->members.empty()) return {};
+  return Failure{fmt::format("group {} has {} active member(s); stop them first", group, found->members.size())};
+}
+
+Outcome<GroupOffsets> committed_offsets(Cluster& cluster, const std::string& group, const Deadline& deadline) {
+  const protocol::OffsetFetchRequest request{.group_id = group, .topics = std::nullopt};
+  const std::string action = "fetch the offsets of group " + group;
+  return cluster.retry(deadline, [&]() -> Outcome<GroupOffsets> {
+    TRY(const auto response, call_coordinator<protocol::OffsetFetchResponse>(cluster, group, request, deadline));
+    TRY_DO(require_no_error(action, response.error_code));
+    GroupOffsets offsets;
+    for (const auto& topic : response.topics) {
+      for (const auto& partition : topic.partitions) {
+        TRY_DO(require_no_error(action, partition.error_code));
+        if (partition.committed_offset >= 0)
+          offsets[std::string(topic.name)][partition.partition_index] = partition.committed_offset;
+      }
+    }
+    return offsets;
+  });
+}
+
+Outcome<> commit_offsets(Cluster& cluster, const std::string& group, const GroupOffsets& offsets,
+                         const Deadline& deadline) {
+  using Request = protocol::OffsetCommitRequest;
+  std::vector<std::vector<Request::Partition>> partitions;
+  partitions.reserve(offsets.size());
+  std::vector<Request::Topic> topics;
+  for (const auto& [topic, of_topic] : offsets) {
+    auto& listed = partitions.emplace_back();
+    for (const auto& [index, offset] : of_topic)
+      listed.push_back({.partition_index = index, .committed_offset = offset});
+    topics.push_back({.name = topic, .partitions = listed});
+  }
+  const Request request{.group_id = group, .topics = topics};
+  return cluster.retry(deadline, [&]() -> Outcome<> {
+    TRY(const auto response, call_coordinator<protocol::OffsetCommitResponse>(cluster, group, request, deadline));
+    for (const auto& topic : response.topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code == ErrorCode::kNone) continue;
+        return require_no_error(
+            fmt::format("commit the offset of {}-{} for group {}", topic.name, partition.partition_index, group),
+            partition.error_code, partition.error_code == ErrorCode::kUnknownMemberId ? "the group has members" : "");
+      }
+    }
+    return {};
+  });
+}
+
+Outcome<> delete_group(Cluster& cluster, const std::string& group, const Deadline& deadline) {
+  const std::string_view name = group;
+  const protocol::DeleteGroupsRequest request{.groups_names = {&name, 1}};
+  bool response_lost = false;
+  return cluster.retry(deadline, [&]() -> Outcome<> {
+    TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
+    const auto response =
+        coordinator->call<protocol::DeleteGroupsResponse>(request, deadline.within(kRequestSecondsMax));
+    response_lost = response_lost || response.has_error();
+    if (response.has_error()) return response.error();
+    if (response->results.size() != 1) return Failure{"a DeleteGroups response lacks the group"};
+    const ErrorCode code = response->results.front().error_code;
+    if (code == ErrorCode::kGroupIdNotFound && response_lost) return {};  // the earlier attempt deleted it
+    if (code == ErrorCode::kGroupIdNotFound) return Failure{"group " + group + " does not exist", false, code};
+    return require_no_error("delete group " + group, code,
+                            code == ErrorCode::kNonEmptyGroup ? "stop its members first" : "");
+  });
+}
+
+}  // namespace braid::client

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+
+#include "broker/client/cluster.h"
+
+namespace braid::client {
+
+/// The special timestamps of ListOffsets.
+inline constexpr std::int64_t kLatest = -1;
+inline constexpr std::int64_t kEarliest = -2;
+
+/// Offsets by partition.
+using PartitionOffsets = std::map<std::int32_t, std::int64_t>;
+
+struct OffsetQuery {
+  std::int64_t timestamp = kLatest;
+  bool read_committed = false;  // kLatest is then the last stable offset
+  bool skip_offline = false;    // partitions without a leader are left out instead of waited for
+};
+
+/// Finds the first offset at or after a time, or the end if there is no such record. Retries until the deadline.
+Outcome<PartitionOffsets> list_offsets(Cluster& cluster, const std::string& topic,
+                                       std::span<const std::int32_t> partitions, const OffsetQuery& query,
+                                       const Deadline& deadline);
+
+/// One ListOffsets request to the leader of `partitions`. Adds all of them to `found`, or fails.
+Outcome<> list_offsets_on(Connection& leader, const std::string& topic, std::span<const std::int32_t> partitions,
+                          const OffsetQuery& query, PartitionOffsets& found, const Deadline& deadline);
+
+}  // namespace braid::client

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/client/cluster.h"
+#include "protocol/records/codec.h"
+#include "protocol/records/compression.h"
+
+namespace braid::client {
+
+struct ProducerOptions {
+  std::string topic = {};
+  std::optional<std::int32_t> partition = {};                     // none: by key
+  std::vector<std::pair<std::string, std::string>> headers = {};  // of every record
+  protocol::Codec codec = protocol::Codec::kNone;
+};
+
+/// An idempotent producer for one topic, with acks=all: a retry neither duplicates nor reorders records. Keys map to
+/// partitions as in Kafka's Java producer. Records without a key stay on one partition until the next flush.
+class Producer {
+ public:
+  /// The cluster must outlive this object.
+  Producer(Cluster& cluster, ProducerOptions options) : cluster_(cluster), options_(std::move(options)) {}
+
+  /// Finds the topic, which the broker may auto-create, and gets a producer id. Must succeed before any other call.
+  Outcome<> start(const Deadline& deadline);
+  void add(std::optional<std::string> key, std::optional<std::string> value);
+  /// Whether flush() must come before the next add().
+  bool full() const { return buffered_bytes_ >= kProducerBufferBytes; }
+  /// Returns once every added record is acknowledged. After a failure the object is unusable.
+  Outcome<> flush(const Deadline& deadline);
+  std::uint64_t acknowledged() const { return acknowledged_; }
+
+ private:
+  struct PendingRecord {
+    std::int64_t timestamp = 0;
+    std::optional<std::string> key = {};
+    std::optional<std::string> value = {};
+  };
+
+  struct Queue {
+    std::deque<PendingRecord> records = {};
+    std::int32_t sequence = 0;      // of the first record
+    protocol::Bytes batch = {};     // of the first records; a retry must send the same one
+    std::size_t batch_records = 0;  // 0: there is none
+  };
+
+  Outcome<> find_topic(const Deadline& deadline);
+  Outcome<> init_producer_id(const Deadline& deadline);
+  std::vector<std::int32_t> waiting_partitions() const;
+  Outcome<> send_round(const Deadline& deadline);
+  Outcome<> send_to(Connection& leader, std::span<const std::int32_t> partitions, const Deadline& deadline);
+  Outcome<> build_batch(Queue& queue);
+  Outcome<> take_result(std::int32_t partition, protocol::ErrorCode code, std::optional<std::string_view> message);
+
+  Cluster& cluster_;
+  const ProducerOptions options_;
+  TopicMetadata topic_;
+  bool topic_is_stale_ = false;
+  std::int64_t producer_id_ = -1;
+  std::int16_t producer_epoch_ = -1;
+  std::map<std::int32_t, Queue> queues_;
+  std::int32_t keyless_partition_ = 0;
+  std::size_t buffered_bytes_ = 0;
+  std::size_t batch_records_max_ = SIZE_MAX;  // lowered when the broker finds a batch too large
+  std::uint64_t acknowledged_ = 0;
+  protocol::Compressor compressor_;
+};
+
+}  // namespace braid::client

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/client/cluster.h"
+
+namespace braid::client {
+
+// Topic administration. Each function retries until its deadline, but never repeats a change that the cluster may have
+// applied: if the response is lost, the failure says so.
+
+using Settings = std::map<std::string, std::string>;
+
+struct NewTopic {
+  std::string name = {};
+  std::int32_t partitions = -1;  // -1: the broker's default
+  std::int16_t replication_factor = -1;
+  std::vector<std::vector<std::int32_t>> assignment = {};  // the replicas of each partition, instead of those two
+  Settings configs = {};
+};
+Outcome<> create_topic(Cluster& cluster, const NewTopic& topic, const Deadline& deadline);
+
+/// Waits until every live broker knows at least this many partitions of a topic, and their leaders serve them.
+Outcome<TopicMetadata> await_topic(Cluster& cluster, const std::string& name, std::int32_t partitions_min,
+                                   const Deadline& deadline);
+
+struct TopicChange {
+  std::optional<std::int32_t> partitions = {};  // the new total
+  Settings set = {};
+  std::vector<std::string> remove = {};
+};
+/// If the broker rejects either the partition count or a key, nothing changes.
+Outcome<> alter_topic(Cluster& cluster, const std::string& name, const TopicChange& change, const Deadline& deadline);
+
+/// Deletes topics with one request, and returns the result of each, in order.
+Outcome<std::vector<Outcome<>>> delete_topics(Cluster& cluster, std::span<const std::string> names,
+                                              const Deadline& deadline);
+
+struct TopicConfig {
+  std::optional<std::string> value = {};  // none if it is null or sensitive
+  bool set_on_topic = false;
+};
+Outcome<std::map<std::string, TopicConfig>> describe_topic_configs(Cluster& cluster, const std::string& name,
+                                                                   const Deadline& deadline);
+
+}  // namespace braid::client
