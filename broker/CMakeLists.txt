@@ -100,7 +100,7 @@ set(folders
   api api/cluster api/configs api/data api/groups api/replicas api/security api/topics api/transactions
   net
   http http/explorer
-  cli)
+  cli cli/client)
 braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${metadata_sources}

@@ -14,5 +14,6 @@ int main(int argument_count, char** arguments) {
   if (command.health) return braid::broker::health(*command.health);
   if (command.benchmark) return braid::broker::run_bench(*command.benchmark);
   if (command.compare) return braid::broker::run_compare(*command.compare);
+  if (command.client) return command.client();
   return command.exit_code;
 }

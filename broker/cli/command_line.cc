@@ -9,6 +9,7 @@
 #include "broker/cli/bench_options.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/output.h"
+#include "broker/cli/usage.h"
 #include "broker/config/excerpt.h"
 #include "broker/runtime/build_info.h"
 #include "protocol/base/printable.h"
@@ -64,7 +65,7 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.add_flag("--dev", options.dev, "development mode: all data is deleted at shutdown");
   serve.add_flag("--check-config", options.check_config, "validate the configuration and exit (0 if valid, 2 if not)");
   serve.add_flag("--print-config", options.print_config, "print every key with its value and source, and exit");
-  serve.add_option("-o,--format", texts.format, "output format of --print-config")
+  serve.add_option("-o,--format", texts.format, "output format of --check-config and --print-config")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
   serve.add_option("--log-format", texts.log_format, "default: $BRAID_LOG_FORMAT, or text")
@@ -128,6 +129,9 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   Texts texts;
   CLI::App* const serve = app.add_subcommand("serve", "run the broker");
   add_serve_options(*serve, options, texts);
+  ClientCommand client;
+  add_topic_command(app, client);
+  add_group_command(app, client);
   HealthOptions health_options;
   const CLI::App* const health_command = add_health_command(app, health_options);
   InspectOptions inspect_options;
@@ -140,6 +144,9 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   CompareCommand compare;
   const CLI::App* const compare_command = add_compare_command(app, compare);
   CLI::App* const show_version = app.add_subcommand("version", "print version, commit and format version");
+  std::vector<std::string> help_words;
+  CLI::App* const help = app.add_subcommand("help", "list the subcommands, or explain one");
+  help->add_option("SUBCOMMAND", help_words, "such as: topic create");
 
   try {
     app.parse(argument_count, arguments);
@@ -148,12 +155,12 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
     app.exit(help_or_version, text);
     return {.exit_code = print(text.str())};
   } catch (const CLI::ParseError& fault) {
-    if (app.get_subcommands().empty() && !app.remaining().empty())
-      std::cerr << "braid: unknown subcommand " << protocol::printable(excerpt(app.remaining().front())) << "\n";
-    app.exit(fault);
+    report_usage_error(app, fault);
     return {.exit_code = kExitUsage};
   }
   if (show_version->parsed()) return {.exit_code = print(version_text() + "\n")};
+  if (help->parsed()) return {.exit_code = print_help(app, help_words)};
+  if (client) return {.client = client};
   if (health_command->parsed()) return {.health = health_options};
   if (convert_command->parsed()) return {.convert = convert_options};
   if (inspect->parsed()) return {.inspect = inspect_options};

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/cli/bench_commands.h"
+#include "broker/cli/client_options.h"
 #include "broker/cli/convert.h"
 #include "broker/cli/health.h"
 #include "broker/cli/inspect_options.h"
@@ -33,6 +34,7 @@ struct CommandLine {
   std::optional<ConvertOptions> convert = std::nullopt;
   std::optional<BenchCommand> benchmark = std::nullopt;
   std::optional<CompareCommand> compare = std::nullopt;
+  ClientCommand client = {};
   int exit_code = 0;
 };
 

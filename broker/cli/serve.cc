@@ -25,6 +25,7 @@
 #include "broker/config/config_text.h"
 #include "broker/config/environment.h"
 #include "broker/config/settings.h"
+#include "broker/config/suggestion.h"
 #include "broker/limits.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/system_clock.h"
@@ -121,7 +122,8 @@ void log_problems(const ConfigProblems& problems) {
 
 void log_notices(const ConfigNotices& notices) {
   for (const ConfigNotice& notice : notices)
-    log(notice.warning ? LogLevel::kWarning : LogLevel::kInfo, "config", notice.key + " " + notice.text);
+    log(notice.warning ? LogLevel::kWarning : LogLevel::kInfo, "config",
+        notice.key + " " + notice.text + did_you_mean_config_key(notice.key));
   log_left_out(LogLevel::kWarning, notices.left_out());
 }
 
@@ -160,6 +162,15 @@ void warn_of_dev_mode(const BrokerSettings& settings) {
     log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are fsynced");
 }
 
+int confirm_config(const Prepared& prepared, bool json) {
+  const auto count = std::ranges::count_if(prepared.notices, &ConfigNotice::warning) +
+                     std::ranges::count_if(prepared.derived_notices, &ConfigNotice::warning);
+  const std::string warnings = std::to_string(count);
+  if (json) return print(R"({"valid":true,"warnings":)" + warnings + "}\n");
+  if (count == 0) return print("The configuration is valid.\n");
+  return print("The configuration is valid, with " + warnings + (count == 1 ? " warning.\n" : " warnings.\n"));
+}
+
 int prepare_and_act(const ServeOptions& options) {
   std::optional<EphemeralDirectory> dev_directory;
   if (options.dev) dev_directory.emplace();
@@ -182,7 +193,7 @@ int prepare_and_act(const ServeOptions& options) {
     log(LogLevel::kError, "config", loaded.error().text);
     return kExitUsage;
   }
-  if (options.check_config) return kExitOk;
+  if (options.check_config) return confirm_config(prepared, options.print_json);
   if (options.dev) warn_of_dev_mode(prepared.settings);
   return run_broker(std::move(prepared.settings), prepared.config, authentication, clock);
 }

@@ -52,8 +52,8 @@ class Part:
 
 
 def parts():
-    """Those that show what is printed, by their headings."""
-    for part in re.split(r"^## ", PAGE.read_text(), flags=re.MULTILINE)[1:]:
+    """Those that show what a client prints, by their headings. compat-tests/manual runs the rest of the page."""
+    for part in re.split(r"^## ", PAGE.read_text().partition("\n## Use a Kafka client\n")[2], flags=re.MULTILINE)[1:]:
         blocks = list(BLOCK.finditer(part))
         if any(block["language"] == "text" for block in blocks):
             yield part.partition("\n")[0], Part(blocks)

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <boost/json/value.hpp>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/client/cluster.h"
+
+namespace braid::broker {
+
+/// The options that all subcommands of `braid topic` and `braid group` share.
+struct SessionOptions {
+  std::string command;  // "braid topic create", for messages
+  std::vector<client::Address> servers;
+  std::string command_config;
+  double timeout_seconds = 60;
+  bool json = false;
+};
+
+/// Parses HOST:PORT,HOST:PORT,…
+client::Outcome<std::vector<client::Address>> parse_servers(std::string_view text);
+
+/// A running subcommand: its connected cluster and its output.
+struct ClientSession {
+  const SessionOptions& options;
+  client::Cluster& cluster;
+
+  /// The bound on one operation, from now.
+  client::Deadline deadline() const { return client::Deadline(options.timeout_seconds); }
+  /// Fails if the topic does not exist.
+  client::Outcome<client::TopicMetadata> find_topic(const std::string& name) const;
+  /// Prints one of the two forms of a result to standard output.
+  client::Outcome<> report(std::string_view text, const boost::json::value& json) const;
+  /// Prints a line to standard error.
+  void note(std::string_view message) const;
+};
+
+/// Writes to standard output and flushes it.
+client::Outcome<> write_output(std::string_view text);
+
+/// Connects, runs `command` and reports its failure. Returns the exit code.
+int run_session(const SessionOptions& options, const std::function<client::Outcome<>(ClientSession&)>& command);
+
+}  // namespace braid::broker

@@ -1,0 +1,76 @@
+"""Help, usage errors and --check-config. None of them needs a broker."""
+
+import pathlib
+import re
+import unittest
+
+from cli_case import CliCase
+from harness.server_process import reserve_port
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def subcommands(text):
+    return re.findall(r"^  ([a-z-]+) ", text.partition("Subcommands:\n")[2].partition("\n\n")[0], re.MULTILINE)
+
+
+class Help(CliCase):
+    def test_a_missing_or_unknown_subcommand_lists_them_all(self):
+        for command, parent, one in (("", "", "serve"), ("topic", "topic", "consume"), ("group", "group", "reset-offsets"),
+                                     ("inspect", "inspect", "verify"), ("inspect /var/lib/braid", "inspect", "where"), ("help nothing", "", "topic")):
+            with self.subTest(command):
+                done = self.attempt(command)
+                self.assertEqual((done.returncode, done.stdout), (2, b""))
+                self.assertIn(one, subcommands(done.stderr.decode()))
+                self.assertEqual(subcommands(done.stderr.decode()), subcommands(self.braid(f"help {parent}")))
+        self.assert_fails("topic craete t", r"unknown subcommand craete; did you mean create\?", code=2)
+
+    def test_help_is_the_same_as_the_option(self):
+        for command in ("", "topic", "topic create", "group reset-offsets", "inspect find"):
+            self.assertEqual(self.braid(f"help {command}"), self.braid(f"{command} --help"))
+
+    def test_the_manual_names_every_subcommand_and_option(self):
+        man_page, reference = (ROOT / "packaging/braid.1").read_text().replace("\\-", "-"), (ROOT / "docs/command_line.md").read_text()
+        for name in subcommands(self.braid("help")):
+            self.assertRegex(man_page, rf"\n\.B[IR]? {name}\b")
+        for parent in ("topic", "group"):
+            for name in subcommands(self.braid(f"help {parent}")):
+                self.assertIn(name, man_page)
+                self.assertIn(f"`braid {parent} {name}", reference)
+                for option in set(re.findall(r"--[a-z-]+", self.braid(f"help {parent} {name}"))) - {"--help"}:
+                    self.assertIn(option, reference)
+
+
+class BadUsage(CliCase):
+    def test_it_is_refused_before_connecting(self):
+        self.bootstrap = f"127.0.0.1:{reserve_port()}"
+        for command, message in (("topic create", "TOPIC is required"), ("topic create t --partitions 0", "from 1 to"),
+                                 ("topic create t --replication-factor 32768", "from 1 to 32767"), ("topic create t --config x", "KEY=VALUE"),
+                                 ("topic create t --replica-assignment 1:x", "broker ids"), (f"topic create {'t' * 32768}", "longer than"),
+                                 ("topic alter t", "--partitions,--config,--delete-config"), ("topic produce t -k a -K :", "excludes"),
+                                 ("topic produce t --compression brotli", "zstd"), ("topic consume t --offset soon", "whole number"),
+                                 ("topic consume t --since yesterday", "malformed time"), ("topic consume t --fields size", "partition,offset"),
+                                 ("topic list --timeout nan", "above 0"), ("topic list -b nowhere", "HOST:PORT"),
+                                 ("topic list --command-config /no/such/file", "cannot open"), ("group reset-offsets g --to-latest", "--all-topics"),
+                                 ("group reset-offsets g --all-topics", "--to-earliest"), ("group reset-offsets g --topic t:a --to-latest", "TOPIC:0"),
+                                 ("group reset-offsets g --all-topics --to-latest --shift-by 1", "--to-earliest")):
+            with self.subTest(command[:80]):
+                self.assert_fails(command, message, code=2)
+
+
+class CheckConfig(CliCase):
+    def test_success_is_confirmed(self):
+        check = "serve --check-config --override listeners=PLAINTEXT://127.0.0.1:0"
+        self.assertEqual(self.braid(check), "The configuration is valid.\n")
+        self.assertEqual(self.json(f"{check} --override no.such.key=1"), {"valid": True, "warnings": 1})
+        self.assertEqual(self.attempt(f"{check} --override num.partitions=0").stdout, b"")
+
+    def test_a_mistyped_key_gets_a_suggestion(self):
+        for key, meant in (("storage.layot", "storage.layout"), ("num.partitoins", "num.partitions"), ("Log_Dirs", "log.dirs"), ("no.such.key", None),
+                           ("listener.name.a.ssl.keystore.locaton", "listener.name.a.ssl.keystore.location")):
+            said = self.attempt(f"serve --check-config --override {key}=1").stderr.decode()
+            self.assertEqual(re.findall(r"did you mean (\S+)\?", said), [meant] if meant else [], said)
+
+
+if __name__ == "__main__":
+    unittest.main()
