@@ -105,7 +105,8 @@ Outcome<Connection*> Cluster::find_brokers(const Address& address, const Deadlin
   return connection;
 }
 
-Outcome<> Cluster::note_brokers(const protocol::MetadataResponse& response) {
+template <class MetadataResponse>
+Outcome<> Cluster::note_brokers(const MetadataResponse& response) {
   if (response.brokers.empty()) return Failure{"the cluster has no live broker", true};
   controller_id_ = response.controller_id.value;
   live_brokers_.clear();

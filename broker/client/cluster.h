@@ -14,10 +14,6 @@
 #include "broker/client/connection.h"
 #include "broker/client/topic_metadata.h"
 
-namespace braid::protocol {
-struct MetadataResponse;
-}
-
 namespace braid::client {
 
 struct ClusterOptions {
@@ -78,7 +74,8 @@ class Cluster {
   static Outcome<> repeat(const Deadline& deadline, const std::function<Outcome<>()>& attempt);
   /// Gets the brokers and the controller from `address`.
   Outcome<Connection*> find_brokers(const Address& address, const Deadline& deadline);
-  Outcome<> note_brokers(const protocol::MetadataResponse& response);
+  template <class MetadataResponse>  // which this header does not include
+  Outcome<> note_brokers(const MetadataResponse& response);
   Outcome<> require_reachable_broker(const Deadline& deadline);
   Address address_like_current(std::string_view host, std::int32_t port) const;
 

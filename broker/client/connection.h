@@ -26,6 +26,7 @@ class Connection {
   bool is_open() const;
 
   const Address& address() const { return address_; }
+  const std::string& client_id() const { return client_id_; }
   /// The newest version that both sides support.
   Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
 

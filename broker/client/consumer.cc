@@ -70,35 +70,26 @@ Outcome<> Consumer::fetch_round(const Deadline& deadline) {
 
 Outcome<> Consumer::fetch_from(std::int32_t leader_id, const std::vector<std::int32_t>& partitions,
                                std::int32_t wait_ms, const Deadline& deadline) {
-  using Request = protocol::FetchRequest;
-  std::vector<Request::FetchPartition> wanted;
+  std::vector<FetchPosition> wanted;
   wanted.reserve(partitions.size());
-  for (const std::int32_t partition : partitions)
-    wanted.push_back({.partition = partition,
-                      .fetch_offset = options_.positions[partition],
-                      .partition_max_bytes = kPartitionFetchBytes});
-  const Request::FetchTopic topic{.topic = options_.topic, .partitions = wanted};
-  const Request request{.max_wait_ms = wait_ms,
-                        .min_bytes = 1,
-                        .max_bytes = kFetchBytes,
-                        .isolation_level = static_cast<std::int8_t>(options_.read_committed),
-                        .topics = {&topic, 1}};
+  for (const std::int32_t partition : partitions) wanted.push_back({partition, options_.positions[partition]});
   TRY(Connection* const leader, cluster_.broker(leader_id, deadline));
-  TRY(const auto response, leader->call<protocol::FetchResponse>(request, deadline.within(kRequestSecondsMax)));
-  TRY_DO(require_no_error("fetch from " + options_.topic, response.error_code));
+  TRY(const std::int16_t version, leader->version_of(protocol::ApiKey::kFetch));
+  PreparedRequest request =
+      prepare_fetch({options_.topic, wanted, wait_ms, options_.read_committed}, version, leader->client_id());
+  TRY(const ByteView frame, leader->exchange(std::move(request), deadline.within(kRequestSecondsMax)));
+  TRY(const auto response, decode_fetch(frame, version, arena_));
   Outcome<> outcome;
   std::vector<std::int32_t> out_of_range;
-  for (const auto& of_topic : response.responses) {
-    for (const auto& fetched : of_topic.partitions) {
-      if (stopped_) return {};
-      if (!options_.positions.contains(fetched.partition_index))
-        return Failure{"a Fetch response has a partition that was not requested"};
-      if (fetched.error_code == ErrorCode::kOffsetOutOfRange) {
-        out_of_range.push_back(fetched.partition_index);
-      } else if (Outcome<> taken = take_partition(fetched); taken.has_error()) {
-        if (!taken.error().retriable) return taken;
-        outcome = std::move(taken);
-      }
+  for (const FetchedPartition& fetched : response) {
+    if (stopped_) return {};
+    if (!options_.positions.contains(fetched.index))
+      return Failure{"a Fetch response has a partition that was not requested"};
+    if (fetched.error_code == ErrorCode::kOffsetOutOfRange) {
+      out_of_range.push_back(fetched.index);
+    } else if (Outcome<> taken = take_partition(fetched); taken.has_error()) {
+      if (!taken.error().retriable) return taken;
+      outcome = std::move(taken);
     }
   }
   for (const std::int32_t partition : out_of_range) {
@@ -107,8 +98,8 @@ Outcome<> Consumer::fetch_from(std::int32_t leader_id, const std::vector<std::in
   return outcome;
 }
 
-Outcome<> Consumer::take_partition(const protocol::FetchResponsePartitionData& fetched) {
-  const std::int32_t partition = fetched.partition_index;
+Outcome<> Consumer::take_partition(const FetchedPartition& fetched) {
+  const std::int32_t partition = fetched.index;
   if (fetched.error_code != ErrorCode::kNone)
     return require_no_error(fmt::format("fetch from {}-{}", options_.topic, partition), fetched.error_code);
   const auto take = [&](const protocol::Record& record) { return handlers_.record(partition, record); };

@@ -49,7 +49,7 @@ class Consumer {
   Outcome<> fetch_round(const Deadline& deadline);
   Outcome<> fetch_from(std::int32_t leader_id, const std::vector<std::int32_t>& partitions, std::int32_t wait_ms,
                        const Deadline& deadline);
-  Outcome<> take_partition(const protocol::FetchResponsePartitionData& fetched);
+  Outcome<> take_partition(const FetchedPartition& fetched);
   Outcome<> skip_to_log_start(Connection& leader, std::int32_t partition, const Deadline& deadline);
 
   Cluster& cluster_;
@@ -61,6 +61,7 @@ class Consumer {
   bool stopped_ = false;
   std::size_t rounds_ = 0;
   FetchedRecords records_;
+  protocol::Arena arena_;
 };
 
 }  // namespace braid::client

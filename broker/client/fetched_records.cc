@@ -20,11 +20,7 @@ Failure unreadable_batch(std::int64_t offset, const std::string& reason) {
 /// Follows the aborted transactions of one response through its batches.
 class AbortedTransactions {
  public:
-  explicit AbortedTransactions(const protocol::FetchResponsePartitionData& fetched) {
-    if (!fetched.aborted_transactions) return;
-    for (const auto& transaction : *fetched.aborted_transactions)
-      upcoming_.emplace(transaction.first_offset, transaction.producer_id.value);
-  }
+  explicit AbortedTransactions(const FetchedPartition& fetched) : upcoming_(fetched.aborted) {}
 
   /// Must see every batch, in order.
   bool hides(const protocol::RecordBatch& batch) {
@@ -44,10 +40,10 @@ class AbortedTransactions {
 
 }  // namespace
 
-Outcome<bool> FetchedRecords::read(const protocol::FetchResponsePartitionData& fetched, std::int64_t& position,
-                                   std::int64_t end, const Take& take) {
+Outcome<bool> FetchedRecords::read(const FetchedPartition& fetched, std::int64_t& position, std::int64_t end,
+                                   const Take& take) {
   AbortedTransactions aborted(fetched);
-  protocol::RecordBatchIterator batches(fetched.records.value_or(protocol::ByteView()));
+  protocol::RecordBatchIterator batches(fetched.records);
   while (position < end) {
     const auto next = batches.next();
     if (next.has_error() && next.error() == make_error_code(protocol::Errc::truncated)) break;  // cut at max_bytes

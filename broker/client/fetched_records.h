@@ -3,8 +3,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "broker/client/outcome.h"
-#include "protocol/messages/01_fetch.h"
+#include "broker/client/fetch_messages.h"
 #include "protocol/records/decompression.h"
 #include "protocol/records/record_iterator.h"
 
@@ -19,8 +18,7 @@ class FetchedRecords {
 
   /// Calls `take` for the records from `position` up to `end` (exclusive), and advances `position` past them and past
   /// all that is left out. Returns false if `take` did.
-  Outcome<bool> read(const protocol::FetchResponsePartitionData& fetched, std::int64_t& position, std::int64_t end,
-                     const Take& take);
+  Outcome<bool> read(const FetchedPartition& fetched, std::int64_t& position, std::int64_t end, const Take& take);
 
  private:
   Outcome<bool> read_batch(const protocol::RecordBatch& batch, std::int64_t& position, std::int64_t end,

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "broker/client/partitioner.h"
-#include "protocol/messages/00_produce.h"
+#include "broker/client/produce_messages.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/records/record_batch_builder.h"
 
@@ -94,26 +94,22 @@ Outcome<> Producer::send_round(const Deadline& deadline) {
 }
 
 Outcome<> Producer::send_to(Connection& leader, std::span<const std::int32_t> partitions, const Deadline& deadline) {
-  using Request = protocol::ProduceRequest;
-  std::vector<Request::PartitionProduceData> batches;
+  std::vector<PartitionBatch> batches;
   for (const std::int32_t partition : partitions) {
     Queue& queue = queues_[partition];
     TRY_DO(build_batch(queue));
     batches.push_back({partition, ByteView(queue.batch)});
   }
-  const Request::TopicProduceData topic{.name = options_.topic, .partition_data = batches};
-  const Request request{.acks = -1, .timeout_ms = kRequestTimeoutMs, .topic_data = {&topic, 1}};
-  TRY(const auto response, leader.call<protocol::ProduceResponse>(request, deadline.within(kRequestSecondsMax)));
+  TRY(const std::int16_t version, leader.version_of(protocol::ApiKey::kProduce));
+  PreparedRequest request = prepare_produce({options_.topic, batches}, version, leader.client_id());
+  TRY(const ByteView frame, leader.exchange(std::move(request), deadline.within(kRequestSecondsMax)));
+  TRY(const auto results, decode_produce(frame, version, arena_));
   std::set<std::int32_t> missing(partitions.begin(), partitions.end());
   Outcome<> worst;
-  for (const auto& of_topic : response.responses) {
-    for (const auto& result : of_topic.partition_responses) {
-      if (missing.erase(result.index) == 0) return Failure{"a Produce response has a partition that was not sent"};
-      const auto& details = result.record_errors;
-      Outcome<> taken = take_result(result.index, result.error_code,
-                                    details.empty() ? result.error_message : details.front().batch_index_error_message);
-      if (taken.has_error() && (worst.has_value() || worst.error().retriable)) worst = std::move(taken);
-    }
+  for (const ProduceResult& result : results) {
+    if (missing.erase(result.index) == 0) return Failure{"a Produce response has a partition that was not sent"};
+    Outcome<> taken = take_result(result.index, result.error_code, result.error_message);
+    if (taken.has_error() && (worst.has_value() || worst.error().retriable)) worst = std::move(taken);
   }
   if (!missing.empty()) return Failure{"a Produce response omits a partition"};
   return worst;

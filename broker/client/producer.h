@@ -73,6 +73,7 @@ class Producer {
   std::size_t batch_records_max_ = SIZE_MAX;  // lowered when the broker finds a batch too large
   std::uint64_t acknowledged_ = 0;
   protocol::Compressor compressor_;
+  protocol::Arena arena_;
 };
 
 }  // namespace braid::client

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
+#include "broker/client/fetch_messages.h"
 #include "compat-tests/bench/clients.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/messages/02_list_offsets.h"
 #include "protocol/records/record_batch_iterator.h"
 #include "protocol/records/record_iterator.h"
@@ -15,8 +15,6 @@ namespace {
 
 using protocol::check;
 using protocol::ErrorCode;
-using protocol::FetchRequest;
-using protocol::FetchResponse;
 
 constexpr std::int16_t kFetchVersion = 12;
 constexpr std::int16_t kListOffsetsVersion = 7;
@@ -47,15 +45,9 @@ class LiveRecords {
 
 PreparedRequest fetch(std::int32_t index, std::int64_t offset) {
   constexpr std::int32_t kBytesMax = 16 << 20;
-  FetchRequest::FetchPartition partition;
-  partition.partition = index;
-  partition.fetch_offset = offset;
-  partition.partition_max_bytes = kBytesMax;
-  const FetchRequest::FetchTopic topic{.topic = kTopic, .partitions = {&partition, 1}};
-  FetchRequest request;
-  request.max_bytes = kBytesMax;
-  request.topics = {&topic, 1};
-  return prepare(request, kFetchVersion);
+  const client::FetchPosition position{index, offset};
+  return client::prepare_fetch({.topic = kTopic, .positions = {&position, 1}, .partition_bytes_max = kBytesMax},
+                               kFetchVersion, kClientId);
 }
 
 std::int64_t first_offset(std::uint16_t port, std::int32_t index) {
@@ -77,15 +69,14 @@ void add_partition(std::uint16_t port, std::int32_t index, OffsetsTopicSize& siz
   protocol::Arena arena;
   for (std::int64_t next = first_offset(port, index);;) {
     const protocol::Bytes answer = ask(port, fetch(index, next));
-    const auto response = decode_answer<FetchResponse>(answer, kFetchVersion, arena);
-    const auto& found = response.responses[0].partitions[0];
+    const client::FetchedPartition found = must(client::decode_fetch(answer, kFetchVersion, arena)).at(0);
     if (found.error_code == ErrorCode::kOffsetOutOfRange) {
       next = first_offset(port, index);  // the start has moved meanwhile
       continue;
     }
     check(found.error_code == ErrorCode::kNone, "a reader may read offsets");
     if (next >= found.high_watermark) break;
-    const ByteView records = found.records.value_or(ByteView{});
+    const ByteView records = found.records;
     size.batch_bytes += static_cast<double>(records.size());
     protocol::RecordBatchIterator batches(records);
     while (const auto batch = *batches.next()) next = live.take(*batch);

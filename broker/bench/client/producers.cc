@@ -4,7 +4,7 @@
 #include <deque>
 #include <utility>
 
-#include "protocol/messages/00_produce.h"
+#include "broker/client/produce_messages.h"
 
 namespace braid::bench {
 
@@ -40,11 +40,8 @@ class Producers::Producer final : public Dialogue {
     group_.batches_left_ -= count;
     group_.out_of_time_ = std::max(now, group_.next_due_) >= group_.end_;
     ++group_.requests_sent_;
-    const protocol::ProduceRequest::TopicProduceData topic{.name = group_.topic_.name, .partition_data = data_};
-    return prepare(
-        protocol::ProduceRequest{
-            .acks = group_.shape_.acks, .timeout_ms = kRequestTimeoutMs, .topic_data = {&topic, 1}},
-        group_.topic_.produce_version);
+    return client::prepare_produce({group_.topic_.name, data_, group_.shape_.acks}, group_.topic_.produce_version,
+                                   kClientId);
   }
 
   Outcome<> complete(ByteView frame) override {
@@ -95,15 +92,11 @@ class Producers::Producer final : public Dialogue {
   };
 
   Outcome<> read_offsets(ByteView frame, std::vector<SentBatch>& batches) {
-    group_.arena_.reset();
-    TRY(const auto response,
-        decode_response<protocol::ProduceResponse>(frame, group_.topic_.produce_version, group_.arena_));
-    for (const auto& topic : response.responses) {
-      for (const auto& partition : topic.partition_responses) {
-        TRY_DO(require_no_error("produce", partition.error_code, partition.error_message));
-        const auto batch = std::ranges::lower_bound(batches, partition.index, {}, &SentBatch::partition);
-        if (batch != batches.end() && batch->partition == partition.index) batch->base_offset = partition.base_offset;
-      }
+    TRY(const auto results, client::decode_produce(frame, group_.topic_.produce_version, group_.arena_));
+    for (const client::ProduceResult& partition : results) {
+      TRY_DO(require_no_error("produce", partition.error_code, partition.error_message));
+      const auto batch = std::ranges::lower_bound(batches, partition.index, {}, &SentBatch::partition);
+      if (batch != batches.end() && batch->partition == partition.index) batch->base_offset = partition.base_offset;
     }
     if (std::ranges::count(batches, Ledger::kUnknownOffset, &SentBatch::base_offset) > 0)
       return Failure{"a Produce response omits a partition"};
@@ -115,7 +108,7 @@ class Producers::Producer final : public Dialogue {
   const std::vector<std::int32_t>& partitions_;
   std::size_t& cursor_;
   std::deque<Pending> pending_;
-  std::vector<protocol::ProduceRequest::PartitionProduceData> data_;
+  std::vector<client::PartitionBatch> data_;
 };
 
 Producers::Producers(const Topic& topic, const ProduceShape& shape, Ledger& ledger, EndToEnd* end_to_end)

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "protocol/messages/00_produce.h"
+#include "broker/client/produce_messages.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
 #include "protocol/messages/26_end_txn.h"
@@ -43,12 +43,8 @@ class TransactionalProducers::Producer final : public Dialogue {
       const protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTopic topic{group_.topic_.name, partitions()};
       return prepare(protocol::AddPartitionsToTxnRequest{{}, id_, producer_id_, epoch_, {&topic, 1}}, kBaseVersion);
     }
-    const protocol::ProduceRequest::TopicProduceData topic{.name = group_.topic_.name,
-                                                           .partition_data = unacknowledged_};
-    return prepare(
-        protocol::ProduceRequest{
-            .transactional_id = id_, .acks = -1, .timeout_ms = kRequestTimeoutMs, .topic_data = {&topic, 1}},
-        group_.topic_.produce_version);
+    return client::prepare_produce({.topic = group_.topic_.name, .batches = unacknowledged_, .transactional_id = id_},
+                                   group_.topic_.produce_version, kClientId);
   }
 
   Outcome<> complete(ByteView frame) override {
@@ -108,19 +104,15 @@ class TransactionalProducers::Producer final : public Dialogue {
   }
 
   Outcome<> produced(ByteView frame) {
-    TRY(const auto response,
-        decode_response<protocol::ProduceResponse>(frame, group_.topic_.produce_version, group_.arena_));
-    for (const auto& topic : response.responses) {
-      for (const auto& partition : topic.partition_responses) {
-        if (partition.error_code != Error::kNone) {
-          TRY_DO(retry_or_fail("produce", partition.error_code));
-        } else if (std::erase_if(unacknowledged_, [&](const auto& sent) { return sent.index == partition.index; }) >
-                   0) {
-          const Fingerprint& batch = batches_[static_cast<std::size_t>(partition.index)].fingerprint;
-          group_.ledger_.add(partition.index, partition.base_offset, batch);
-          group_.transfer_.records += batch.records;
-          group_.transfer_.bytes += batch.size_bytes;
-        }
+    TRY(const auto results, client::decode_produce(frame, group_.topic_.produce_version, group_.arena_));
+    for (const client::ProduceResult& partition : results) {
+      if (partition.error_code != Error::kNone) {
+        TRY_DO(retry_or_fail("produce", partition.error_code));
+      } else if (std::erase_if(unacknowledged_, [&](const auto& sent) { return sent.index == partition.index; }) > 0) {
+        const Fingerprint& batch = batches_[static_cast<std::size_t>(partition.index)].fingerprint;
+        group_.ledger_.add(partition.index, partition.base_offset, batch);
+        group_.transfer_.records += batch.records;
+        group_.transfer_.bytes += batch.size_bytes;
       }
     }
     if (unacknowledged_.empty()) step_ = Step::kCommit;
@@ -147,7 +139,7 @@ class TransactionalProducers::Producer final : public Dialogue {
   TransactionalProducers& group_;
   const std::string id_;
   std::vector<BatchPool::Batch> batches_;  // by partition
-  std::vector<protocol::ProduceRequest::PartitionProduceData> unacknowledged_;
+  std::vector<client::PartitionBatch> unacknowledged_;
   Step step_ = Step::kInitialize;
   protocol::ProducerId producer_id_;
   std::int16_t epoch_ = 0;

@@ -1,0 +1,33 @@
+#include "broker/client/produce_messages.h"
+
+#include "broker/client/limits.h"
+#include "protocol/messages/00_produce.h"
+
+namespace braid::client {
+
+PreparedRequest prepare_produce(const ProduceArguments& arguments, std::int16_t version, std::string_view client_id) {
+  using Request = protocol::ProduceRequest;
+  std::vector<Request::PartitionProduceData> batches;
+  batches.reserve(arguments.batches.size());
+  for (const PartitionBatch& batch : arguments.batches) batches.push_back({batch.index, batch.records});
+  const Request::TopicProduceData topic{.name = arguments.topic, .partition_data = batches};
+  return prepare(Request{arguments.transactional_id, arguments.acks, kRequestTimeoutMs, {&topic, 1}}, version,
+                 client_id);
+}
+
+Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t version, protocol::Arena& arena) {
+  arena.reset();
+  TRY(const auto response, decode_response<protocol::ProduceResponse>(frame, version, arena));
+  std::vector<ProduceResult> results;
+  if (response.responses.size() != 1) return Failure{"a Produce response is not for one topic"};
+  const auto partitions = response.responses.front().partition_responses;
+  results.reserve(partitions.size());
+  for (const auto& partition : partitions) {
+    const auto& details = partition.record_errors;
+    results.push_back({partition.index, partition.error_code, partition.base_offset,
+                       details.empty() ? partition.error_message : details.front().batch_index_error_message});
+  }
+  return results;
+}
+
+}  // namespace braid::client

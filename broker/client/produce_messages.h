@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "broker/client/frames.h"
+
+namespace braid::client {
+
+// Produce requests and responses for one topic.
+
+struct PartitionBatch {
+  std::int32_t index = 0;
+  ByteView records = {};
+};
+
+struct ProduceArguments {
+  std::string_view topic = {};
+  std::span<const PartitionBatch> batches = {};
+  std::int16_t acks = -1;
+  std::optional<std::string_view> transactional_id = {};
+};
+
+/// The request borrows the records.
+PreparedRequest prepare_produce(const ProduceArguments& arguments, std::int16_t version, std::string_view client_id);
+
+struct ProduceResult {
+  std::int32_t index = 0;
+  protocol::ErrorCode error_code = protocol::ErrorCode::kNone;
+  std::int64_t base_offset = 0;
+  std::optional<std::string_view> error_message = {};
+};
+
+/// The results borrow from the frame and the arena, which is reset first.
+Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t version, protocol::Arena& arena);
+
+}  // namespace braid::client
