@@ -272,7 +272,8 @@ class Groups(Case):
         self.assertEqual(member.heartbeat(found["port"])["error_code"], 0)
         eventually(lambda: member.partition_count() == 2 or not member.heartbeat(found["port"]), "an assignment")
         group = self.json("group describe kip848")
-        self.assertEqual((group["type"], group["lag"], [(each["member_id"], each["partition_count"]) for each in group["members"]]), ("consumer", 0, [("m1", 2)]))
+        members = [(each["member_id"], each["partition_count"]) for each in group["members"]]
+        self.assertEqual((group["type"], group["lag"], members), ("consumer", 0, [("m1", 2)]))
 
 
 if __name__ == "__main__":
