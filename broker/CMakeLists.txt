@@ -7,6 +7,7 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(cjose REQUIRED cjose)
 pkg_check_modules(re2 REQUIRED re2)
+find_library(unistring_LIBRARY unistring REQUIRED)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -83,7 +84,7 @@ set(foundation_folders logging runtime config metrics transport security/sasl cl
 braid_library(braid_broker_foundation
   FOLDERS ${foundation_folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
-  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES})
+  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
 add_dependencies(braid_broker_foundation braid_revision)
 target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
 
@@ -113,7 +114,7 @@ braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 braid_test(broker_test FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
-braid_fuzzers(FOLDERS security/sasl DEPS braid_broker_foundation)
+braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator
