@@ -15,12 +15,11 @@ import tempfile
 import debian_root
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-APT_INSTALL = "sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
+APT_INSTALL = "env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
 ROUND_TRIP = """
 {command} &
-until kcat -b 127.0.0.1:9092 -L >/dev/null 2>&1; do kill -0 $!; sleep 1; done
-echo hello | kcat -b 127.0.0.1:9092 -P -t greetings
-test "$(kcat -b 127.0.0.1:9092 -C -t greetings -o -1 -e)" = hello
+until {braid} health; do kill -0 $!; sleep 1; done
+view_round_trip.sh 127.0.0.1:9092 {braid}
 kill $!
 wait $!
 """
@@ -30,16 +29,33 @@ def inside(root, script, user="tester", own_network=False):
     subprocess.run(debian_root.command(root, f"set -x; {script}", user, own_network), check=True, stdin=subprocess.DEVNULL, timeout=3 * 3600)
 
 
-def round_trip(root, command):
+def round_trip(root, command, braid):
     """In a network namespace of its own, because the README's port may be in use on this machine."""
-    inside(root, ROUND_TRIP.format(command=command), own_network=True)
+    inside(root, ROUND_TRIP.format(command=command, braid=braid), own_network=True)
 
 
 def create_root(root, suite):
     debian_root.create(root, suite)
-    subprocess.run(["git", "-C", ROOT, "bundle", "create", "-q", root / "braid.bundle", "HEAD"], check=True)
-    inside(root, "apt-get update -qq; apt-get install -y -qq --no-install-recommends sudo git ca-certificates kcat; "
-                 "useradd -m -s /bin/bash tester; echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester", user="root")
+    shutil.copy(ROOT / "compat-tests/installation/view_round_trip.sh", root / "usr/local/bin")
+    inside(root, "useradd -m -s /bin/bash tester; apt-get update -qq", user="root")
+
+
+def clone_into(builder):
+    subprocess.run(["git", "-C", ROOT, "bundle", "create", "-q", builder / "braid.bundle", "HEAD"], check=True)
+    inside(builder, f"{APT_INSTALL} sudo git ca-certificates; echo 'tester ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/tester", user="root")
+    inside(builder, "git clone -q /braid.bundle braid")
+
+
+def check_packages(server, packages):
+    """The tarball comes first, while nothing is installed."""
+    for package in (*packages.glob("*.tar.gz"), *packages.glob("*.deb")):
+        shutil.copy(package, server / "tmp")
+    inside(server, "tar -xf /tmp/braid-*.tar.gz")
+    round_trip(server, "braid-*/bin/braid serve braid-*/share/braid/server.properties --override log.dirs=$PWD/data", "braid-*/bin/braid")
+
+    inside(server, f"{APT_INSTALL} /tmp/braid_*.deb; test -s /etc/ssl/certs/ca-certificates.crt; install -d -o tester /var/lib/braid", user="root")
+    round_trip(server, "braid serve /etc/braid/server.properties", "braid")
+    inside(server, "dpkg --purge braid; test ! -e /etc/braid; test -d /var/lib/braid/shard-0", user="root")
 
 
 def main(suite, *options):
@@ -55,21 +71,20 @@ def main(suite, *options):
             compiler.write_text('#!/bin/sh\nexec /usr/bin/c++ "$@" -O0\n')
             compiler.chmod(0o755)
 
-        inside(builder, "git clone -q /braid.bundle braid; time braid/dev serve --version")
-        round_trip(builder, "braid/dev serve")
+        clone_into(builder)
+        inside(builder, "time braid/dev serve --version")
+        round_trip(builder, "braid/dev serve", "braid/build/release/braid")
 
-        inside(builder, f"{APT_INSTALL} libgtest-dev; rm braid/build/release/CMakeCache.txt braid/build/release/build.ninja")
-        round_trip(builder, "braid/dev serve")
+        inside(builder, f"sudo {APT_INSTALL} libgtest-dev; cd braid/build; rm -r data release/CMakeCache.txt release/build.ninja")
+        round_trip(builder, "braid/dev serve", "braid/build/release/braid")
 
-        inside(builder, "braid/dev package; cp braid/build/packages/*.deb /tmp/braid.deb")
-        shutil.copy(builder / "tmp/braid.deb", server / "tmp")
-        inside(server, f"{APT_INSTALL} /tmp/braid.deb; sudo install -d -o tester /var/lib/braid")
-        round_trip(server, "braid serve /etc/braid/server.properties")
-        inside(server, "sudo dpkg --purge braid; test ! -e /etc/braid; test -d /var/lib/braid/shard-0")
+        inside(builder, "braid/dev package")
+        check_packages(server, builder / "home/tester/braid/build/packages")
 
         if "test" in options:
             inside(builder, "braid/dev test")
-    print(f"{suite}: ./dev serve, the same with GoogleTest installed, and the .deb work" + ("; ./dev test passes" if "test" in options else ""))
+    print(f"{suite}: ./dev serve, the same with GoogleTest installed, the tarball and the .deb work"
+          + ("; ./dev test passes" if "test" in options else ""))
     return 0
 
 

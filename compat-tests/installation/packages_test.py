@@ -112,8 +112,34 @@ class Packages(unittest.TestCase):
     def test_the_tarball_needs_only_glibc(self):
         _, braid = self.bare_root()
         with self.serving(*braid, "serve", "/opt/braid/share/braid/server.properties", user={}) as (address, http):
-            output("kcat", "-b", address, "-P", "-t", "greetings", input="hello\n")
-            self.assertEqual(output(*braid, "health", "--address", http), "ready\n")
+            output(ROOT / "compat-tests/installation/view_round_trip.sh", address, *braid, env=self.environment)
+            self.assertEqual(output(*braid, "health", "--address", http, env=self.environment), "ready\n")
+
+    def test_the_tarball_opens_an_rc2_key_store_and_finds_the_ca_certificates_of_other_distributions(self):
+        root, braid = self.bare_root()
+        certificate, key, store, client = (self.work / name for name in ("broker.pem", "broker.key", "broker.p12", "client.properties"))
+        output("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", "-subj", "/CN=broker",
+               "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key)
+        output("openssl", "pkcs12", "-export", "-legacy", "-in", certificate, "-inkey", key, "-out", store, "-passout", "pass:secret")
+        store.chmod(0o644)
+        client.write_text("security.protocol=SSL\n")
+        providers = self.work / "openssl.cnf"
+        providers.write_text("openssl_conf=init\n[init]\nproviders=providers\n[providers]\ndefault=on\nlegacy=on\n[on]\nactivate=1\n")
+        settings = {"KAFKA_LISTENERS": "SSL://127.0.0.1:0", "KAFKA_SSL_KEYSTORE_TYPE": "PKCS12", "KAFKA_SSL_KEYSTORE_LOCATION": str(store),
+                    "KAFKA_SSL_KEYSTORE_PASSWORD": "secret", "OPENSSL_CONF": str(providers)}
+        # This machine's own settings would replace the paths under test.
+        self.environment = {name: value for name, value in self.environment.items() if not name.startswith(("SSL_CERT_", "OPENSSL_"))}
+        with self.serving(*braid, "serve", user={}, **settings) as (address, _):
+            def connect():
+                return subprocess.run([*braid, "topic", "list", "--bootstrap-server", address, "--command-config", client], env=self.environment,
+                                      capture_output=True, text=True, check=False, timeout=2 * PATIENCE_SECONDS)
+
+            self.assertIn("certificate", connect().stderr)
+            for bundle in (root / "etc/pki/tls/certs/ca-bundle.crt", root / "etc/ssl/ca-bundle.pem", root / "etc/ssl/certs/ca-certificates.crt"):
+                output("install", "-D", "-m", "644", certificate, bundle)
+                ended = connect()
+                self.assertEqual(ended.returncode, 0, f"{bundle}: {ended.stderr}")
+                bundle.unlink()
 
     def test_the_tarball_has_the_licence_of_every_library_and_leaves_out_glibc(self):
         libraries, licenses = self.tarball / "lib/braid", self.tarball / "share/doc/braid/third-party"
@@ -185,7 +211,7 @@ class Packages(unittest.TestCase):
         commands = re.findall(r"(?m)^  ([a-z]+) ", run("--help").stdout.lower().partition("subcommands:")[2])
         self.assertIn("serve", commands)
         for command in commands:
-            self.assertIn(f".TP\n.B {command}\n", (ROOT / "packaging/braid.1").read_text())
+            self.assertIn(command, re.findall(r"(?m)^\.TP\n\.BI? (\S+)", (ROOT / "packaging/braid.1").read_text()))
 
 
 class Health(unittest.TestCase):
