@@ -46,7 +46,7 @@ int read_all(int descriptor, std::size_t bytes_max, std::string& text) {
 }
 
 /// Bytes of the file; what went wrong in `problem`.
-std::string read_text(const std::string& path, std::string& problem) {
+std::string read_text(const std::string& path, std::size_t bytes_max, std::string& problem) {
   const OpenFile file(path);
   struct stat facts{};
   if (file.descriptor() < 0 || ::fstat(file.descriptor(), &facts) != 0) {
@@ -58,24 +58,25 @@ std::string read_text(const std::string& path, std::string& problem) {
     return {};
   }
   std::string text;
-  const int error = read_all(file.descriptor(), kConfigFileBytesMax + 1, text);
+  const int error = read_all(file.descriptor(), bytes_max + 1, text);
   if (error != 0) problem = "cannot read " + path + ": " + std::strerror(error);
-  if (text.size() > kConfigFileBytesMax)
-    problem = path + " is larger than " + std::to_string(kConfigFileBytesMax) + " bytes";
+  if (text.size() > bytes_max) problem = path + " is larger than " + std::to_string(bytes_max) + " bytes";
   return text;
 }
 
 }  // namespace
 
-TextFile load_text_file(const std::string& path) {
+TextFile load_text_file(const std::string& path) { return load_text_file(path, kConfigFileBytesMax); }
+
+TextFile load_text_file(const std::string& path, std::size_t bytes_max) {
   TextFile file;
-  file.text = read_text(path, file.problem);
+  file.text = read_text(path, bytes_max, file.problem);
   return file;
 }
 
 ConfigFile load_config_file(const std::string& path) {
   ConfigFile file;
-  const std::string text = read_text(path, file.problem);
+  const std::string text = read_text(path, kConfigFileBytesMax, file.problem);
   if (!file.problem.empty()) return file;
 
   PropertiesText parsed = parse_properties(text);

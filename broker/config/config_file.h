@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -23,5 +24,6 @@ struct TextFile {
 
 /// Reads a file that the configuration names, such as a certificate, with the same restrictions.
 TextFile load_text_file(const std::string& path);
+TextFile load_text_file(const std::string& path, std::size_t bytes_max);
 
 }  // namespace braid::broker

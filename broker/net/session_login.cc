@@ -52,7 +52,7 @@ void Session::tls_established(const std::optional<std::string>& subject) {
   if (sasl_) return;  // SASL decides the principal
   if (subject) {
     const std::optional<std::string> user = security_->principal_rules.user_name(*subject);
-    if (!user || user->empty())
+    if (!user)
       return fail_login(std::string("ssl.principal.mapping.rules gives no user name for ").append(excerpt(*subject)));
     client_.principal = "User:" + *user;
   }

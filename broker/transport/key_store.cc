@@ -1,116 +1,93 @@
 #include "broker/transport/key_store.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
-#include <openssl/pkcs12.h>
-#include <openssl/x509v3.h>
-
 #include <algorithm>
+#include <cctype>
 #include <utility>
 
 #include "broker/config/config_file.h"
 #include "broker/config/value.h"
-#include "broker/transport/transport_errc.h"
+#include "broker/logging/log.h"
+#include "broker/transport/store_formats.h"
 
 namespace braid::broker {
 namespace {
 
-CHandle<BIO, BIO_free> bio_over(const std::string& content) {
-  return CHandle<BIO, BIO_free>(BIO_new_mem_buf(content.data(), static_cast<int>(content.size())));
-}
-
-/// Restores the line breaks that PEM loses in a properties file.
-std::string with_line_breaks(std::string_view pem) {
-  constexpr std::string_view kDashes = "-----";
-  constexpr std::size_t kLineBytes = 64;
-  std::string text;
-  for (bool in_label = false; !pem.empty(); in_label = !in_label) {
-    std::string part(pem.substr(0, pem.find(kDashes)));
-    pem.remove_prefix(std::min(pem.size(), part.size() + kDashes.size()));
-    if (in_label) {
-      text.append(kDashes).append(part).append(kDashes).push_back('\n');
-      continue;
-    }
-    std::erase_if(part, [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; });
-    for (std::size_t at = 0; at < part.size(); at += kLineBytes) text.append(part, at, kLineBytes).push_back('\n');
-  }
-  return text;
-}
+constexpr std::string_view kKeyPassword = "ssl.key.password";
+constexpr std::string_view kKeyStorePassword = "ssl.keystore.password";
 
 OrProblem<StoreSource> read_store(const SecurityConfig& config, std::string_view path_key,
                                   std::string_view inline_key) {
   const std::string path(config.text(path_key));
   if (const std::string_view pem = config.text(inline_key); !pem.empty()) {
     if (!path.empty()) return config.problem(path_key, std::string("cannot be combined with ").append(inline_key));
-    return StoreSource{inline_key, with_line_breaks(pem)};
+    return StoreSource{inline_key, std::string(pem)};
   }
   if (path.empty()) return StoreSource{};
-  TextFile file = load_text_file(path);
+  TextFile file = load_text_file(path, kStoreBytesMax);
   if (!file.problem.empty()) return config.problem(path_key, file.problem);
   return StoreSource{path_key, std::move(file.text)};
 }
 
-OrProblem<KeyStore> parse_pem_certificates(const SecurityConfig& config, const StoreSource& source) {
-  const auto input = bio_over(source.content);
-  KeyStore store;
-  std::string no_password;  // OpenSSL would otherwise prompt on the terminal
-  while (X509* const next = PEM_read_bio_X509_AUX(input.get(), nullptr, nullptr, no_password.data()))
-    store.certificates.emplace_back(next);
-  const bool reached_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-  const std::string reason = take_openssl_error().message();
-  if (!reached_end) return config.problem(source.key, "contains malformed PEM: " + reason);
-  return store;
-}
-
-OrProblem<KeyStore> parse_pkcs12(const SecurityConfig& config, const StoreSource& source,
-                                 std::string_view password_key) {
-  const CHandle<PKCS12, PKCS12_free> file(d2i_PKCS12_bio(bio_over(source.content).get(), nullptr));
-  if (!file) return config.problem(source.key, "is neither PEM nor PKCS12");
-  const std::string password(config.text(password_key));
-  EVP_PKEY* key = nullptr;
-  X509* own = nullptr;
-  STACK_OF(X509)* others = nullptr;
-  const bool parsed = PKCS12_parse(file.get(), password.c_str(), &key, &own, &others) == 1;
-  KeyStore store;
-  store.private_key.reset(key);
-  if (own != nullptr) store.certificates.emplace_back(own);
-  while (X509* const next = sk_X509_shift(others)) store.certificates.emplace_back(next);
-  sk_X509_free(others);
-  if (parsed) return store;
-  if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
-    return config.problem(password_key, std::string("wrong password for ").append(config.text(source.key)));
-  return config.problem(
-      source.key,
-      "cannot be decrypted; if it uses a legacy cipher such as RC2 or a separate key password, export "
-      "it again with a current keytool");
-}
-
-OrProblem<KeyStore> parse_store(const SecurityConfig& config, const StoreSource& source, std::string_view type_key,
-                                std::string_view password_key) {
+OrProblem<StoreEntries> open_store(const SecurityConfig& config, const StoreSource& source, std::string_view type_key,
+                                   std::string_view password_key, StoreCipher& cipher) {
   const std::string type = upper_case(config.text(type_key));
-  if (type != "PEM" && type != "PKCS12" && type != "JKS") return config.problem(type_key, "must be PEM or PKCS12");
-  if (source.key.ends_with(".location") && source.content.starts_with("\xFE\xED\xFE\xED")) {
-    const std::string path(config.text(source.key));
-    return config.problem(source.key, "JKS is not supported; convert it with: keytool -importkeystore -srckeystore " +
-                                          path + " -destkeystore " + path + ".p12 -deststoretype PKCS12");
-  }
-  const bool is_pem = source.content.find("-----BEGIN ") != std::string::npos;
-  TRY(KeyStore store, is_pem ? parse_pem_certificates(config, source) : parse_pkcs12(config, source, password_key));
-  if (store.certificates.empty()) return config.problem(source.key, "contains no certificate");
-  return store;
+  if (type != "PEM" && type != "PKCS12" && type != "JKS" && type != "JCEKS")
+    return config.problem(type_key, "must be PEM or PKCS12, JKS or JCEKS");
+  const std::string password(config.text(password_key));
+  ParsedStore parsed = parse_store(source.content, password, cipher);
+  if (parsed.has_error()) return config.problem(source.key, parsed.error().text);
+  if (parsed->has_value()) return std::move(**parsed);
+  const std::string path(source.key.ends_with(".location") ? config.text(source.key) : source.key);
+  return config.problem(password_key, password.empty() ? path + " is encrypted"
+                                                       : "wrong password for " + path + ", or the file was altered");
 }
 
-/// PKCS12 lists certificates in any order, unrelated ones included. Keeps the first and its issuers.
-void reduce_to_chain(std::vector<Certificate>& certificates) {
-  auto end = certificates.begin() + 1;
-  for (; X509_self_signed(end[-1].get(), 0) != 1; ++end) {
-    const auto issuer = std::find_if(end, certificates.end(), [&](const Certificate& candidate) {
-      return X509_check_issued(candidate.get(), end[-1].get()) == X509_V_OK;
-    });
-    if (issuer == certificates.end()) break;
-    std::iter_swap(end, issuer);
+/// Java keeps the keys of a store in a HashMap of 16 buckets, and presents the first suitable one.
+std::uint32_t java_bucket(const KeyEntry& key) {
+  std::uint32_t hash = 0;
+  for (const char c : key.alias)
+    hash = 31 * hash + static_cast<std::uint32_t>(std::tolower(static_cast<unsigned char>(c)));
+  return (hash ^ (hash >> 16)) % 16;
+}
+
+/// keytool ignores the key password when it writes PKCS12, so the store's password is tried too.
+OrProblem<PrivateKey> unlock_key(const SecurityConfig& config, const StoreSource& source, const KeyEntry& entry,
+                                 StoreCipher& cipher) {
+  const bool has_own = !config.text(kKeyPassword).empty();
+  for (const std::string_view key : {kKeyPassword, kKeyStorePassword}) {
+    if (key == kKeyPassword && !has_own) continue;
+    OrProblem<PrivateKey> opened = cipher.open_key(entry, std::string(config.text(key)));
+    if (opened.has_error()) return config.problem(source.key, opened.error().text);
+    if (*opened) return opened;
   }
-  certificates.erase(end, certificates.end());
+  return config.problem(kKeyPassword,
+                        has_own ? "wrong password for the private key" : "the private key has a password of its own");
+}
+
+/// Empty if no certificate of the store belongs to the key.
+std::vector<Certificate> chain_of_key(const PrivateKey& key, KeyEntry& entry, const StoreEntries& store) {
+  const auto matches = [&](const Certificate& each) { return X509_check_private_key(each.get(), key.get()) == 1; };
+  if (!entry.chain.empty() && matches(entry.chain.front())) return std::move(entry.chain);
+  for (const auto* const certificates : {&store.untrusted, &store.trusted})
+    if (const auto own = std::ranges::find_if(*certificates, matches); own != certificates->end())
+      return chain_in_store(*own, store);
+  return {};
+}
+
+OrProblem<> add_separate_key(const SecurityConfig& config, const StoreSource& source, StoreEntries& store) {
+  ParsedStore parsed = parse_pem_store(source.content);
+  if (parsed.has_error()) return config.problem(source.key, parsed.error().text);
+  store.keys = std::move((*parsed)->keys);
+  for (KeyEntry& entry : store.keys) {
+    entry.chain.clear();
+    for (const Certificate& certificate : store.trusted) entry.chain.push_back(share_certificate(certificate));
+  }
+  return {};
+}
+
+bool has_certificate(const StoreEntries& store) {
+  return !store.trusted.empty() || !store.untrusted.empty() ||
+         std::ranges::any_of(store.keys, [](const KeyEntry& key) { return !key.chain.empty(); });
 }
 
 }  // namespace
@@ -123,23 +100,50 @@ OrProblem<StoreSources> read_stores(const SecurityConfig& config) {
   return sources;
 }
 
-OrProblem<KeyStore> parse_key_store(const SecurityConfig& config, const StoreSources& sources) {
-  TRY(KeyStore store, parse_store(config, sources.chain, "ssl.keystore.type", "ssl.keystore.password"));
-  if (store.private_key) {
-    reduce_to_chain(store.certificates);
-    return store;
+OrProblem<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources) {
+  StoreCipher cipher;
+  TRY(StoreEntries store, open_store(config, sources.chain, "ssl.keystore.type", kKeyStorePassword, cipher));
+  if (!has_certificate(store)) return config.problem(sources.chain.key, "contains no certificate");
+  // A listener with a PKCS12 or JKS store of its own ignores the separate key of a PEM store that others use.
+  const bool is_pem = sources.chain.content.find("-BEGIN ") != std::string::npos;
+  const bool is_separate = !sources.private_key.key.empty() && (is_pem || store.keys.empty());
+  const StoreSource& key_source = is_separate ? sources.private_key : sources.chain;
+  if (is_separate) {
+    TRY_DO(add_separate_key(config, key_source, store));
   }
-  const StoreSource& source = sources.private_key.key.empty() ? sources.chain : sources.private_key;
-  std::string password(config.text("ssl.key.password"));
-  store.private_key.reset(PEM_read_bio_PrivateKey(bio_over(source.content).get(), nullptr, nullptr, password.data()));
-  if (store.private_key) return store;
-  if (source.content.find("ENCRYPTED") != std::string::npos)
-    return config.problem("ssl.key.password", "wrong password for the private key");
-  return config.problem(source.key, "contains no private key");
+  if (store.keys.empty()) return config.problem(key_source.key, "contains no private key");
+  std::ranges::stable_sort(store.keys, {}, java_bucket);
+  std::vector<TlsIdentity> identities;
+  for (KeyEntry& entry : store.keys) {
+    TRY(PrivateKey key, unlock_key(config, key_source, entry, cipher));
+    std::vector<Certificate> chain = chain_of_key(key, entry, store);
+    if (!chain.empty()) identities.push_back({std::move(key), std::move(chain)});
+  }
+  if (identities.empty()) return config.problem(sources.chain.key, "the private key does not match the certificate");
+  return identities;
 }
 
-OrProblem<KeyStore> parse_trust_store(const SecurityConfig& config, const StoreSource& source) {
-  return parse_store(config, source, "ssl.truststore.type", "ssl.truststore.password");
+OrProblem<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source) {
+  StoreCipher cipher;
+  TRY(StoreEntries store, open_store(config, source, "ssl.truststore.type", "ssl.truststore.password", cipher));
+  if (!has_certificate(store)) return config.problem(source.key, "contains no certificate");
+  const auto warn = [&](std::string_view text) {
+    log(LogLevel::kWarning, "security", config.problem(source.key, text).text);
+  };
+  if (store.trusted.empty() && store.keys.empty()) {
+    // Java finds nothing in such a file and rejects every peer. With no key in it, it holds nobody's chain.
+    warn("marks no certificate as trusted and has no private key, so all are trusted; Kafka would trust none");
+    return std::move(store.untrusted);
+  }
+  std::vector<Certificate> trusted = std::move(store.trusted);
+  const bool has_trusted_entries = !trusted.empty();
+  for (const KeyEntry& key : store.keys)
+    if (key.encrypted && !key.chain.empty()) trusted.push_back(share_certificate(key.chain.front()));
+  if (has_trusted_entries) return trusted;
+  const std::string advice = "; add the authority with keytool -importcert, or use a PEM file";
+  if (trusted.empty()) return config.problem(source.key, "has no trusted entry" + advice);
+  warn("has no trusted entry, so only the certificates of its keys are trusted and not their issuers" + advice);
+  return trusted;
 }
 
 }  // namespace braid::broker

@@ -1,18 +1,13 @@
 #pragma once
 
-#include <openssl/evp.h>
-#include <openssl/x509.h>
-
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "broker/transport/c_handle.h"
 #include "broker/transport/security_config.h"
+#include "broker/transport/store_entries.h"
 
 namespace braid::broker {
-
-using Certificate = CHandle<X509, X509_free>;
 
 /// The bytes of a store, read from a file or given inline.
 struct StoreSource {
@@ -26,16 +21,17 @@ struct StoreSources {
   StoreSource trusted;
 };
 
-struct KeyStore {
-  std::vector<Certificate> certificates = {};  // with a key: its own certificate first, then the issuers
-  CHandle<EVP_PKEY, EVP_PKEY_free> private_key = {};
+struct TlsIdentity {
+  PrivateKey private_key;
+  std::vector<Certificate> chain;  // the key's certificate first, then the issuers
 };
 
 OrProblem<StoreSources> read_stores(const SecurityConfig& config);
 
-/// These recognize PEM and PKCS12 by content, as Java opens a PKCS12 file under the default type JKS too. A real JKS
-/// file fails with the command that converts it.
-OrProblem<KeyStore> parse_key_store(const SecurityConfig& config, const StoreSources& sources);
-OrProblem<KeyStore> parse_trust_store(const SecurityConfig& config, const StoreSource& source);
+/// At least one identity, in the order in which Java's default key manager considers them.
+OrProblem<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources);
+
+/// What Java trusts: the trusted entries, and the certificate of each private key without its issuers.
+OrProblem<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source);
 
 }  // namespace braid::broker

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace braid::broker {
 
@@ -22,5 +23,26 @@ inline constexpr std::size_t kTlsReadAheadBytes = 64 * 1024;
 
 /// Reads before control returns to the event loop. A peer could otherwise hold it with records that carry no data.
 inline constexpr int kTlsReadsPerCallMax = 4;
+
+/// A key store or trust store file: about 8,000 certificates.
+inline constexpr std::size_t kStoreBytesMax = 16 * 1024 * 1024;
+
+/// Key derivation iterations for one store, which take some seconds. Java allows 5,000,000 for each of the integrity
+/// check, the certificates and a key.
+inline constexpr std::int64_t kStoreIterationsMax = 20'000'000;
+
+/// Private keys in a PKCS12 file. The chain of each is searched among all certificates.
+inline constexpr std::size_t kStoreKeysMax = 1000;
+
+/// Certificates in a chain, each of which costs a signature check. Java accepts 10.
+inline constexpr std::size_t kChainCertificatesMax = 16;
+
+/// The names of the trusted authorities in a certificate request. A longer list is omitted, because Java clients reject
+/// a handshake message above 32 KiB.
+inline constexpr std::size_t kAuthorityNamesBytesMax = 31 * 1024;
+
+/// The header of an HTTP response, and one read of it.
+inline constexpr std::uint32_t kHttpResponseHeaderBytesMax = 64 * 1024;
+inline constexpr std::size_t kHttpResponseReadBytes = 16 * 1024;
 
 }  // namespace braid::broker

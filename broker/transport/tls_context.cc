@@ -4,14 +4,19 @@
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
+#include <map>
 #include <utility>
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
+#include "broker/transport/certificate_policy.h"
 #include "broker/transport/key_store.h"
+#include "broker/transport/limits.h"
 #include "broker/transport/transport_errc.h"
 
 namespace braid::broker {
@@ -63,6 +68,8 @@ OrProblem<> set_protocols(SSL_CTX* context, const SecurityConfig& config) {
   return {};
 }
 
+void free_borrowing_stack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
+
 std::tm calendar_time(const ASN1_TIME* time) {
   std::tm parts{};
   ASN1_TIME_to_tm(time, &parts);
@@ -76,24 +83,54 @@ std::string with_date(std::string text, const ASN1_TIME* time) {
 }
 
 /// Returns when the certificate expires.
-OrProblem<protocol::WallTime> set_identity(SSL_CTX* context, const SecurityConfig& config,
-                                           const StoreSources& sources) {
-  const std::string_view key = sources.chain.key;
-  if (key.empty()) return config.problem("ssl.keystore.location", "TLS needs a certificate and its private key");
-  TRY(const KeyStore store, parse_key_store(config, sources));
-  X509* const own = store.certificates.front().get();
+OrProblem<protocol::WallTime> add_identity(SSL_CTX* context, const SecurityConfig& config, std::string_view key,
+                                           const TlsIdentity& identity) {
+  X509* const own = identity.chain.front().get();
   if (X509_cmp_current_time(X509_get0_notAfter(own)) <= 0)
     return config.problem(key, with_date("the certificate expired on", X509_get0_notAfter(own)));
   if (X509_cmp_current_time(X509_get0_notBefore(own)) >= 0)
     return config.problem(key, with_date("the certificate is not valid before", X509_get0_notBefore(own)));
-  if (X509_check_private_key(own, store.private_key.get()) != 1)
-    return config.problem(key, "the private key does not match the certificate");
-  bool accepted = SSL_CTX_use_cert_and_key(context, own, store.private_key.get(), nullptr, 1) == 1;
-  for (std::size_t i = 1; accepted && i < store.certificates.size(); ++i)
-    accepted = SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, store.certificates[i].get()) == 1;
-  if (!accepted) return config.problem(key, take_openssl_error().message());
+  if (EVP_PKEY_is_a(identity.private_key.get(), "DSA") == 1 && config.text("ssl.cipher.suites").empty())
+    return config.problem(key, "no default cipher suite works with a DSA key; use an RSA, EC or EdDSA key");
+  ERR_clear_error();
+  const CHandle<STACK_OF(X509), free_borrowing_stack> issuers(sk_X509_new_null());
+  for (std::size_t i = 1; i < identity.chain.size(); ++i) sk_X509_push(issuers.get(), identity.chain[i].get());
+  if (SSL_CTX_use_cert_and_key(context, own, identity.private_key.get(), issuers.get(), 1) != 1)
+    return config.problem(key, take_openssl_error().message());
   std::tm expiry = calendar_time(X509_get0_notAfter(own));
   return protocol::WallTime{std::chrono::milliseconds(std::chrono::seconds(::timegm(&expiry))).count()};
+}
+
+/// Uses the first usable key of each type, and the handshake chooses among the types. Returns the earliest expiry.
+OrProblem<protocol::WallTime> set_identity(SSL_CTX* context, const SecurityConfig& config,
+                                           const StoreSources& sources) {
+  const std::string_view key = sources.chain.key;
+  if (key.empty()) return config.problem("ssl.keystore.location", "TLS needs a certificate and its private key");
+  TRY(const std::vector<TlsIdentity> identities, parse_key_store(config, sources));
+  std::map<int, protocol::WallTime> expiry_by_type;
+  std::vector<SecurityProblem> skipped;
+  for (const TlsIdentity& identity : identities) {
+    const int type = EVP_PKEY_get_base_id(identity.private_key.get());
+    if (expiry_by_type.contains(type)) continue;
+    const OrProblem<protocol::WallTime> expiry = add_identity(context, config, key, identity);
+    if (expiry.has_value()) expiry_by_type.emplace(type, *expiry);
+    if (expiry.has_error()) skipped.push_back(expiry.error());
+  }
+  if (expiry_by_type.empty()) return skipped.front();
+  for (const SecurityProblem& problem : skipped)
+    log(LogLevel::kWarning, "security", "one of the private keys is not used: " + problem.text);
+  const auto expiry_ms = [](const auto& entry) { return entry.second.milliseconds; };
+  return std::ranges::min_element(expiry_by_type, {}, expiry_ms)->second;
+}
+
+/// The names help a client with several certificates to choose one. Without them it sends any.
+bool advertise_authorities(SSL_CTX* context, const std::vector<Certificate>& authorities) {
+  constexpr std::size_t kLengthBytes = 2;
+  std::size_t bytes = 0;
+  for (const Certificate& each : authorities)
+    bytes += kLengthBytes + static_cast<std::size_t>(i2d_X509_NAME(X509_get_subject_name(each.get()), nullptr));
+  const auto add = [&](const Certificate& each) { return SSL_CTX_add_client_CA(context, each.get()) == 1; };
+  return bytes > kAuthorityNamesBytesMax || std::ranges::all_of(authorities, add);
 }
 
 OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const StoreSource& source, TlsRole role) {
@@ -108,13 +145,13 @@ OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const Stor
     SSL_CTX_set_default_verify_paths(context);
     return {};
   }
-  TRY(const KeyStore store, parse_trust_store(config, source));
-  X509_STORE* const trusted = SSL_CTX_get_cert_store(context);
-  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);  // as in Java, every entry is a trust anchor
-  for (const Certificate& certificate : store.certificates)
-    if (X509_STORE_add_cert(trusted, certificate.get()) != 1 ||
-        (is_server && SSL_CTX_add_client_CA(context, certificate.get()) != 1))
-      return config.problem(source.key, take_openssl_error().message());
+  TRY(const std::vector<Certificate> trusted, parse_trust_store(config, source));
+  ERR_clear_error();
+  use_java_chain_rules(context, role);
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
+  const auto add = [&](const Certificate& each) { return X509_STORE_add_cert(store, each.get()) == 1; };
+  if (!std::ranges::all_of(trusted, add) || (is_server && !advertise_authorities(context, trusted)))
+    return config.problem(source.key, take_openssl_error().message());
   return {};
 }
 
@@ -134,6 +171,7 @@ OrProblem<TlsContext::Loaded> build_context(const SecurityConfig& config, const 
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_dh_auto(context, 1);
+  use_java_certificate_strengths(context);
   TRY_DO(set_protocols(context, config));
   if (role == TlsRole::kServer || !sources.chain.key.empty() || !sources.private_key.key.empty()) {
     TRY(loaded.expires_at, set_identity(context, config, sources));
