@@ -5,7 +5,6 @@ find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
 find_package(CLI11 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
-pkg_check_modules(cjose REQUIRED cjose)
 pkg_check_modules(re2 REQUIRED re2)
 find_library(unistring_LIBRARY unistring REQUIRED)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
@@ -84,7 +83,7 @@ set(foundation_folders logging runtime config metrics transport security/sasl cl
 braid_library(braid_broker_foundation
   FOLDERS ${foundation_folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
-  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${cjose_LINK_LIBRARIES} ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
+  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
 add_dependencies(braid_broker_foundation braid_revision)
 target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
 

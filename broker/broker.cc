@@ -163,10 +163,10 @@ void Broker::Wiring::log_banner() const {
         {{"listener", address.listener}, {"bound", listener->bound_address()}});
   }
   for (const auto& server : http)
-    log(LogLevel::kInfo, "http", "monitoring at http://" + server->bound_address(),
+    log(LogLevel::kInfo, "http", "monitoring at " + server->url(),
         {{"paths", "/healthz /readyz /metrics /public_metrics"}});
   if (!http.empty() && explorer_pages->enabled())
-    log(LogLevel::kInfo, "http", "explorer at http://" + http.front()->bound_address() + "/");
+    log(LogLevel::kInfo, "http", "explorer at " + http.front()->url() + "/");
 }
 
 int Broker::Wiring::run() {

@@ -14,10 +14,25 @@
 #include "broker/metadata/applied_metadata.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
+#include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
 
 namespace asio = boost::asio;
+
+namespace {
+
+asio::awaitable<HttpReply> route_http(Explorer& explorer, StatusPages& pages, bool metrics_need_login,
+                                      const HttpRequest& request) {
+  if (Explorer::handles(request)) co_return co_await explorer.respond(request);
+  if (metrics_need_login && !is_health_check(request)) {
+    std::optional<HttpReply> rejection = co_await explorer.require_login(request);
+    if (rejection) co_return *std::move(rejection);
+  }
+  co_return co_await pages.answer(request.target);
+}
+
+}  // namespace
 
 void Broker::Wiring::open_sets() {
   asio::io_context& first = loops.front()->context();
@@ -74,10 +89,13 @@ std::string Broker::Wiring::open_http() {
   explorer_pages =
       std::make_unique<Explorer>(explorer_sources(parts->node, data->store(), relocating.get()), on_loopback);
   pages = std::make_unique<StatusPages>(*this, loops.front()->context(), parts->workers);
+  const HttpServer::Environment environment{loops.front()->context(), clock, authentication.http_tls().get(),
+                                            handshake_workers.get()};
+  const auto handler = [this, login = config.boolean("http.metrics.login.enable")](const HttpRequest& request) {
+    return route_http(*explorer_pages, *pages, login, request);
+  };
   for (auto& acceptor : std::get<Acceptors>(bound))
-    http.emplace_back() = std::make_unique<HttpServer>(std::move(acceptor), [this](const HttpRequest& request) {
-      return Explorer::handles(request) ? explorer_pages->respond(request) : pages->answer(request.target);
-    });
+    http.push_back(std::make_unique<HttpServer>(std::move(acceptor), environment, handler));
   return {};
 }
 

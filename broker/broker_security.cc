@@ -33,7 +33,8 @@ std::string Broker::Wiring::open_authentication() {
     return stored != nullptr ? std::optional(*stored) : std::nullopt;
   });
   // Handshakes get at most half of the processors, so a storm of them leaves the rest to established connections.
-  if (std::ranges::any_of(settings.listeners, [](const ListenerSettings& each) { return each.security.tls; }))
+  const auto has_tls = [](const ListenerSettings& each) { return each.security.tls; };
+  if (authentication.http_tls() || std::ranges::any_of(settings.listeners, has_tls))
     handshake_workers = std::make_unique<Workers>((loops.size() + 1) / 2);
   return {};
 }

@@ -8,8 +8,9 @@
 
 #include "broker/cli/exit_code.h"
 #include "broker/cli/output.h"
+#include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
-#include "broker/http/http_client.h"
+#include "broker/transport/http_client.h"
 #include "protocol/base/printable.h"
 
 namespace braid::broker {
@@ -18,7 +19,10 @@ namespace {
 /// Empty when the broker is ready.
 std::string unready_reason(const Endpoint& server, std::chrono::milliseconds timeout) {
   constexpr unsigned kHttpOk = 200;
-  const auto response = http_get(server, "/readyz", timeout);
+  constexpr std::size_t kResponseBytesMax = 1024 * 1024;
+  // A listener with TLS answers health checks without it too.
+  const HttpUrl url{false, {server.host, server.port}, host_and_port(server.host, server.port), "/readyz"};
+  const auto response = http_request(url, nullptr, {"GET", url.target, {}, {}, kResponseBytesMax}, timeout);
   if (response.has_error())
     return "no HTTP response from " + host_and_port(server.host, server.port) + ": " + response.error().message();
   if (response->status == kHttpOk) return {};

@@ -193,6 +193,10 @@ int prepare_and_act(const ServeOptions& options) {
     log(LogLevel::kError, "config", loaded.error().text);
     return kExitUsage;
   }
+  if (options.check_config && !authentication.provider_problem().empty()) {
+    log(LogLevel::kError, "config", authentication.provider_problem());
+    return kExitUsage;
+  }
   if (options.check_config) return confirm_config(prepared, options.print_json);
   if (options.dev) warn_of_dev_mode(prepared.settings);
   return run_broker(std::move(prepared.settings), prepared.config, authentication, clock);

@@ -89,9 +89,10 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
     derived.problems.add(problem_with(config, kKey, "must be HOST:PORT, or empty"));
     return std::nullopt;
   }
-  if (!is_loopback(endpoint->host))
+  if (!is_loopback(endpoint->host) && !parse_boolean(config.text("http.metrics.login.enable")).value_or(false))
     derived.notices.add({true, std::string(kKey),
-                         "is open to anyone who can reach " + excerpt(address) + ": metrics need no authentication"});
+                         "is open to anyone who can reach " + excerpt(address) +
+                             ": metrics need no authentication unless http.metrics.login.enable is set"});
   return HttpSettings{{"http", endpoint->host, endpoint->port, {}, 0}, config.given(kKey)};
 }
 

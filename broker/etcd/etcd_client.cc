@@ -21,6 +21,16 @@ using protocol::Result;
 constexpr unsigned kGatewayOk = 200;
 constexpr std::string_view kNotEtcd = "the response is not one of etcd's v3 API";
 
+/// With that gRPC header, a member without a leader fails at once and ends its watches. A watch that reaches the
+/// response limit is replaced.
+HttpClientRequest gateway_request(std::string_view path, std::string_view body) {
+  return {"POST",
+          path,
+          {{"Content-Type", "application/json"}, {"Grpc-Metadata-hasleader", "true"}},
+          body,
+          kEtcdResponseBytesMax};
+}
+
 }  // namespace
 
 EtcdClient::EtcdClient(asio::io_context& loop, std::vector<Endpoint> endpoints, std::shared_ptr<const TlsContext> tls)
@@ -95,8 +105,8 @@ asio::awaitable<Result<EtcdClient::Reply>> EtcdClient::call_endpoint(std::size_t
 /// Takes the connection into the pool if it can be used again.
 asio::awaitable<Result<EtcdClient::Reply>> EtcdClient::exchange(std::size_t endpoint, ConnectionPointer& connection,
                                                                 const Request& request) {
-  Result<void> progress = co_await connection->post(request.path, request.body, request.timeout);
-  while (progress.has_value() && !connection->complete()) progress = co_await connection->receive(request.timeout);
+  const HttpClientRequest post = gateway_request(request.path, request.body);
+  const Result<void> progress = co_await connection->exchange(post, request.timeout);
   if (progress.has_error()) co_return progress.error();
   Reply reply{connection->status(), std::move(connection->received())};
   if (connection->reusable() && endpoint == current_ && idle_.size() < kEtcdIdleConnectionsMax)
@@ -110,7 +120,7 @@ asio::awaitable<Result<EtcdClient::ConnectionPointer>> EtcdClient::connect(std::
   auto dialing = dial(address, tls_, timeout);
   auto stream = co_await std::move(dialing);
   if (stream.has_error()) co_return stream.error();
-  co_return std::make_unique<GatewayConnection>(std::move(*stream), host_and_port(address.host, address.port));
+  co_return std::make_unique<HttpConnection>(std::move(*stream), host_and_port(address.host, address.port));
 }
 
 void EtcdClient::watch(EtcdRange range, Changed changed) {
@@ -136,8 +146,9 @@ asio::awaitable<void> EtcdClient::keep_watching(Watch& watched) {
 }
 
 asio::awaitable<void> EtcdClient::read_events(Watch& watched) {
-  GatewayConnection& connection = *watched.connection;
-  Result<void> progress = co_await connection.post("/v3/watch", watched.request, kEtcdRequestTimeout);
+  HttpConnection& connection = *watched.connection;
+  const HttpClientRequest post = gateway_request("/v3/watch", watched.request);
+  Result<void> progress = co_await connection.send(post, kEtcdRequestTimeout);
   while (progress.has_value() && !connection.complete()) {
     progress = co_await connection.receive(kEtcdWatchIdleMax);
     std::string& lines = connection.received();

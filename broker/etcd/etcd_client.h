@@ -11,8 +11,8 @@
 
 #include "broker/config/cluster_settings.h"
 #include "broker/etcd/etcd_store.h"
-#include "broker/etcd/gateway_connection.h"
 #include "broker/etcd/limits.h"
+#include "broker/transport/http_connection.h"
 
 namespace braid::broker {
 
@@ -34,7 +34,7 @@ class EtcdClient final : public EtcdStore {
   boost::asio::awaitable<protocol::Result<std::int64_t>> renew_lease(std::int64_t lease, Stream::Timeout timeout);
 
  private:
-  using ConnectionPointer = std::unique_ptr<GatewayConnection>;
+  using ConnectionPointer = std::unique_ptr<HttpConnection>;
   struct Request {
     std::string_view path;
     std::string body;

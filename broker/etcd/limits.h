@@ -13,7 +13,6 @@ inline constexpr std::chrono::milliseconds kEtcdWatchIdleMax{10'000};
 inline constexpr std::chrono::milliseconds kEtcdRetryInterval{200};
 /// Several times the largest response that a broker asks for.
 inline constexpr std::size_t kEtcdResponseBytesMax = std::size_t{16} << 20;
-inline constexpr std::size_t kEtcdReadBytes = std::size_t{16} << 10;
 /// One each for the metadata log, a snapshot, the lease and the list of brokers.
 inline constexpr std::size_t kEtcdIdleConnectionsMax = 4;
 

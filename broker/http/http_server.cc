@@ -1,30 +1,34 @@
 #include "broker/http/http_server.h"
 
+#include <algorithm>
+#include <array>
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 #include "broker/config/endpoint.h"
+#include "broker/http/limits.h"
 #include "broker/limits.h"
+#include "broker/logging/log.h"
 #include "broker/net/addresses.h"
+#include "broker/runtime/workers.h"
+#include "broker/transport/stream.h"
 
 namespace braid::broker {
 namespace {
 
 namespace asio = boost::asio;
-namespace beast = boost::beast;
 namespace http = boost::beast::http;
 using boost::system::error_code;
 using tcp = asio::ip::tcp;
@@ -76,24 +80,155 @@ bool is_over(const error_code& error) {
 
 }  // namespace
 
-HttpServer::HttpServer(tcp::acceptor acceptor, Handler handler)
+bool is_health_check(const HttpRequest& request) {
+  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  return path == "/healthz" || path == "/readyz";
+}
+
+/// One connection. Deadlines and eviction shut its socket down, which ends every wait, and is safe while a worker runs
+/// a step of the handshake.
+class HttpServer::Client : public std::enable_shared_from_this<Client> {
+ public:
+  Client(tcp::socket socket, const Environment& environment)
+      : environment_(environment), stream_(std::move(socket)), deadline_(environment.loop) {
+    error_code ignored;  // the socket works without the option
+    stream_.socket().set_option(tcp::no_delay(true), ignored);
+  }
+
+  /// Since when it has waited for its peer. The maximum while a response is prepared.
+  protocol::Instant idle_since() const { return idle_since_; }
+
+  void abort() {
+    error_code ignored;  // the peer may be gone already
+    stream_.socket().shutdown(tcp::socket::shutdown_both, ignored);
+  }
+
+  asio::awaitable<void> run(const Handler& handler) {
+    wait_for_peer(kHttpReadMs);
+    bool open = true;
+    if (environment_.tls != nullptr) open = co_await negotiate_tls();
+    while (open) open = co_await serve_request(handler);
+    deadline_.cancel();
+    stream_.close();
+  }
+
+ private:
+  void wait_for_peer(std::int64_t timeout_ms) {
+    idle_since_ = environment_.clock.now();
+    deadline_.expires_after(std::chrono::milliseconds(timeout_ms));
+    deadline_.async_wait([weak = weak_from_this()](const error_code& cancelled) {
+      if (const auto self = weak.lock(); self && !cancelled) self->abort();
+    });
+  }
+
+  /// The first byte tells a TLS handshake from a plain request. Returns whether the connection goes on.
+  asio::awaitable<bool> negotiate_tls() {
+    constexpr unsigned char kTlsHandshakeRecord = 22;
+    unsigned char first = 0;
+    const asio::mutable_buffer peeked(&first, 1);
+    const auto [peek_error, bytes] =
+        co_await stream_.socket().async_receive(peeked, tcp::socket::message_peek, kAsTuple);
+    if (peek_error || first != kTlsHandshakeRecord) co_return !peek_error;
+    if (stream_.channel().start_tls(*environment_.tls).has_error()) co_return false;
+    protocol::Result<HandshakeProgress> progress = HandshakeProgress::kWantsRead;
+    const auto step = [&] { progress = stream_.channel().continue_handshake(); };
+    while (true) {
+      co_await environment_.handshake_workers->finish(environment_.loop, step);
+      if (progress.has_error() || *progress == HandshakeProgress::kDone) break;
+      const auto event = *progress == HandshakeProgress::kWantsRead ? tcp::socket::wait_read : tcp::socket::wait_write;
+      const auto [error] = co_await stream_.socket().async_wait(event, kAsTuple);
+      if (error) co_return false;
+    }
+    encrypted_ = progress.has_value();
+    if (!encrypted_) log(LogLevel::kDebug, "http", "TLS handshake failed: " + progress.error().message());
+    co_return encrypted_;
+  }
+
+  asio::awaitable<error_code> read_header(Parser& parser) {
+    std::array<std::byte, kHttpHeaderBytesMax> buffer{};
+    co_await asio::post(environment_.loop, asio::use_awaitable);  // pipelined requests must not hold the loop
+    while (true) {
+      error_code error = http::error::need_more;
+      if (!input_.empty()) input_.erase(0, parser.put(asio::const_buffer(input_.data(), input_.size()), error));
+      if (error != http::error::need_more) co_return error;
+      if (input_.size() > kHttpHeaderBytesMax) co_return http::make_error_code(http::error::header_limit);
+      const auto room = std::span(buffer).first(std::min(buffer.size(), kHttpHeaderBytesMax + 1 - input_.size()));
+      const protocol::Result<std::size_t> received = co_await stream_.read_some(room, Stream::kNoTimeout);
+      if (received.has_error()) co_return received.error();
+      input_.append(protocol::as_text(room.first(*received)));
+    }
+  }
+
+  /// Returns whether the connection goes on.
+  asio::awaitable<bool> serve_request(const Handler& handler) {
+    Parser parser;
+    parser.header_limit(static_cast<std::uint32_t>(kHttpHeaderBytesMax));
+    const error_code read_error = co_await read_header(parser);
+    if (is_over(read_error)) co_return false;
+
+    std::optional<HttpReply> reply = refusal(parser, read_error);
+    const HttpRequest request = request_of(parser, stream_.socket());
+    if (!reply && environment_.tls != nullptr && !encrypted_ && !is_health_check(request))
+      reply = HttpReply{.status = 400, .body = "use https: only /healthz and /readyz are served without TLS\n"};
+    const bool keep_alive = !reply && parser.keep_alive();
+    if (!reply) {
+      idle_since_ = protocol::Instant::max();
+      deadline_.cancel();
+      auto answering = handler(request);
+      reply = co_await std::move(answering);
+    }
+    const std::shared_ptr<const void> ticket = std::move(reply->ticket);
+    Response sent = response(*std::move(reply), parser.get().version(), keep_alive);
+    if (sent.result_int() == 405) sent.set(http::field::allow, "GET, HEAD");
+    const bool written = co_await write(sent, parser.get().method() == http::verb::head);
+    wait_for_peer(kHttpReadMs);
+    co_return written&& keep_alive;
+  }
+
+  /// Writes in parts, so that a download in progress does not count as idle.
+  asio::awaitable<bool> write(const Response& sent, bool head_only) {
+    constexpr std::size_t kPartBytes = 256 * 1024;
+    std::ostringstream header;
+    header << sent.base();
+    protocol::ByteView body = head_only ? protocol::ByteView() : protocol::as_bytes(sent.body());
+    std::array<protocol::ByteView, 2> pieces{protocol::as_bytes(header.view())};
+    wait_for_peer(kHttpWriteMs);
+    do {
+      pieces[1] = body.first(std::min(body.size(), kPartBytes));
+      const protocol::Result<void> written = co_await stream_.write_all(pieces, Stream::kNoTimeout);
+      if (written.has_error()) co_return false;
+      idle_since_ = environment_.clock.now();
+      body = body.subspan(pieces[1].size());
+      pieces[0] = {};
+    } while (!body.empty());
+    co_return true;
+  }
+
+  const Environment environment_;
+  Stream stream_;
+  asio::steady_timer deadline_;
+  protocol::Instant idle_since_ = protocol::Instant::max();
+  std::string input_;
+  bool encrypted_ = false;
+};
+
+HttpServer::HttpServer(tcp::acceptor acceptor, const Environment& environment, Handler handler)
     : acceptor_(std::move(acceptor)),
+      environment_(environment),
       handler_(std::move(handler)),
-      room_(acceptor_.get_executor(), asio::steady_timer::time_point::max()),
-      pause_(acceptor_.get_executor()) {}
+      room_(environment.loop),
+      pause_(environment.loop) {}
 
 void HttpServer::start() { asio::co_spawn(acceptor_.get_executor(), accept_all(), asio::detached); }
 
 asio::awaitable<void> HttpServer::accept_all() {
   while (acceptor_.is_open()) {
-    if (open_ >= kHttpConnectionsMax) {
-      co_await wait_for_room();
-      continue;
-    }
     auto [error, socket] = co_await acceptor_.async_accept(kAsTuple);
     if (!error) {
-      ++open_;
-      asio::co_spawn(acceptor_.get_executor(), serve(std::move(socket)), asio::detached);
+      co_await make_room();
+      auto client = std::make_shared<Client>(std::move(socket), environment_);
+      const auto place = clients_.insert(clients_.end(), client.get());
+      asio::co_spawn(acceptor_.get_executor(), serve(place, std::move(client)), asio::detached);
     } else if (acceptor_.is_open()) {
       pause_.expires_after(std::chrono::milliseconds(kAcceptPauseMs));
       static_cast<void>(co_await pause_.async_wait(kAsTuple));  // cancelled only by a stop
@@ -101,50 +236,18 @@ asio::awaitable<void> HttpServer::accept_all() {
   }
 }
 
-asio::awaitable<void> HttpServer::wait_for_room() {
-  static_cast<void>(co_await room_.async_wait(kAsTuple));  // cancelling it is how it is woken
+asio::awaitable<void> HttpServer::make_room() {
+  while (clients_.size() >= kHttpConnectionsMax && acceptor_.is_open()) {
+    Client& idlest = **std::ranges::min_element(clients_, {}, &Client::idle_since);
+    if (idlest.idle_since() <= environment_.clock.now() - kHttpEvictionGrace) idlest.abort();
+    room_.expires_after(kHttpEvictionGrace / 4);
+    static_cast<void>(co_await room_.async_wait(kAsTuple));  // either way, look again
+  }
 }
 
-asio::awaitable<void> HttpServer::serve(tcp::socket socket) {
-  beast::tcp_stream stream(std::move(socket));
-  beast::flat_buffer buffer(kHttpHeaderBytesMax + 1);  // one more, so that the header's own bound is met first
-  bool keep_alive = true;
-  while (keep_alive) {
-    Parser parser;
-    parser.header_limit(static_cast<std::uint32_t>(kHttpHeaderBytesMax));
-    stream.expires_after(std::chrono::milliseconds(kHttpReadMs));
-    const auto [read_error, read_bytes] = co_await http::async_read_header(stream, buffer, parser, kAsTuple);
-    if (read_error == http::error::end_of_stream || is_over(read_error)) break;
-
-    std::optional<HttpReply> reply = refusal(parser, read_error);
-    keep_alive = !reply && parser.keep_alive();
-    if (!reply) {
-      const HttpRequest request = request_of(parser, stream.socket());
-      stream.expires_never();  // our own time; the answer's has a bound again
-      auto answering = handler_(request);
-      reply = co_await std::move(answering);
-    }
-    const std::shared_ptr<const void> ticket = std::move(reply->ticket);
-    Response sent = response(*std::move(reply), parser.get().version(), keep_alive);
-    if (sent.result_int() == 405) sent.set(http::field::allow, "GET, HEAD");
-    http::response_serializer<http::string_body> serializer(sent);
-    const bool head_only = parser.get().method() == http::verb::head;
-    serializer.split(head_only);
-    stream.expires_after(std::chrono::milliseconds(kHttpWriteMs));
-    error_code write_error;
-    if (head_only) {
-      const auto [error, bytes] = co_await http::async_write_header(stream, serializer, kAsTuple);
-      write_error = error;
-    } else {
-      const auto [error, bytes] = co_await http::async_write(stream, serializer, kAsTuple);
-      write_error = error;
-    }
-    if (write_error) break;
-  }
-  error_code ignored;  // it is over for us, whatever the kernel says
-  stream.socket().shutdown(tcp::socket::shutdown_both, ignored);
-  stream.close();
-  --open_;
+asio::awaitable<void> HttpServer::serve(std::list<Client*>::iterator place, std::shared_ptr<Client> client) {
+  co_await client->run(handler_);
+  clients_.erase(place);
   room_.cancel();
 }
 
@@ -155,9 +258,10 @@ void HttpServer::close() {
   pause_.cancel();
 }
 
-std::string HttpServer::bound_address() const {
+std::string HttpServer::url() const {
   const tcp::endpoint local = acceptor_.local_endpoint();
-  return host_and_port(local.address().to_string(), local.port());
+  return (environment_.tls != nullptr ? "https://" : "http://") +
+         host_and_port(local.address().to_string(), local.port());
 }
 
 }  // namespace braid::broker

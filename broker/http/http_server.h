@@ -1,16 +1,23 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 #include <string_view>
 
+#include "protocol/base/clock.h"
+
 namespace braid::broker {
+
+class TlsContext;
+class Workers;
 
 struct HttpRequest {
   std::string target;              // path and query, not decoded
@@ -18,6 +25,9 @@ struct HttpRequest {
   std::string authorization = {};  // likewise
   std::string address = {};        // of the client
 };
+
+/// Whether it is for /healthz or /readyz, which need neither TLS nor a login.
+bool is_health_check(const HttpRequest& request);
 
 /// What is answered to one HTTP request.
 struct HttpReply {
@@ -28,31 +38,42 @@ struct HttpReply {
 };
 
 /// Serves GET and HEAD over HTTP/1.1 on one address, for monitoring; bounds: broker/limits.h. On the loop of its
-/// acceptor; outlives that loop's run.
+/// acceptor; outlives that loop's run. When it is full, a new connection replaces the one that has been idle longest.
 class HttpServer {
  public:
   /// The request lives until the response is ready. Called on the server's loop.
   using Handler = std::function<boost::asio::awaitable<HttpReply>(const HttpRequest& request)>;
 
+  /// What it refers to must outlive the loop's run.
+  struct Environment {
+    boost::asio::io_context& loop;
+    const protocol::Clock& clock;
+    const TlsContext* tls;  // null: plain HTTP. With TLS, only health checks are also served without it.
+    Workers* handshake_workers;
+  };
+
   /// The acceptor listens already.
-  HttpServer(boost::asio::ip::tcp::acceptor acceptor, Handler handler);
+  HttpServer(boost::asio::ip::tcp::acceptor acceptor, const Environment& environment, Handler handler);
 
   void start();
   /// Accepts no more; what is connected ends with the loop.
   void close();
-  /// HOST:PORT that is really bound.
-  std::string bound_address() const;
+  /// The scheme, and the address that is really bound.
+  std::string url() const;
 
  private:
+  class Client;
+
   boost::asio::awaitable<void> accept_all();
-  boost::asio::awaitable<void> serve(boost::asio::ip::tcp::socket socket);
-  boost::asio::awaitable<void> wait_for_room();
+  boost::asio::awaitable<void> make_room();
+  boost::asio::awaitable<void> serve(std::list<Client*>::iterator place, std::shared_ptr<Client> client);
 
   boost::asio::ip::tcp::acceptor acceptor_;
+  const Environment environment_;
   const Handler handler_;
-  boost::asio::steady_timer room_;  // never expires; cancelled when there is room
+  boost::asio::steady_timer room_;  // cancelled when a connection ends
   boost::asio::steady_timer pause_;
-  std::size_t open_ = 0;
+  std::list<Client*> clients_;  // each is owned by its serve()
 };
 
 }  // namespace braid::broker

@@ -231,15 +231,17 @@ class Server(unittest.TestCase):
                 self.assertEqual(answer.getheader("Content-Length"), "3")
                 self.assertEqual(answer.read(), b"" if method == "HEAD" else b"ok\n")
 
-    def test_many_silent_connections_do_not_keep_a_monitor_out_for_ever(self):
-        if SANITIZED:
-            self.skipTest("sanitizers multiply time")
-        silent = [socket.create_connection(("127.0.0.1", http_port(self.broker))) for _ in range(100)]
-        try:
-            self.assertEqual(get(self.broker, "/healthz")[0], 200, "the silent ones are closed in time")
-        finally:
-            for connection in silent:
-                connection.close()
+    def test_a_monitor_replaces_the_longest_idle_connection_without_waiting_for_its_timeout(self):
+        request = b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
+        for name, sent in (("silent", b""), ("half a request", request[:9])):
+            with self.subTest(name), Broker(ON) as broker, contextlib.ExitStack() as stack:
+                idle = [stack.enter_context(socket.create_connection(("127.0.0.1", http_port(broker)), PATIENCE_SECONDS)) for _ in range(100)]
+                for connection in idle[40:]:
+                    connection.sendall(sent)
+                self.assertEqual(get(broker, "/healthz")[0], 200)
+                self.assertEqual(idle[0].recv(1), b"")
+                idle[50].sendall(request[len(sent):])
+                self.assertIn(b" 200 ", idle[50].recv(100), "a timeout would have closed this one together with the first")
 
     def test_clients_are_served_while_pages_are_made(self):
         stop = threading.Event()

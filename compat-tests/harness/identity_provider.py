@@ -54,6 +54,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
+        if self.path in self.server.raw:
+            self.close_connection = True
+            self.wfile.write(self.server.raw[self.path])
+            return
         self.server.downloads += 1
         self.respond(200 if self.server.keys else 503, jwks(*self.server.keys))
 
@@ -61,7 +65,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         form = self.rfile.read(int(self.headers["Content-Length"]))
         credentials = base64.b64decode(self.headers["Authorization"].removeprefix("Basic "))
         granted = (form, credentials) == (b"grant_type=client_credentials&scope=a%20b", b"alice:hush-client")
-        self.respond(200 if granted else 401, json.dumps({"access_token": KEY.token()}))
+        self.respond(503 if not self.server.keys else 200 if granted else 401, json.dumps({"access_token": KEY.token()}))
 
     def respond(self, status, text):
         self.send_response(status)
@@ -75,15 +79,23 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class IdentityProvider(http.server.ThreadingHTTPServer):
-    """GET returns the JWKS of `keys`, and POST grants the client of PROVIDER_JAAS a token."""
+    """GET returns the JWKS of `keys`, and POST grants the client of PROVIDER_JAAS a token. Without keys, both fail.
 
-    def __init__(self, identity=SERVER):
-        super().__init__(("127.0.0.1", 0), Handler)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(identity.store)
-        self.socket = context.wrap_socket(self.socket, server_side=True)
-        self.keys, self.downloads, self.url = [KEY], 0, f"https://127.0.0.1:{self.server_port}/oauth"
+    `raw` maps paths to whole responses. Without an identity it serves plain HTTP.
+    """
+
+    def __init__(self, identity=SERVER, port=0):
+        super().__init__(("127.0.0.1", port), Handler)
+        if identity:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(identity.store)
+            self.socket = context.wrap_socket(self.socket, server_side=True)
+        self.origin = f"{'https' if identity else 'http'}://127.0.0.1:{self.server_port}"
+        self.keys, self.downloads, self.url, self.raw = [KEY], 0, f"{self.origin}/oauth", {}
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
+
+    def redirect(self, path, status, location):
+        self.raw[path] = f"HTTP/1.1 {status} Moved\r\nLocation: {location}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n".encode()
 
     def __exit__(self, *_):
         self.shutdown()

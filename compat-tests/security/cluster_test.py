@@ -11,7 +11,7 @@ from harness.broker import eventually, run
 from harness.certificates import AUTHORITY, SERVER, Identity, client_context, properties_file
 from harness.cluster import Cluster
 from harness.etcd import EtcdTls
-from harness.identity_provider import PROVIDER_JAAS, IdentityProvider
+from harness.identity_provider import KEY, PROVIDER_JAAS, IdentityProvider
 from harness.records_on_the_wire import fetch, produce, record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.wire import frame, header
@@ -108,6 +108,19 @@ class SecuredCluster(unittest.TestCase):
             mechanisms = {node: {"sasl.mechanism.inter.broker.protocol": name} for node, name in enumerate(("OAUTHBEARER", "PLAIN", "SCRAM-SHA-256"), 1)}
             with secured_cluster(oauth, mechanisms) as cluster:
                 self.assert_replicates(cluster)
+
+    def test_a_token_endpoint_that_is_down_at_startup_is_retried(self):
+        with IdentityProvider() as provider:
+            provider.keys = []
+            oauth = {"listener.name.internal.oauthbearer.sasl.jaas.config": PROVIDER_JAAS, "sasl.oauthbearer.token.endpoint.url": provider.url,
+                     "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER"}
+            with secured_cluster(oauth, brokers=1) as cluster:
+                self.assertIn("HTTP status 503", cluster.brokers[1].logged("cannot fetch the token")[0])
+                provider.keys = [KEY]
+                cluster.brokers[1].logged("fetched the token")
+                cluster.add_broker()
+                assert partition_calls.create_topic(cluster.brokers[1].port, "both", [1, 2], {}) == 0
+                cluster.brokers[1].logged("stream established")
 
     @unittest.skipUnless(os.environ.get("BRAID_FULL"), "a broker retries silently for some seconds")
     def test_a_broker_logs_why_it_cannot_connect(self):

@@ -9,6 +9,7 @@ import jwt
 from harness.certificates import file_with
 from harness.identity_provider import JWKS_URL, KEY, PROVIDER_JAAS, IdentityProvider, SigningKey, base64url, claims, jwks
 from harness.secure_broker import SecureBroker
+from harness.server_process import reserve_port
 from login_client import LoginClient
 
 OAUTH_ONLY = {"listeners": "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.jaas.config": PROVIDER_JAAS,
@@ -77,6 +78,34 @@ class KeyRotation(unittest.TestCase):
             provider.keys = []
             self.assertIn("HTTP status 503", broker.logged("cannot reload the JWKS")[0])
             self.assertTrue(accepts(broker, KEY.token()))
+
+    def test_a_provider_that_is_down_at_startup_is_retried_while_other_logins_work(self):
+        port = reserve_port()
+        with SecureBroker({JWKS_URL: f"http://127.0.0.1:{port}/keys", "listeners": "SASL_PLAINTEXT://127.0.0.1:0"}) as broker:
+            self.assertIn("Connection refused", broker.logged("cannot fetch the JWKS")[0])
+            with LoginClient(broker.port) as client:
+                self.assertEqual(client.log_in("PLAIN").error, 0)
+            self.assertFalse(accepts(broker, KEY.token()))
+            broker.logged("has not been fetched from the identity provider yet")
+            with IdentityProvider(None, port):
+                broker.logged("fetched the JWKS")
+            self.assertTrue(accepts(broker, KEY.token()))
+
+    def test_a_key_set_that_becomes_empty_revokes_its_keys(self):
+        keys = file_with(jwks(KEY))
+        with SecureBroker(OAUTH_ONLY | {JWKS_URL: keys.as_uri()}) as broker:
+            self.assertTrue(accepts(broker, KEY.token()))
+            file_with(jwks()).replace(keys)
+            broker.logged("reloaded the JWKS")
+            self.assertFalse(accepts(broker, KEY.token()))
+
+    def test_an_oversized_or_truncated_response_is_an_error(self):
+        with IdentityProvider(None) as provider:
+            provider.raw = {"/declared": b"HTTP/1.1 200 OK\r\nContent-Length: 2000000\r\n\r\n{", "/endless": b"HTTP/1.0 200 OK\r\n\r\n" + b" " * 1_050_000,
+                            "/short": b"HTTP/1.1 200 OK\r\nContent-Length: 200\r\n\r\n{", "/page": b"HTTP/1.0 200 OK\r\n\r\n<html>"}
+            for path, cause in zip(provider.raw, ("body limit", "body limit", "partial message", "not a JWKS"), strict=True):
+                with self.subTest(path), SecureBroker(OAUTH_ONLY | {JWKS_URL: provider.origin + path}) as broker:
+                    self.assertIn(cause, broker.logged("cannot fetch the JWKS")[0])
 
 
 if __name__ == "__main__":

@@ -96,8 +96,9 @@ Explorer::Explorer(const ExplorerSources& sources, bool on_loopback)
       enabled_(is_enabled(sources.node.config, on_loopback) && login_.is_possible()) {
   if (!enabled_ && is_enabled(sources.node.config, on_loopback))
     log(LogLevel::kWarning, "http", kExplorerNeedsPasswords);
-  if (enabled_ && !on_loopback && sources.node.authentication.required())
-    log(LogLevel::kWarning, "http", "explorer logins are not encrypted; put a TLS proxy in front of http.listener");
+  if (enabled_ && !on_loopback && sources.node.authentication.required() && !sources.node.authentication.http_tls())
+    log(LogLevel::kWarning, "http",
+        "explorer logins are not encrypted; set http.ssl.keystore.location, or use a TLS proxy");
   for (const std::string_view name : sources.node.config.list("http.explorer.hosts")) allowed_hosts_.emplace_back(name);
 }
 
@@ -112,6 +113,13 @@ ExplorerSources Explorer::sources_for(std::string principal, const HttpRequest& 
 bool Explorer::handles(const HttpRequest& request) {
   const std::string_view path = path_of(request.target);
   return path == "/" || path.starts_with("/assets/") || path.starts_with("/api/");
+}
+
+boost::asio::awaitable<std::optional<HttpReply>> Explorer::require_login(const HttpRequest& request) {
+  ExplorerLogin::Outcome login = co_await login_.identify(request);
+  if (auto* const rejection = std::get_if<HttpReply>(&login)) co_return std::move(*rejection);
+  const ExplorerSources sources = sources_for(std::get<std::string>(std::move(login)), request);
+  co_return sources.denial(AclOperation::kDescribe, kClusterResource);
 }
 
 boost::asio::awaitable<HttpReply> Explorer::respond(const HttpRequest& request) {

@@ -3,6 +3,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +25,9 @@ class Explorer {
   static bool handles(const HttpRequest& request);
   /// The request must outlive the call.
   boost::asio::awaitable<HttpReply> respond(const HttpRequest& request);
+  /// The response that rejects the request, unless its user may describe the cluster. Works while the explorer is
+  /// disabled too. The request must outlive the call.
+  boost::asio::awaitable<std::optional<HttpReply>> require_login(const HttpRequest& request);
 
  private:
   ExplorerSources sources_for(std::string principal, const HttpRequest& request) const;

@@ -79,7 +79,27 @@ OrProblem<> Authentication::load(const Config& config, std::span<const ListenerS
   if (users.has_error()) return SecurityProblem{problem_with(config, kUsers, users.error().text)};
   bootstrap_users_ = *std::move(users);
   inter_broker_listener_ = inter_broker_listener(config);
+  TRY_DO(load_http(config));
   return load_cluster_clients(config, listeners);
+}
+
+OrProblem<> Authentication::load_http(const Config& config) {
+  if (config.text("http.listener").empty()) return {};
+  constexpr std::string_view kLogin = "http.metrics.login.enable";
+  if (config.boolean(kLogin) && !has_passwords())
+    return SecurityProblem{problem_with(
+        config, kLogin, "needs a listener with PLAIN or SCRAM that does not require a client certificate")};
+  const auto is_tls_setting = [](const auto& named) {
+    return named.first.starts_with("http.ssl.") && !named.second.value.empty();
+  };
+  if (std::ranges::none_of(config.entries(), is_tls_setting)) {
+    if (config.boolean(kLogin))
+      log(LogLevel::kWarning, "http", "logins for metrics are not encrypted; set http.ssl.keystore.location");
+    return {};
+  }
+  TRY(http_tls_, TlsContext::load(SecurityConfig(config, {"http."}), TlsRole::kServer));
+  refresher_.add_tls("http.listener", http_tls_);
+  return {};
 }
 
 OrProblem<> Authentication::load_listener(const Config& config, const ListenerSettings& settings) {
@@ -100,9 +120,14 @@ OrProblem<> Authentication::load_listener(const Config& config, const ListenerSe
   if (!settings.security.sasl) return {};
   TRY(listener.sasl, load_sasl_listener(own, settings.name, clock_.now()));
   if (const auto validator = listener.sasl->jwt_validator)
-    refresher_.add("the JWKS of listener " + settings.name,
-                   [this, validator] { return validator->refresh(clock_.now()); });
+    fetch_from_provider("the JWKS of listener " + settings.name,
+                        [this, validator] { return validator->refresh(clock_.now()); });
   return {};
+}
+
+void Authentication::fetch_from_provider(std::string name, CredentialRefresher::Refresh refresh) {
+  const OrProblem<> fetched = refresher_.add_and_fetch(std::move(name), std::move(refresh));
+  if (fetched.has_error() && provider_problem_.empty()) provider_problem_ = fetched.error().text;
 }
 
 OrProblem<> Authentication::load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners) {
@@ -147,7 +172,7 @@ OrProblem<> Authentication::load_inter_broker_sasl(const SecurityConfig& config,
   const SecurityConfig own = config.for_mechanism(config.text(kKey));
   TRY(inter_broker_.sasl, load_sasl_credentials(own, *mechanism, inter_broker_listener_, clock_));
   if (const auto tokens = inter_broker_.sasl->tokens)
-    refresher_.add("the token for inter-broker connections", [this, tokens] { return tokens->refresh(clock_); });
+    fetch_from_provider("the token for inter-broker connections", [this, tokens] { return tokens->refresh(clock_); });
   return {};
 }
 

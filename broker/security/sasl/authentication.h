@@ -41,8 +41,11 @@ class Authentication {
   /// Until load(), every listener is plaintext. `clock` must outlive this object.
   explicit Authentication(const protocol::Clock& clock) : clock_(clock), refresher_(clock) {}
 
-  /// Reads every store and JWKS that the configuration needs. Fails on a setting that cannot be honoured.
+  /// Reads every store and JWKS that the configuration needs. Fails on a setting that cannot be honoured, but not
+  /// for an identity provider that is unavailable.
   OrProblem<> load(const Config& config, std::span<const ListenerSettings> listeners);
+  /// The first failure of an identity provider during load(), which is retried after start(). Empty if there was none.
+  const std::string& provider_problem() const { return provider_problem_; }
   /// Connects SCRAM to the stored credentials, and begins reloading. Call it before the listeners start.
   void start(const ScramLookup& scram_lookup);
 
@@ -55,6 +58,8 @@ class Authentication {
   const ClientSecurity& inter_broker_security() const { return inter_broker_; }
   /// Null unless an etcd endpoint uses HTTPS.
   const std::shared_ptr<TlsContext>& etcd_tls() const { return etcd_tls_; }
+  /// Null unless http.listener serves HTTPS.
+  const std::shared_ptr<TlsContext>& http_tls() const { return http_tls_; }
 
   /// Whether any listener authenticates its clients.
   bool required() const;
@@ -65,6 +70,8 @@ class Authentication {
 
  private:
   OrProblem<> load_listener(const Config& config, const ListenerSettings& settings);
+  OrProblem<> load_http(const Config& config);
+  void fetch_from_provider(std::string name, CredentialRefresher::Refresh refresh);
   OrProblem<> load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners);
   OrProblem<> load_inter_broker_sasl(const SecurityConfig& config, const SaslListener& sasl);
 
@@ -74,6 +81,8 @@ class Authentication {
   std::string inter_broker_listener_;
   ClientSecurity inter_broker_;
   std::shared_ptr<TlsContext> etcd_tls_;
+  std::shared_ptr<TlsContext> http_tls_;
+  std::string provider_problem_;
   CredentialRefresher refresher_;
 };
 

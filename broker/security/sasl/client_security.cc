@@ -114,6 +114,9 @@ OrProblem<ClientSecurity> load_client_security(const std::string& path) {
   const auto mechanism = find_sasl_mechanism(config.given("sasl.mechanism") ? config.text("sasl.mechanism") : "");
   if (!mechanism) return SecurityProblem{(path + ": set sasl.mechanism; ").append(kSupportedSaslMechanisms)};
   TRY(security.sasl, load_sasl_credentials(SecurityConfig(config), *mechanism, "", SystemClock()));
+  if (!security.sasl->tokens) return security;
+  if (const auto first = security.sasl->tokens->refresh(SystemClock()); first.has_error())
+    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().text);
   return security;
 }
 

@@ -14,6 +14,16 @@ void CredentialRefresher::add(std::string name, Refresh refresh) {
   sources_.push_back({std::move(name), std::move(refresh)});
 }
 
+OrProblem<> CredentialRefresher::add_and_fetch(std::string name, Refresh refresh) {
+  add(std::move(name), std::move(refresh));
+  Source& source = sources_.back();
+  const OrProblem<bool> fetched = source.refresh();
+  source.loaded = fetched.has_value();
+  if (source.loaded) return {};
+  note_failure(source, fetched.error().text);
+  return SecurityProblem{"cannot fetch " + source.name + ": " + fetched.error().text};
+}
+
 void CredentialRefresher::add_tls(const std::string& owner, const std::shared_ptr<TlsContext>& context) {
   add("the TLS stores of " + owner, [context] { return context->reload_if_changed(); });
   sources_.back().tls = context;
@@ -38,11 +48,17 @@ void CredentialRefresher::run(const std::stop_token& stop) {
 
 void CredentialRefresher::reload(Source& source) {
   const OrProblem<bool> changed = source.refresh();
-  std::string problem = changed.error().text;
-  if (changed.has_value() && *changed) log(LogLevel::kInfo, "security", "reloaded " + source.name);
-  if (changed.has_error() && problem != source.last_problem)
-    log(LogLevel::kError, "security", "cannot reload " + source.name + "; keeping the previous version: " + problem);
-  source.last_problem = std::move(problem);
+  if (changed.has_error()) return note_failure(source, changed.error().text);
+  if (*changed) log(LogLevel::kInfo, "security", (source.loaded ? "reloaded " : "fetched ") + source.name);
+  source.loaded = source.loaded || *changed;
+  source.last_problem.clear();
+}
+
+void CredentialRefresher::note_failure(Source& source, const std::string& problem) {
+  if (std::exchange(source.last_problem, problem) == problem) return;
+  log(LogLevel::kError, "security",
+      source.loaded ? "cannot reload " + source.name + "; keeping the previous version: " + problem
+                    : "cannot fetch " + source.name + "; logins that need it fail until a retry succeeds: " + problem);
 }
 
 void CredentialRefresher::warn_of_expiry(Source& source) const {

@@ -25,6 +25,8 @@ class CredentialRefresher {
 
   /// Before start(). `name` completes the log message "reloaded ...".
   void add(std::string name, Refresh refresh);
+  /// Also refreshes at once. A failure is logged and returned, and later refreshes try again.
+  OrProblem<> add_and_fetch(std::string name, Refresh refresh);
   void add_tls(const std::string& owner, const std::shared_ptr<TlsContext>& context);
 
   /// Starts no thread if nothing was added.
@@ -36,11 +38,13 @@ class CredentialRefresher {
     Refresh refresh;
     std::shared_ptr<TlsContext> tls = {};
     std::string last_problem = {};
+    bool loaded = true;
     protocol::Instant next_expiry_warning = {};
   };
 
   void run(const std::stop_token& stop);
   static void reload(Source& source);
+  static void note_failure(Source& source, const std::string& problem);
   void warn_of_expiry(Source& source) const;
 
   const protocol::Clock& clock_;

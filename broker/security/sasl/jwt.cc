@@ -24,7 +24,7 @@ std::optional<UnverifiedJwt> parse_jwt(std::string_view token) {
   const auto signature = from_jwt_base64(token.substr(token.rfind('.') + 1));
   if (!header || !claims) return std::nullopt;
   return UnverifiedJwt{parse_oauth_object(protocol::as_text(*header)), parse_oauth_object(protocol::as_text(*claims)),
-                       signature ? signature->size() : 0};
+                       signature.value_or(protocol::Bytes())};
 }
 
 std::string_view string_claim(const boost::json::object& object, std::string_view name) {

@@ -1,10 +1,10 @@
 #pragma once
 
 #include <boost/json/object.hpp>
-#include <cstddef>
 #include <optional>
 #include <string_view>
 
+#include "protocol/base/bytes.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -13,7 +13,7 @@ namespace braid::broker {
 struct UnverifiedJwt {
   boost::json::object header;
   boost::json::object claims;
-  std::size_t signature_bytes = 0;  // 0 if the signature is missing or not base64
+  protocol::Bytes signature;  // empty if it is missing or not base64
 };
 std::optional<UnverifiedJwt> parse_jwt(std::string_view token);
 

@@ -1,79 +1,23 @@
 #include "broker/security/sasl/jwt_validator.h"
 
-#include <cjose/cjose.h>
-#include <openssl/err.h>
-
 #include <algorithm>
-#include <array>
-#include <boost/json/serialize.hpp>
 #include <optional>
 #include <utility>
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
-#include "broker/security/sasl/crypto.h"
+#include "broker/logging/log.h"
+#include "broker/security/sasl/json_web_key.h"
 #include "broker/security/sasl/jwt.h"
 #include "broker/security/sasl/limits.h"
-#include "broker/transport/c_handle.h"
 
 namespace braid::broker {
 
 using std::chrono::milliseconds;
 
-namespace {
-
-// cjose aborts the process on some malformed base64. It therefore sees only keys and tokens whose encoding has been
-// checked here, and only signatures of the size that their key implies.
-
-struct VerificationKey {
-  std::string id;
-  std::string algorithm;  // empty: any that suits the key's type
-  bool is_rsa = false;
-  std::size_t signature_bytes = 0;
-  CHandle<cjose_jwk_t, cjose_jwk_release> key = {};
-};
-
-/// Nothing for a key that is malformed, symmetric, too short, or not meant for signatures.
-std::optional<VerificationKey> parse_jwk(const boost::json::object& jwk) {
-  constexpr std::size_t kRsaBitsMin = 2048;
-  const std::string_view type = string_claim(jwk, "kty");
-  if ((type != "RSA" && type != "EC") || string_claim(jwk, "use") == "enc") return std::nullopt;
-  VerificationKey parsed{std::string(string_claim(jwk, "kid")), std::string(string_claim(jwk, "alg")), type == "RSA"};
-  boost::json::object checked;
-  checked["kty"] = type;
-  checked["crv"] = string_claim(jwk, "crv");
-  for (const char* const name : {parsed.is_rsa ? "n" : "x", parsed.is_rsa ? "e" : "y"}) {
-    std::string_view number = string_claim(jwk, name);
-    number = number.substr(0, number.find('='));  // some providers pad
-    if (!from_jwt_base64(number)) return std::nullopt;
-    checked[name] = number;
-  }
-  const std::string text = boost::json::serialize(checked);
-  parsed.key.reset(cjose_jwk_import(text.c_str(), text.size(), nullptr));
-  if (!parsed.key) return std::nullopt;
-  const std::size_t bits = cjose_jwk_get_keysize(parsed.key.get(), nullptr);
-  if (parsed.is_rsa && bits < kRsaBitsMin) return std::nullopt;
-  parsed.signature_bytes = (bits + 7) / 8 * (parsed.is_rsa ? 1U : 2U);
-  return parsed;
-}
-
-std::vector<VerificationKey> parse_jwks(std::string_view document) {
-  std::vector<VerificationKey> keys;
-  const boost::json::object root = parse_oauth_object(document);
-  const boost::json::value* const listed = root.if_contains("keys");
-  if (listed == nullptr || !listed->is_array()) return keys;
-  for (const boost::json::value& item : listed->get_array()) {
-    if (!item.is_object()) continue;
-    if (auto parsed = parse_jwk(item.get_object())) keys.push_back(*std::move(parsed));
-  }
-  return keys;
-}
-
-}  // namespace
-
 struct JwtValidator::KeySet {
-  std::string document;
-  std::vector<VerificationKey> keys;
+  std::string document;  // empty until the first fetch succeeds
+  std::vector<JsonWebKey> keys;
 };
 
 JwtValidator::JwtValidator(const SecurityConfig& config, OAuthEndpoint endpoint)
@@ -99,52 +43,50 @@ OrProblem<std::shared_ptr<JwtValidator>> JwtValidator::load(const SecurityConfig
   }
   TRY(OAuthEndpoint endpoint, OAuthEndpoint::load(config, kUrl, options));
   auto validator = std::make_shared<JwtValidator>(config, std::move(endpoint));
-  if (const auto fetched = validator->fetch_keys(); fetched.has_error())
-    return config.problem(kUrl, fetched.error().text);
-  validator->refresh_at_ = now + validator->refresh_interval_;
+  if (!validator->endpoint_.is_file()) return validator;
+  if (const auto read = validator->refresh(now); read.has_error()) return config.problem(kUrl, read.error().text);
   return validator;
 }
 
 OrProblem<bool> JwtValidator::refresh(protocol::Instant now) {
-  if (!endpoint_.is_file() && now < refresh_at_ && !(wants_refresh_ && now >= retry_allowed_at_)) return false;
-  refresh_at_ = now + refresh_interval_;
-  retry_allowed_at_ = now + kOAuthRetryInterval;
+  if (endpoint_.is_file()) return fetch_keys();
+  const bool is_first = keys_.load()->document.empty();
+  if (now < refresh_at_ && (is_first || !wants_refresh_ || now < retry_allowed_at_)) return false;
   OrProblem<bool> changed = fetch_keys();
   wants_refresh_ = changed.has_error();
+  refresh_at_ = now + (is_first && changed.has_error() ? milliseconds(backoff_.next()) : refresh_interval_);
+  if (!is_first) retry_allowed_at_ = now + kOAuthRetryInterval;
   return changed;
 }
 
 OrProblem<bool> JwtValidator::fetch_keys() {
-  auto fetched = std::make_shared<KeySet>();
-  TRY(fetched->document, endpoint_.get());
-  if (!fetched->document.empty() && fetched->document == keys_.load()->document) return false;
-  fetched->keys = parse_jwks(fetched->document);
-  if (fetched->keys.empty())
-    return SecurityProblem{"the document is not a JWKS with an EC key or an RSA key of at least 2048 bits"};
-  keys_.publish(std::move(fetched));
+  TRY(std::string document, endpoint_.get());
+  if (!document.empty() && document == keys_.load()->document) return false;
+  // Whoever can download a symmetric key can sign tokens with it.
+  auto keys = parse_jwks(document, endpoint_.is_file());
+  if (!keys) return SecurityProblem{R"(the document is not a JWKS: a JSON object with the array "keys")"};
+  if (keys->empty())
+    log(LogLevel::kWarning, "security",
+        "the JWKS has no usable signing key, so every token is rejected; it needs an EC or EdDSA key, an RSA key of "
+        "at least 2048 bits or, in a file, a symmetric key of at least 256 bits");
+  keys_.publish(std::make_shared<KeySet>(KeySet{std::move(document), *std::move(keys)}));
   return true;
 }
 
 OrProblem<> JwtValidator::verify_signature(std::string_view token, const UnverifiedJwt& jwt) {
-  // Neither "none" nor HMAC, for which a public key could be passed off as the secret.
-  constexpr std::array<std::string_view, 9> kAlgorithms{"RS256", "RS384", "RS512", "PS256", "PS384",
-                                                        "PS512", "ES256", "ES384", "ES512"};
   const std::string_view algorithm = string_claim(jwt.header, "alg");
-  if (std::ranges::count(kAlgorithms, algorithm) == 0)
-    return SecurityProblem{"the token is not signed with RSA or ECDSA"};
+  const auto set = keys_.load();
+  if (set->document.empty()) return SecurityProblem{"the JWKS has not been fetched from the identity provider yet"};
+  const bool has_secret = std::ranges::count(set->keys, JwkType::kSecret, &JsonWebKey::type) > 0;
+  if (!is_jws_algorithm(algorithm) || (algorithm.starts_with("HS") && !has_secret))
+    return SecurityProblem{"the token is not signed with RSA, ECDSA, EdDSA or a symmetric key of a JWKS file"};
   if (jwt.header.contains("crit")) return SecurityProblem{"the token has an unsupported critical header"};
   const std::string_view id = string_claim(jwt.header, "kid");
-  const std::string terminated(token);
-  const auto set = keys_.load();
   bool known = false;
-  for (const VerificationKey& candidate : set->keys) {
+  for (const JsonWebKey& candidate : set->keys) {
     if (!id.empty() && candidate.id != id) continue;
     known = true;
-    if (candidate.is_rsa == algorithm.starts_with("ES") || candidate.signature_bytes != jwt.signature_bytes) continue;
-    if (!candidate.algorithm.empty() && candidate.algorithm != algorithm) continue;
-    const CHandle<cjose_jws_t, cjose_jws_release> jws(cjose_jws_import(terminated.c_str(), terminated.size(), nullptr));
-    if (jws && cjose_jws_verify(jws.get(), candidate.key.get(), nullptr)) return {};
-    ERR_clear_error();  // TLS on this thread must not take it for its own
+    if (verifies_jws(candidate, algorithm, token.substr(0, token.rfind('.')), jwt.signature)) return {};
   }
   if (known) return SecurityProblem{"the token's signature is invalid"};
   wants_refresh_ = true;
@@ -177,8 +119,8 @@ OrProblem<ValidToken> JwtValidator::validate(std::string_view token, protocol::W
     return SecurityProblem{std::string("the token has the unexpected issuer ").append(excerpt(issuer))};
   if (!audiences_.empty() && !has_expected_audience(*jwt))
     return SecurityProblem{"the token's audience is not in sasl.oauthbearer.expected.audience"};
-  const std::string_view subject = string_claim(jwt->claims, subject_claim_);
-  if (trimmed(subject).empty()) return SecurityProblem{"the token has no " + subject_claim_ + " claim"};
+  const std::string_view subject = trimmed(string_claim(jwt->claims, subject_claim_));  // as in Kafka
+  if (subject.empty()) return SecurityProblem{"the token has no " + subject_claim_ + " claim"};
   const milliseconds lifetime = remaining > milliseconds(0) ? remaining : remaining + clock_skew_;
   return ValidToken{std::string(subject), std::min(lifetime, kSecurityDurationMax)};
 }

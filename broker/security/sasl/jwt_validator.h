@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/runtime/published.h"
+#include "broker/security/sasl/oauth_backoff.h"
 #include "broker/security/sasl/oauth_endpoint.h"
 #include "protocol/base/clock.h"
 
@@ -23,7 +24,7 @@ struct ValidToken {
 /// Checks bearer tokens against the public keys of a JWKS, and against the expected issuer and audience.
 class JwtValidator {
  public:
-  /// Reads `sasl.oauthbearer.*` and fetches the keys.
+  /// Reads `sasl.oauthbearer.*` and a JWKS file. The first refresh() fetches one from a server.
   static OrProblem<std::shared_ptr<JwtValidator>> load(const SecurityConfig& config, const JaasOptions& options,
                                                        protocol::Instant now);
   JwtValidator(const SecurityConfig& config, OAuthEndpoint endpoint);
@@ -50,6 +51,7 @@ class JwtValidator {
   const std::chrono::milliseconds refresh_interval_;
   Published<KeySet> keys_;
   std::atomic<bool> wants_refresh_{false};
+  OAuthBackoff backoff_;  // until the first fetch succeeds
   protocol::Instant refresh_at_{};
   protocol::Instant retry_allowed_at_{};
 };

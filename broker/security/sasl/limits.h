@@ -22,6 +22,9 @@ inline constexpr std::chrono::milliseconds kSecurityDurationMax = std::chrono::h
 inline constexpr std::size_t kOAuthDocumentBytesMax = 1024 * 1024;
 inline constexpr std::chrono::seconds kOAuthFetchTimeout{10};
 
+/// Redirects on the way to a JWKS, as in Java.
+inline constexpr int kOAuthRedirectsMax = 20;
+
 /// The pause between requests to an identity provider that follow a failure or an unknown key id. Unauthenticated
 /// clients can cause the latter.
 inline constexpr std::chrono::seconds kOAuthRetryInterval{10};

@@ -1,111 +1,94 @@
 #include "broker/security/sasl/oauth_endpoint.h"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
-#include <exception>
 #include <utility>
 
 #include "broker/config/config_file.h"
-#include "broker/config/endpoint.h"
+#include "broker/config/excerpt.h"
+#include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/transport/tls_context.h"
 
 namespace braid::broker {
+namespace {
 
-namespace asio = boost::asio;
+bool is_http_redirect(unsigned status) {
+  return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
+}
+
+OrProblem<std::string> successful_body(HttpClientResponse response) {
+  if (response.status == 200) return std::move(response.body);
+  std::string text = "the response has HTTP status " + std::to_string(response.status);
+  if (is_http_redirect(response.status))
+    text.append("; use the URL that it names: ").append(excerpt(response.location));
+  return SecurityProblem{text};
+}
+
+}  // namespace
 
 OrProblem<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::string_view key,
                                              const JaasOptions& options) {
-  const SecurityProblem malformed = config.problem(key, "OAUTHBEARER needs an https://, http:// or file: URL here");
-  std::string_view url = config.text(key);
+  const std::string_view text = config.text(key);
   OAuthEndpoint endpoint;
-  if (url.starts_with("file:")) {
-    endpoint.path_ = url.substr(url.find(':') + (url.starts_with("file:///") ? 3 : 1));
+  if (text.starts_with("file:")) {
+    endpoint.path_ = text.substr(text.find(':') + (text.starts_with("file:///") ? 3 : 1));
     return endpoint;
   }
-  const bool secure = url.starts_with("https://");
-  if (!secure && !url.starts_with("http://")) return malformed;
-  url.remove_prefix(url.find('/') + 2);
-  endpoint.authority_ = url.substr(0, url.find('/'));
-  endpoint.path_ = url.substr(endpoint.authority_.size());
-  if (endpoint.path_.empty()) endpoint.path_ += '/';
-  const std::string origin = "http://" + endpoint.authority_;
-  auto parsed = parse_endpoint(origin);
-  if (!parsed) parsed = parse_endpoint(origin + (secure ? ":443" : ":80"));
-  if (!parsed || parsed->host.empty()) return malformed;
-  endpoint.address_ = {parsed->host, parsed->port};
-  if (!secure) return endpoint;
-
-  Config tls_options;
-  for (const auto& [name, value] : options) tls_options.set({name, value, ConfigOrigin::kFile, "a JAAS option"});
-  TRY(endpoint.tls_, load_client_tls(tls_options, ""));
+  endpoint.url_ = parse_http_url(text);
+  if (!endpoint.url_) return config.problem(key, "OAUTHBEARER needs an https://, http:// or file: URL here");
+  for (const auto& [name, value] : options)
+    endpoint.tls_options_.set({name, value, ConfigOrigin::kFile, "a JAAS option"});
+  if (endpoint.url_->secure) {
+    TRY_DO(load_client_tls(endpoint.tls_options_, ""));
+  }
   return endpoint;
 }
 
 OrProblem<std::string> OAuthEndpoint::get() const {
-  if (!is_file()) return fetch("GET", "", "");
-  TextFile file = load_text_file(path_);
-  if (!file.problem.empty()) return SecurityProblem{file.problem};
-  return std::move(file.text);
+  if (is_file()) {
+    TextFile file = load_text_file(path_);
+    if (!file.problem.empty()) return SecurityProblem{file.problem};
+    return std::move(file.text);
+  }
+  const SystemClock clock;
+  const protocol::Instant deadline = clock.now() + kOAuthFetchTimeout;
+  HttpUrl url = *url_;
+  for (int redirects = 0; redirects <= kOAuthRedirectsMax; ++redirects) {
+    const HttpClientRequest get{"GET", url.target, {{"Accept", "application/json"}}, {}, kOAuthDocumentBytesMax};
+    TRY(HttpClientResponse response,
+        request(url, get, std::chrono::ceil<std::chrono::milliseconds>(deadline - clock.now())));
+    if (!is_http_redirect(response.status)) return successful_body(std::move(response));
+    std::optional<HttpUrl> next = resolve_http_url(url, response.location);
+    if (!next) return SecurityProblem{"the response redirects to an invalid URL: " + excerpt(response.location)};
+    if (url.secure && !next->secure)
+      return SecurityProblem{"the response redirects from HTTPS to HTTP: " + excerpt(response.location)};
+    url = *std::move(next);
+  }
+  return SecurityProblem{"there are more than " + std::to_string(kOAuthRedirectsMax) + " redirects"};
 }
 
 OrProblem<std::string> OAuthEndpoint::post(std::string_view basic_credentials, std::string_view form) const {
-  std::string headers = "Content-Type: application/x-www-form-urlencoded\r\n";
-  headers.append("Content-Length: ").append(std::to_string(form.size())).append("\r\n");
-  headers.append("Authorization: Basic ").append(sasl_base64(protocol::as_bytes(basic_credentials))).append("\r\n");
-  return fetch("POST", headers, form);
+  const std::string authorization = "Basic " + sasl_base64(protocol::as_bytes(basic_credentials));
+  const HttpClientRequest post{"POST",
+                               url_->target,
+                               {{"Accept", "application/json"},
+                                {"Authorization", authorization},
+                                {"Content-Type", "application/x-www-form-urlencoded"}},
+                               form,
+                               kOAuthDocumentBytesMax};
+  TRY(HttpClientResponse response, request(*url_, post, kOAuthFetchTimeout));
+  return successful_body(std::move(response));
 }
 
-OrProblem<std::string> OAuthEndpoint::fetch(std::string_view method, std::string_view headers,
-                                            std::string_view body) const {
-  std::string request(method);
-  request.append(" ").append(path_).append(" HTTP/1.1\r\nHost: ").append(authority_);
-  request.append("\r\nUser-Agent: braid\r\nAccept: application/json\r\nConnection: close\r\n");
-  request.append(headers).append("\r\n").append(body);
-  OrProblem<std::string> outcome = SecurityProblem{"the request timed out"};
-  asio::io_context loop;
-  asio::co_spawn(loop, exchange(request),
-                 [&](const std::exception_ptr& /*none is thrown*/, OrProblem<std::string> result) {
-                   outcome = std::move(result);
-                 });
-  loop.run_for(kOAuthFetchTimeout);
-  return outcome;
-}
-
-asio::awaitable<OrProblem<std::string>> OAuthEndpoint::exchange(std::string_view request) const {
-  namespace http = boost::beast::http;
-  constexpr std::uint32_t kChunkBytes = 64 * 1024;
-  auto connecting = dial(address_, tls_, kOAuthFetchTimeout);
-  protocol::Result<Stream> stream = co_await std::move(connecting);
-  if (stream.has_error()) co_return SecurityProblem{stream.error().message()};
-  const protocol::Result<void> sent = co_await stream->write_all(protocol::as_bytes(request), Stream::kNoTimeout);
-  boost::system::error_code error = sent.error();
-
-  http::response_parser<http::string_body> parser;
-  parser.eager(true);
-  parser.header_limit(kChunkBytes);
-  protocol::Bytes chunk(kChunkBytes);
-  std::string unparsed;
-  for (std::size_t total = 0; !error && !parser.is_done();) {
-    const protocol::Result<std::size_t> received = co_await stream->read_some(chunk, Stream::kNoTimeout);
-    if (received.has_error()) {
-      error = received.error();
-      if (error == asio::error::eof && parser.is_header_done()) parser.put_eof(error);
-      break;
-    }
-    total += *received;
-    if (total > kOAuthDocumentBytesMax) co_return SecurityProblem{"the response is too large"};
-    unparsed.append(protocol::as_text(chunk).substr(0, *received));
-    unparsed.erase(0, parser.put(asio::const_buffer(unparsed.data(), unparsed.size()), error));
-    if (error == http::error::need_more) error.clear();
+OrProblem<HttpClientResponse> OAuthEndpoint::request(const HttpUrl& url, const HttpClientRequest& request,
+                                                     std::chrono::milliseconds timeout) const {
+  std::shared_ptr<const TlsContext> tls;
+  if (url.secure) {
+    TRY(tls, load_client_tls(tls_options_, ""));
   }
-  if (error) co_return SecurityProblem{error.message()};
-  const std::string status = std::to_string(parser.get().result_int());
-  if (status != "200") co_return SecurityProblem{"the response has HTTP status " + status};
-  co_return std::move(parser.get().body());
+  auto response = http_request(url, std::move(tls), request, timeout);
+  if (response.has_error()) return SecurityProblem{url.authority + ": " + response.error().message()};
+  return *std::move(response);
 }
 
 }  // namespace braid::broker

@@ -49,13 +49,14 @@ OrProblem<std::shared_ptr<BearerTokenSource>> BearerTokenSource::load(const Secu
   if (const std::string scope = setting("sasl.oauthbearer.scope", "scope"); !scope.empty())
     form.append("&scope=").append(form_encoded(scope));
   auto source = std::make_shared<BearerTokenSource>(std::move(endpoint), id + ':' + secret, std::move(form));
+  if (!source->endpoint_.is_file()) return source;
   if (const auto first = source->refresh(clock); first.has_error()) return config.problem(kUrl, first.error().text);
   return source;
 }
 
 OrProblem<bool> BearerTokenSource::refresh(const protocol::Clock& clock) {
   if (!endpoint_.is_file() && clock.now() < refresh_at_) return false;
-  refresh_at_ = clock.now() + kOAuthRetryInterval;
+  refresh_at_ = clock.now() + backoff_.next();
   TRY(std::string text, endpoint_.is_file() ? endpoint_.get() : endpoint_.post(client_credentials_, form_));
   text = std::string(endpoint_.is_file() ? trimmed(text) : string_claim(parse_oauth_object(text), "access_token"));
   const std::optional<UnverifiedJwt> jwt = parse_jwt(text);

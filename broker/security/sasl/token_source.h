@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/runtime/published.h"
+#include "broker/security/sasl/oauth_backoff.h"
 #include "broker/security/sasl/oauth_endpoint.h"
 #include "protocol/base/clock.h"
 
@@ -12,12 +13,12 @@ namespace braid::broker {
 /// The bearer token with which a client logs in: read from a file, or obtained with the client credentials grant.
 class BearerTokenSource {
  public:
-  /// Reads `sasl.oauthbearer.*` and obtains the first token.
+  /// Reads `sasl.oauthbearer.*` and a token file. The first refresh() obtains a token from a server.
   static OrProblem<std::shared_ptr<BearerTokenSource>> load(const SecurityConfig& config, const JaasOptions& options,
                                                             const protocol::Clock& clock);
   BearerTokenSource(OAuthEndpoint endpoint, std::string client_credentials, std::string form);
 
-  /// Any thread.
+  /// Any thread. Empty until one has been obtained.
   std::shared_ptr<const std::string> token() const { return token_.load(); }
 
   /// Obtains a new token once half of the current one's lifetime has passed, and returns whether it changed. Blocks;
@@ -29,6 +30,7 @@ class BearerTokenSource {
   const std::string client_credentials_;
   const std::string form_;
   Published<std::string> token_;
+  OAuthBackoff backoff_;
   protocol::Instant refresh_at_{};
 };
 
