@@ -30,18 +30,24 @@ def properties_file(settings):
 
 
 class Identity:
-    """A key and its certificate, as `certificate_file`, `key_file`, and `store` with both. Without an issuer it is a root authority."""
+    """A key and its certificate, as `certificate_file`, `key_file`, and `store` with both. Without an issuer it is a root authority.
 
-    def __init__(self, subject, issuer=None, days=90, hosts=LOOPBACK, authority=False):
-        self.key, self.name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(subject)
+    `authority=None` omits the basic constraints. `extensions` are critical.
+    """
+
+    def __init__(self, subject, issuer=None, days=90, hosts=LOOPBACK, authority=False, key=None, extensions=(), digest=None):
+        self.key, self.name = key or ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(subject) if subject else x509.Name([])
         self.expires = datetime.datetime.now(datetime.UTC) + datetime.timedelta(days)
         signer = issuer or self
         builder = x509.CertificateBuilder(signer.name, self.name, self.key.public_key(), x509.random_serial_number())
         builder = builder.not_valid_before(self.expires - datetime.timedelta(100)).not_valid_after(self.expires)
-        builder = builder.add_extension(x509.BasicConstraints(authority or not issuer, None), critical=True)
+        if authority is not None:
+            builder = builder.add_extension(x509.BasicConstraints(authority or not issuer, None), critical=True)
+        for extension in extensions:
+            builder = builder.add_extension(extension, critical=True)
         if hosts:
             builder = builder.add_extension(x509.SubjectAlternativeName(hosts), critical=False)
-        self.certificate = builder.sign(signer.key, hashes.SHA256())
+        self.certificate = builder.sign(signer.key, digest or hashes.SHA256())
         self.pem = self.certificate.public_bytes(serialization.Encoding.PEM).decode()
         self.certificate_file, self.key_file, self.store = file_with(self.pem), file_with(self.key_pem()), file_with(self.key_pem() + self.pem)
 
