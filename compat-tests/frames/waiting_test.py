@@ -1,5 +1,6 @@
 """What waits for what: requests of one connection for each other, members of groups for nobody, files for no descriptor."""
 
+import contextlib
 import pathlib
 import signal
 import struct
@@ -37,10 +38,18 @@ class OneConnection(unittest.TestCase):
                     self.assertEqual(fetch(client, "t", 0, replica_id=replica_id), fetch(client, "t", 0), replica_id)
                 self.assertEqual(fetch(client, "t", 0)[0], offset + 1)
 
+    def test_500_clients_that_connect_at_once_fit_into_the_listen_backlog(self):
+        with Broker() as broker, contextlib.ExitStack() as stack:
+            broker.pause()  # it accepts nothing, so a connect beyond the backlog times out
+            clients = [stack.enter_context(Client(broker.port)) for _ in range(500)]
+            broker.resume()
+            for number, client in enumerate(clients):
+                client.send(api_versions(0, number))
+                self.assertEqual(client.receive_frame()[:4], struct.pack(">i", number))
+
     def test_requests_that_came_while_the_process_was_stopped_are_answered(self):
         idle_ms, count = 2_000, 300  # more than a loop looks at in one turn
-        # A full backlog would delay each further connect by a second, until the first clients are idle for too long.
-        with Broker({"connections.max.idle.ms": str(idle_ms), "socket.listen.backlog.size": str(count)}) as broker:
+        with Broker({"connections.max.idle.ms": str(idle_ms)}) as broker:
             clients = [Client(broker.port) for _ in range(count)]
             self.addCleanup(lambda: [client.close() for client in clients])
             for client in clients:
