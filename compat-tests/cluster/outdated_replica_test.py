@@ -160,6 +160,7 @@ class OutdatedReplicas(unittest.TestCase):
                 if restarts:  # otherwise the return looks like a crash
                     self.assertEqual(self.brokers[node].stop(), 0)
                     self.brokers[node].start()
+                    await_isr(self.brokers[node], topic, ALL)
                 producer.end(commit=False)
                 producer.send(topic, "committed", key="c")
                 producer.end(commit=True)

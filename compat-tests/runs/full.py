@@ -109,6 +109,7 @@ PARTS = {
     "partition layout ext4": lambda: script("partition layout: power loss on ext4", "crashes/cut_test.py", layout="partition"),
     "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
+    "rolling upgrade": lambda: script("rolling upgrade from the previous release, under load", "history/rolling_upgrade_test.py"),
     "etcd snapshots": etcd_snapshots,
     "cluster faults commitlog": lambda: cluster_faults("commitlog layout", "commitlog_layout"),
     "cluster faults partition layout": lambda: cluster_faults("partition layout", "partition_layout"),

@@ -1,0 +1,118 @@
+"""A running cluster of the previous release is upgraded one broker at a time, under load and with faults in between. Every replication mode's history
+must keep the rules, on every replica.
+
+BRAID_PREVIOUS_PROGRAM names that release's broker. Without it, the test builds it from the git history into build/previous-release.
+"""
+
+import contextlib
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+from fault_run import MODES, SETTINGS, WRITER, FaultRun
+from harness.broker import PROGRAM
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.cluster_calls import await_isr
+from harness.cluster_faults import FAULTS, Fault
+from harness.odd_batches import batch, record
+from harness.server_process import wait_until
+from harness.transaction_calls import Session, sized
+from rules import findings
+
+PREVIOUS_RELEASE = "4e5d17a"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
+LEVEL_RAISED = "a higher feature level"
+ENTRIES_PER_SNAPSHOT = 1024
+TOPIC = 2
+COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
+
+
+def previous_program():
+    if given := os.environ.get("BRAID_PREVIOUS_PROGRAM"):
+        return given
+    source = ROOT / "build/previous-release" / PREVIOUS_RELEASE
+    if not (source / "unpacked").exists():
+        source.mkdir(parents=True, exist_ok=True)
+        archive = subprocess.run(["git", "archive", PREVIOUS_RELEASE], cwd=ROOT, capture_output=True, check=False)
+        assert archive.returncode == 0, f"the git history lacks {PREVIOUS_RELEASE}; fetch it or set BRAID_PREVIOUS_PROGRAM: {archive.stderr.decode()}"
+        subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
+        (source / "unpacked").touch()
+    subprocess.run(["cmake", "--preset", "release", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True)
+    subprocess.run(["cmake", "--build", "build/release", "--target", "braid", "--parallel", str(os.cpu_count() or 1)], cwd=source, check=True)
+    return str(source / "build/release/braid")
+
+
+class RollingUpgrade(unittest.TestCase):
+    def put(self, key, value):
+        data = [{"index": 0, "records": batch(record(0, sized(key), sized(value), b"\0"), 1)}]
+        self.session.call(("compacted", 0), "produce", 7, acks=-1, timeout_ms=30_000, topic_data=[{"name": "compacted", "partition_data": data}])
+
+    def compacted(self):
+        return {key: value for fetched in self.session.fetch_all("compacted") for _, key, value in fetched.records if key != "filler"}
+
+    def delete_a_key(self, cluster):
+        """Tombstones are removed at every stage of the upgrade."""
+        await_isr(cluster.brokers[1], "compacted", cluster.brokers)
+        self.put("deleted", "value")
+        self.put("deleted", None)
+        wait_until(lambda: self.put("filler", "x") or self.compacted() == {"kept": "value"}, "the tombstone to be removed", poll_seconds=0.2)
+
+    def replace_program(self, name, node, program):
+        def inject(cluster, _victim):
+            self.delete_a_key(cluster)
+            self.assertFalse(any(LEVEL_RAISED in broker.log() for broker in cluster.brokers.values()), "the level rose in a mixed cluster")
+            self.assertEqual(cluster.brokers[node].stop(), 0)
+            cluster.brokers[node].program = program
+        return Fault(f"{name} of broker {node}", inject, stays_writable=True)
+
+    def force_snapshot(self, cluster, _victim):
+        """The previous release drops the other brokers' announcements when it writes one."""
+        admin = Admin(cluster.brokers[3].port)
+        for number in range(ENTRIES_PER_SNAPSHOT + 10):
+            wait_until(lambda number=number: admin.configure(TOPIC, "compacted", {"segment.bytes": (1 << 30) + number}) == 0, "a change")
+
+    def await_level(self, cluster, _victim):
+        for broker in cluster.brokers.values():
+            broker.logged(LEVEL_RAISED)
+        self.delete_a_key(cluster)
+
+    def steps(self, previous):
+        fault = {each.name: each for each in FAULTS}
+        return [self.replace_program("upgrade", 1, PROGRAM), fault["kill -9"], self.replace_program("upgrade", 2, PROGRAM),
+                self.replace_program("rollback", 2, previous), self.replace_program("upgrade", 2, PROGRAM), fault["new disk"],
+                fault["kill -9 of all brokers"], Fault("a snapshot by the previous release", self.force_snapshot, True),
+                self.replace_program("upgrade", 3, PROGRAM), Fault("the new feature level", self.await_level, True), fault["kill -9"], fault["new disk"]]
+
+    def test_no_record_is_lost_and_writes_continue(self):
+        previous, directory = previous_program(), pathlib.Path(tempfile.mkdtemp(prefix="braid-upgrade-"))
+        print(f"BRAID_SEED={SEED}\nkept after a failure: {directory}", flush=True)
+        settings = SETTINGS | {"log.cleaner.backoff.ms": 100, "log.cleaner.grace.ms": 0}
+        with Cluster(0, settings) as cluster, contextlib.ExitStack() as stack:
+            for layout in ("commitlog", "partition", "commitlog"):
+                broker = cluster.add_broker({"storage.layout": layout}, start=False)
+                broker.program = previous
+                stack.callback(shutil.copy, broker.log_path, directory)
+            cluster.start_brokers()
+            self.session = stack.enter_context(contextlib.closing(Session(*(broker.port for broker in cluster.brokers.values()))))
+            self.session.create("compacted", configs=COMPACTED, replicas=3)
+            self.put("kept", "value")
+            run = FaultRun(cluster, directory, random.Random(SEED))
+            run.run(self.steps(previous))
+            self.assertEqual(self.compacted(), {"kept": "value"})
+        self.assertEqual([text for mode, text in run.seen.regressions if mode != "async"], [])
+        for mode in MODES:
+            history = run.recorders[mode].history
+            self.assertEqual(findings(history)[:20], [], mode)
+            self.assertEqual({send.type for send in history.sends.values() if send.proc == WRITER}, {"ok"}, f"{mode}: the producer must deliver everything")
+            print(f"counted: {mode}: {sum(send.type == 'ok' for send in history.sends.values())} records")
+        shutil.rmtree(directory)
+
+
+if __name__ == "__main__":
+    unittest.main()
