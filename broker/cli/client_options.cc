@@ -266,7 +266,7 @@ void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
                if (options.read_committed || text == "read_uncommitted") return {};
                return "expected read_committed or read_uncommitted";
              });
-  add_parsed(command, "--fields", "LIST", "columns of the text: partition,offset,timestamp,key,headers,value (default)",
+  add_parsed(command, "--fields", "LIST", "any of partition,offset,timestamp,key,headers,value; default: value",
              [&options](const std::string& text) -> std::string {
                options.fields = parse_record_fields(text);
                return options.fields.empty() ? "expected some of partition,offset,timestamp,key,headers,value" : "";

@@ -25,7 +25,7 @@ std::vector<const CLI::App*> subcommands_of(const CLI::App& command) {
 std::string command_path(const CLI::App* command) {
   std::string path;
   for (; command != nullptr; command = command->get_parent())
-    path.insert(0, command->get_name() + (path.empty() ? "" : " "));
+    path = fmt::format("{}{}{}", command->get_name(), path.empty() ? "" : " ", path);
   return path;
 }
 
@@ -68,7 +68,10 @@ void report_usage_error(const CLI::App& app, const CLI::ParseError& error) {
   const CLI::App* command = &app;
   while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
   if (!subcommands_of(*command).empty()) return list_subcommands(*command, command->remaining());
-  std::cerr << protocol::printable(error.what()) << "\nRun with --help for more information.\n";
+  std::cerr << protocol::printable(error.what()) << "\n";
+  if (const CLI::App* const parent = command->get_parent(); parent != nullptr && !parent->remaining().empty())
+    std::cerr << "Arguments and options must follow `" << command_path(command) << "`.\n";
+  std::cerr << "Run with --help for more information.\n";
 }
 
 }  // namespace braid::broker

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -206,6 +207,13 @@ class Records(Case):
         consumer.send_signal(signal.SIGINT)
         self.assertEqual(consumer.wait(PATIENCE_SECONDS), 130)
         self.assertEqual(self.json("group describe tail")["offsets"][0]["committed_offset"], 3)
+
+    def test_control_characters_are_escaped_only_on_a_terminal(self):
+        self.braid("topic produce raw", stdin=b"\x1b[2J\n")
+        self.assertEqual(self.braid("topic consume raw"), "\x1b[2J\n")
+        screen, terminal = (self.enterContext(open(each, "r+b", buffering=0)) for each in os.openpty())
+        subprocess.run(self.words("topic consume raw"), stdout=terminal, timeout=PATIENCE_SECONDS, check=True)
+        self.assertEqual(screen.readline().lower(), b"\\x1b[2j\r\n")
 
     def test_deleted_records_are_skipped_with_a_warning(self):
         self.fill("trimmed", 6)

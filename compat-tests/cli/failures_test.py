@@ -40,6 +40,22 @@ class Failover(CliCase):
         self.assertEqual((offline["leader"], offline["end_offset"]), (None, None))
         self.assert_fails("topic consume alone --timeout 1", "timed out after 1 s")
 
+    def test_follow_outlives_a_restart_and_finds_added_partitions(self):
+        self.bootstrap = f"127.0.0.1:{reserve_port()}"
+        broker = self.enterContext(Broker({"listeners": f"PLAINTEXT://{self.bootstrap}"}))
+        self.braid("topic produce t", stdin=b"before\n")
+        consumer = self.start("topic consume t --follow --fields partition,value")
+        self.assertEqual(self.next_line(consumer), b"0\tbefore\n")
+        broker.process.stdout.close()
+        self.assertEqual(broker.stop(), 0)
+        broker.start()
+        self.braid("topic alter t --partitions 2")
+        self.braid("topic produce t --partition 1", stdin=b"after\n")
+        self.assertEqual(self.next_line(consumer), b"1\tafter\n")
+        self.braid("topic delete t")
+        self.assertEqual(consumer.wait(PATIENCE_SECONDS), 1)
+        self.assertIn(b"topic t does not exist", consumer.stderr.read())
+
 
 class FaultyNetwork(CliCase):
     def start_behind_proxy(self, alter, settings=None):

@@ -50,6 +50,7 @@ class BadUsage(CliCase):
                                  ("topic alter t", "--partitions,--config,--delete-config"), ("topic produce t -k a -K :", "excludes"),
                                  ("topic produce t --compression brotli", "zstd"), ("topic consume t --offset soon", "whole number"),
                                  ("topic consume t --since yesterday", "malformed time"), ("topic consume t --fields size", "partition,offset"),
+                                 ("topic --timeout 1 list", "must follow `braid topic list`"),
                                  ("topic list --timeout nan", "above 0"), ("topic list -b nowhere", "HOST:PORT"),
                                  ("topic list --command-config /no/such/file", "cannot open"), ("group reset-offsets g --to-latest", "--all-topics"),
                                  ("group reset-offsets g --all-topics", "--to-earliest"), ("group reset-offsets g --topic t:a --to-latest", "TOPIC:0"),

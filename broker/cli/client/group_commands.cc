@@ -110,9 +110,10 @@ Outcome<> run_group_describe(ClientSession& session, const std::string& group) {
   result["lag"] = lag ? json::value(*lag) : json::value();
   std::string text = text_table(json::array(1, result), {"group", "type", "state", "assignor", "lag"});
   if (!offsets.empty())
-    text += "\n" + text_table(offsets, {"topic", "partition", "committed_offset", "end_offset", "lag", "member_id"});
+    text.append("\n").append(
+        text_table(offsets, {"topic", "partition", "committed_offset", "end_offset", "lag", "member_id"}));
   if (!members.empty())
-    text += "\n" + text_table(members, {"member_id", "instance_id", "client_id", "host", "partition_count"});
+    text.append("\n").append(text_table(members, {"member_id", "instance_id", "client_id", "host", "partition_count"}));
   result["offsets"] = offsets;
   result["members"] = members;
   return session.report(text, result);

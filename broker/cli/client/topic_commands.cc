@@ -107,10 +107,12 @@ Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions&
   json::object shown;
   for (const auto& [key, config] : configs) {
     if (!config.set_on_topic && !options.all_configs) continue;
-    text += (shown.empty() ? "\n" : "") + protocol::printable(key + "=" + config.value.value_or("")) + "\n";
+    text += fmt::format("{}{}={}\n", shown.empty() ? "\n" : "", protocol::printable(key),
+                        protocol::printable(config.value.value_or("")));
     shown[key] = config.value ? json::value(*config.value) : json::value();
   }
-  text += "\n" + text_table(partitions, {"partition", "leader", "replicas", "isr", "start_offset", "end_offset"});
+  text.append("\n").append(
+      text_table(partitions, {"partition", "leader", "replicas", "isr", "start_offset", "end_offset"}));
   result["configs"] = shown;
   result["partitions"] = partitions;
   return session.report(text, result);
