@@ -426,7 +426,7 @@ class Configuration(unittest.TestCase):
 
     def test_a_good_configuration_is_checked_without_starting(self):
         done = run("serve", "--check-config", "--override", "listeners=PLAINTEXT://127.0.0.1:1")
-        self.assertEqual((done.returncode, done.stdout), (0, ""), done.stderr)
+        self.assertEqual((done.returncode, done.stdout), (0, "The configuration is valid.\n"), done.stderr)
 
     def test_all_addresses_are_never_advertised_as_such(self):
         done = run("serve", "--check-config", "--override", "listeners=PLAINTEXT://:1")
