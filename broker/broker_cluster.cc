@@ -36,6 +36,8 @@ std::string Broker::Wiring::join_cluster() {
   const BrokerEpoch clean_epoch = data->files() == nullptr ? 0 : load_clean_shutdown_epoch(*data->files());
   std::string problem = run_startup_step(cluster->register_broker(std::move(endpoints), clean_epoch));
   if (!problem.empty() || stopping) return problem;
+  replication->on_contacts(
+      [this](const PeerContacts& contacts) { cluster->report_peers(contacts.silent(), contacts.is_isolated()); });
   replication->start(cluster->epoch(), [this](BrokerId peer, BrokerEpoch epoch) { cluster->peer_down(peer, epoch); });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.front()->context(), parts->producer_ids.reserve_block(), asio::detached);

@@ -70,6 +70,8 @@ void add_cluster(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(figures.traffic.reassignment_bytes_in);
   page.counter(prefix + "reassignmentbytesout_total", "bytes sent to replicas that a reassignment adds")
       .add(figures.traffic.reassignment_bytes_out);
+  page.gauge("braid_replication_unreachable_brokers", "brokers that hold a lease but send nothing to this one")
+      .add(figures.traffic.unreachable_brokers);
   add_replica_metrics(snapshot, page);
   add_controller_metrics(snapshot, page);
 }

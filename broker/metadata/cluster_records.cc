@@ -123,12 +123,12 @@ protocol::Result<PartitionTable::Pointer> decode_group(const StoredGroup& group)
 }
 
 BrokerRegistration decode_registration(const protocol::MetaBrokerData& stored) {
-  BrokerRegistration broker{
-      .id = stored.id,
-      .status = {stored.epoch, stored.crash_epoch, stored.store_epoch, stored.alive, stored.stopping},
-      .store_id = stored.store_id,
-      .rack = std::string(stored.rack),
-      .supported_level = FeatureLevel{stored.supported_level}};
+  BrokerRegistration broker{.id = stored.id,
+                            .status = {stored.epoch, stored.crash_epoch, stored.store_epoch, stored.alive,
+                                       stored.stopping, stored.disk_full, stored.isolated},
+                            .store_id = stored.store_id,
+                            .rack = std::string(stored.rack),
+                            .supported_level = FeatureLevel{stored.supported_level}};
   for (const auto& endpoint : stored.endpoints)
     broker.endpoints.push_back({std::string(endpoint.listener), std::string(endpoint.host), endpoint.port});
   return broker;
@@ -141,10 +141,11 @@ MetadataRecord record_of_broker(const BrokerRegistration& broker) {
   endpoints.reserve(broker.endpoints.size());
   for (const Endpoint& endpoint : broker.endpoints) endpoints.push_back({endpoint.name, endpoint.host, endpoint.port});
   const BrokerStatus& status = broker.status;
-  return metadata_record(MetadataType::kBroker,
-                         protocol::MetaBrokerData{broker.id, status.epoch, status.crash_epoch, status.store_epoch,
-                                                  status.alive, status.stopping, broker.store_id, broker.rack,
-                                                  endpoints, static_cast<std::int16_t>(broker.supported_level)});
+  return metadata_record(
+      MetadataType::kBroker,
+      protocol::MetaBrokerData{broker.id, status.epoch, status.crash_epoch, status.store_epoch, status.alive,
+                               status.stopping, broker.store_id, broker.rack, endpoints,
+                               static_cast<std::int16_t>(broker.supported_level), status.disk_full, status.isolated});
 }
 
 MetadataRecord record_of_broker_removal(BrokerId broker) {

@@ -124,6 +124,22 @@ TEST_F(ClusterRecords, InvalidPartitionsAreRejectedAndChangeNothing) {
   EXPECT_TRUE(state_.all_records() == before);
 }
 
+TEST_F(ClusterRecords, APassOverAllPartitionsNeverGoesBack) {
+  create("orders", 10'000);
+  apply(reconcile_cluster(*state_.image()));  // the replication defaults
+  set_alive(2, false);
+  // The records are not applied, so a pass that began anew each time would never get beyond its first commit.
+  PartitionCursor cursor;
+  std::vector<std::vector<MetadataRecord>> commits;
+  for (const std::int32_t next : {4096, 8192, 0}) {
+    commits.push_back(reconcile_cluster(*state_.image(), &cursor));
+    EXPECT_EQ(cursor.index, next);
+  }
+  EXPECT_TRUE(cursor.at_start());
+  for (const auto& records : commits) apply(records);
+  EXPECT_TRUE(reconcile_cluster(*state_.image()).empty());
+}
+
 TEST_F(ClusterRecords, TenThousandPartitionsAndTheirFailoverStayCompact) {
   EXPECT_LT(create("orders", 10'000), 50'000U);
   set_alive(2, false);

@@ -11,6 +11,7 @@ struct ReplicationTraffic {
   std::uint64_t reassignment_bytes_in = 0;  // the part for replicas that a reassignment adds
   std::uint64_t reassignment_bytes_out = 0;
   std::uint64_t failed_proposals = 0;
+  std::uint64_t unreachable_brokers = 0;  // at the moment
 };
 
 }  // namespace braid::broker

@@ -3,7 +3,6 @@ layouts at once. Leases and the lag limit are long where they would also cause a
 
 import contextlib
 import socket
-import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,13 +13,16 @@ from harness.cluster_calls import await_isr, live_brokers
 from harness.disks import BATCH, MIB, small_disk
 from harness.faults import Faults
 from harness.http_pages import scrape
-from harness.records_on_the_wire import produce_request
+from harness.records_on_the_wire import produce_request, record_batch
 from harness.server_process import wait_until
 from harness.wire import Client
 
 MODES = ("sync", "majority", "async")
 NOT_LEADER = 6
+FLOOD_CONNECTIONS = 8
+LARGE = record_batch(value=b"x" * 600_000)  # the smallest write buffer holds only one
 PATIENT = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000, "min.insync.replicas": 2}
+BYTES_OUT = "kafka_server_brokertopicmetrics_replicationbytesout_total"
 
 
 def on_both_layouts(test):
@@ -131,8 +133,10 @@ class DiskFaults(unittest.TestCase):
             full.logged("handing over partitions and leaving the ISRs")
             self.assertEqual(calls.fetch(full.port, "alone", 0)[:2], (0, 1), "it serves what nobody else can")
 
+            before = gauge(good, BYTES_OUT)
             for _ in range(8):
                 write(good, "large", BATCH)
+            self.assertEqual(gauge(good, BYTES_OUT) - before, 8 * len(BATCH), "only broker 3 gets batches")
 
             self.assertEqual(calls.delete_records(good.port, "large", calls.list_offset(good.port, "large")[1] - 1)[0], 0)
             await_isr(good, "large", [1, 2, 3])
@@ -159,39 +163,59 @@ class Overload(unittest.TestCase):
         def flood(client):
             with contextlib.suppress(OSError):
                 while True:
-                    client.socket.sendall(produce_request(topic, 0, BATCH, acks=1))
+                    client.socket.sendall(produce_request(topic, 0, LARGE, acks=1))
 
-        with Client(broker.port) as client:
-            thread = threading.Thread(target=flood, args=(client,))
-            thread.start()
-            try:
-                yield
-            finally:
-                client.socket.shutdown(socket.SHUT_RDWR)
-                thread.join()
+        with contextlib.ExitStack() as stack:
+            pool = stack.enter_context(ThreadPoolExecutor(FLOOD_CONNECTIONS))
+            for _ in range(FLOOD_CONNECTIONS):
+                client = stack.enter_context(Client(broker.port))
+                stack.callback(client.socket.shutdown, socket.SHUT_RDWR)
+                pool.submit(flood, client)
+            yield
 
     @on_both_layouts
     def test_producers_and_replication_share_the_write_buffer_of_a_slow_disk(self, layout):
-        own = {"commitlog.tail.bytes": MIB, "queued.max.request.bytes": 4 * MIB}
+        own = {"commitlog.tail.bytes": MIB, "disk.stall.timeout.ms": 600_000}
         with cluster_with_faults({"storage.layout": layout}, own) as (cluster, faults):
             slow, other = cluster.brokers[1], cluster.brokers[2]
             create(cluster, "own", [1])
             create(cluster, "followed", [2, 1, 3])
             faults.begin("syncs-wait")
             with self.flooding(slow, "own"):
-                wait_until(lambda: gauge(slow, "braid_produce_waiting_for_room") > 0, "a full write buffer")
-                faults.begin("sync-milliseconds", 400)
+                wait_until(lambda: gauge(slow, "braid_produce_waiting_for_room") >= FLOOD_CONNECTIONS, "a full write buffer")
+                faults.begin("write-milliseconds", 300)
                 faults.end("syncs-wait")
-                self.assertEqual([calls.produce(other.port, {"followed": BATCH})[0].error for _ in range(2)], [0, 0])
-            faults.end("sync-milliseconds")
+                self.assertEqual([calls.produce(other.port, {"followed": LARGE})[0].error for _ in range(2)], [0, 0])
+            faults.end("write-milliseconds")
             write(slow, "own")
 
             faults.begin("syncs-wait")
-            backlog = [calls.produce(other.port, {"followed": BATCH}, acks=1)[0].offset for _ in range(128)]
-            faults.begin("sync-milliseconds", 400)
+            backlog = [calls.produce(other.port, {"followed": LARGE}, acks=1)[0].offset for _ in range(48)]
+            faults.begin("write-milliseconds", 300)
             faults.end("syncs-wait")
-            write(slow, "own", BATCH)
+            write(slow, "own", LARGE)
             self.assertLess(calls.list_offset(other.port, "followed")[1], backlog[-1], "the producer did not wait for all replication")
+
+
+class Isolation(unittest.TestCase):
+    def test_a_leader_that_reaches_no_follower_resigns(self):
+        settings = {**PATIENT, "broker.session.timeout.ms": 4000}
+        with Cluster(3, settings, {2: {"storage.layout": "partition"}}, partitionable=True) as cluster:
+            isolated, good = cluster.brokers[1], cluster.brokers[2]
+            create_in_all_modes(cluster)
+            create(cluster, "alone", [1])
+            cluster.partition([1], [2, 3])
+            for topic in ("led-sync", "led-majority", *(f"followed-{mode}" for mode in MODES)):
+                await_isr(good, topic, [2, 3])
+                write(cluster.brokers[calls.leadership(good.port, topic).leader], topic)
+            for topic in ("led-async", "alone"):
+                write(isolated, topic)
+            self.assertIn("no other broker is reachable", isolated.readiness())
+            self.assertEqual([gauge(broker, "braid_replication_unreachable_brokers") for broker in (isolated, good)], [2, 1])
+            isolated.logged("brokers hold a lease but are unreachable")
+
+            cluster.heal()
+            await_return(cluster)
 
 
 if __name__ == "__main__":

@@ -48,6 +48,7 @@ extern "C" int fdatasync(int descriptor) {
 
 extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t at) {
   static const auto real = next<ssize_t (*)(int, const iovec*, int, off_t)>("pwritev");
+  if (const long delay_ms = number_of("write-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("over-quota")) return fail(EDQUOT);
   return has("read-only") ? fail(EROFS) : real(descriptor, pieces, count, at);
 }

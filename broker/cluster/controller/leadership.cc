@@ -6,6 +6,7 @@
 
 #include "broker/cluster/controller/leader_choice.h"
 #include "broker/replication/protocol/recovery_rules.h"
+#include "broker/replication/protocol/resignation.h"
 
 namespace braid::broker {
 namespace {
@@ -71,6 +72,9 @@ class LeadershipEdit {
         break;
       case ReplicaProposal::Kind::kRaiseEpoch:
         if (from_current_leader) state_.leader_epoch = std::max(state_.leader_epoch, proposal.vote.adopted_epoch + 1);
+        break;
+      case ReplicaProposal::Kind::kResign:
+        if (from_current_leader) resign(proposal.unreachable);
         break;
       case ReplicaProposal::Kind::kVote:
         if (electing() && std::ranges::find(state_.votes, sender, &ReplicaVote::broker) == state_.votes.end())
@@ -216,6 +220,13 @@ class LeadershipEdit {
     state_.unclean_requested = false;
     state_.refusal = {};
     raise_leader_epoch();
+  }
+
+  void resign(const BrokerIds& unreachable) {
+    const BrokerId successor = resignation_successor(state_, unreachable, brokers_);
+    if (successor == kNoBroker) return;
+    if (state_.mode == ReplicationMode::kMajority) return depose_leader();
+    install_leader(successor);
   }
 
   void continue_election() {

@@ -27,7 +27,10 @@ struct BrokerStatus {
   BrokerEpoch crash_epoch = 0;  // of the last process that may have started without writes that were not fsynced
   BrokerEpoch store_epoch = 0;  // of the first process that used the current store
   bool alive = false;           // it holds a lease
-  bool stopping = false;        // it is in a controlled shutdown
+  bool stopping = false;        // it gives up its partitions, for a controlled shutdown or a full disk
+  bool disk_full = false;       // implies `stopping`; leaders send it no batches
+  bool isolated = false;        // it reaches etcd but no other broker
+  bool operator==(const BrokerStatus&) const = default;
 };
 
 class BrokerStatuses {
@@ -110,6 +113,7 @@ struct ReplicaProposal {
     kChangeIsr,      // leader: `isr` should be the ISR
     kDrained,        // leader: appends are stopped, and every ISR member holds the whole log
     kRaiseEpoch,     // leader: its log already has `vote.adopted_epoch`, which is above the leader epoch
+    kResign,         // leader: it cannot reach the brokers in `unreachable`
     kVote,           // any replica
     kDamaged,        // any replica: it found a corrupt batch and wants to copy it again
     kOutdated,       // follower: its log cannot catch up, and must be replaced
@@ -130,6 +134,7 @@ struct ReplicaProposal {
   ReplicaVote vote = {};
   LeaderRefusal refusal = {};  // with kVote, `divergent_epoch` is the voter's own if it lacks the lost records too
   std::int64_t purge_end = -1;
+  BrokerIds unreachable = {};
 };
 
 }  // namespace braid::broker

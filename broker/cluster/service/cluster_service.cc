@@ -1,6 +1,8 @@
 #include "broker/cluster/service/cluster_service.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <utility>
@@ -148,7 +150,7 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
     if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return ClusterStep::kIdle;
     done = co_await leases_.remove(holders_.at(own_.id));
     holders_outdated_ = true;
-  } else if (!registered_ || !recorded.alive || recorded.stopping != own_.status.stopping || !level_is_announced()) {
+  } else if (!registered_ || recorded != own_.status || !level_is_announced()) {
     done = co_await commit_registration();
   } else if (!raise_feature_level(*metadata_.image()).empty()) {
     done = co_await commit_feature_level();
@@ -211,7 +213,7 @@ void ClusterService::report_disk(DiskState disk) {
                             backend_.error() == make_error_code(storage::StorageErrc::disk_full);
   // A broker without peers stays in service, because only it can serve the reads and deletions.
   const bool is_full = disk == DiskState::kFull && image->cluster->brokers.size() > 1;
-  if (!cannot_write && std::exchange(disk_full_, is_full) != is_full) {
+  if (!cannot_write && std::exchange(own_.status.disk_full, is_full) != is_full) {
     log(is_full ? LogLevel::kWarning : LogLevel::kInfo, "cluster",
         is_full ? "the disk is full; handing over partitions and leaving the ISRs"
                 : "the disk has space; rejoining the ISRs");
@@ -230,7 +232,16 @@ void ClusterService::report_disk(DiskState disk) {
     asio::co_spawn(shard_.lane().loop(), give_up_lease(), asio::detached);
   const bool etcd_is_lost = backend_.error() == make_error_code(MetadataErrc::unavailable);
   if (!withdraws && ((holds_lease() && !holders_outdated_) || etcd_is_lost)) withdrawn_ = false;
-  if (withdraws || disk_full_) caught_up_ = false;
+  if (withdraws || own_.status.disk_full) caught_up_ = false;
+}
+
+void ClusterService::report_peers(BrokerIds silent, bool isolated) {
+  if (std::exchange(own_.status.isolated, isolated) != isolated) work_.fire();
+  if (silent == silent_peers_) return;
+  silent_peers_ = std::move(silent);
+  if (silent_peers_.empty()) return log(LogLevel::kInfo, "cluster", "all live brokers are reachable again");
+  log(LogLevel::kWarning, "cluster", "brokers hold a lease but are unreachable; check the inter-broker network",
+      {{"brokers", fmt::format("{}", fmt::join(silent_peers_, ","))}});
 }
 
 /// Not part of step(), which may be waiting for the disk. Without etcd nobody can take over, so the broker serves on.
@@ -258,7 +269,9 @@ void ClusterService::leases_changed() {
 
 void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
   const BrokerStatus status = metadata_.image()->cluster->status(broker);
-  if (backend_.error() || status.epoch != peer_epoch || status.stopping || !holders_.contains(broker)) return;
+  if (backend_.error() || status.epoch != peer_epoch || (status.stopping && !status.disk_full) ||
+      !holders_.contains(broker))
+    return;
   log(LogLevel::kWarning, "cluster", "a broker refuses connections; ending its lease",
       {{"broker", std::to_string(broker)}});
   asio::co_spawn(shard_.lane().loop(), leases_.remove(holders_.at(broker)), asio::detached);  // or else it expires
@@ -273,9 +286,13 @@ std::vector<std::string_view> ClusterService::unready_reasons() {
   if (!etcd_is_lost && backend_.is_stuck()) reasons.emplace_back("metadata cannot be applied");
   if ((!etcd_is_lost && !holds_lease()) || !image->cluster->status(own_.id).alive)
     reasons.emplace_back("the broker is fenced");
-  if (disk_full_) reasons.emplace_back("the disk is full");
+  if (own_.status.disk_full) reasons.emplace_back("the disk is full");
+  // If all brokers are isolated, they keep their partitions, and none is a better target for clients.
+  const auto has_contact = [&](BrokerId id) { return !image->cluster->status(id).isolated; };
+  if (own_.status.isolated && std::ranges::any_of(silent_peers_, has_contact))
+    reasons.emplace_back("no other broker is reachable");
   if (withdrawing_) reasons.emplace_back("the disk accepts no writes");
-  if (disk_full_ || withdrawing_) return reasons;
+  if (own_.status.disk_full || withdrawing_) return reasons;
   caught_up_ = caught_up_ || (!withdrawn_ && !has_lagging_replica(*image));
   if (!caught_up_) reasons.emplace_back("replicas are catching up");
   return reasons;

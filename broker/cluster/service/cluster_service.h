@@ -39,6 +39,8 @@ class ClusterService {
   /// Call it periodically once registered. A broker with a full disk hands over its partitions and leaves the ISRs as
   /// if it were stopping. One that cannot write at all cannot hand over either, and withdraws: it gives up its lease.
   void report_disk(DiskState disk);
+  /// `silent` are the live brokers that this one does not hear, and `isolated` says that it hears none.
+  void report_peers(BrokerIds silent, bool isolated);
   /// From the end of its lease until it has a new one. Its metadata is outdated meanwhile, so it must serve nobody.
   bool has_withdrawn() const { return withdrawn_; }
 
@@ -76,12 +78,12 @@ class ClusterService {
 
   BrokerRegistration own_;  // what the metadata should say
   BrokerEpoch clean_shutdown_epoch_ = 0;
+  BrokerIds silent_peers_;
   LeaseHolders holders_;  // only step() changes it
   bool holders_outdated_ = true;
   bool registered_ = false;
   bool caught_up_ = false;  // all replicas have been in sync since startup, or since the last fault
   bool shutting_down_ = false;
-  bool disk_full_ = false;
   bool withdrawing_ = false;  // it wants no lease
   bool giving_up_lease_ = false;
   bool withdrawn_ = false;

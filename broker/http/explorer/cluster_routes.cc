@@ -50,9 +50,10 @@ json::object registration_json(const BrokerRegistration& broker, const BrokerLoa
   json::array endpoints;
   for (const Endpoint& endpoint : broker.endpoints)
     endpoints.emplace_back(endpoint.name + "://" + host_and_port(endpoint.host, endpoint.port));
-  const char* const live_state = broker.status.stopping ? "stopping" : "active";
+  const char* const live_state = broker.status.stopping && !broker.status.disk_full ? "stopping" : "active";
   return {{"id", broker.id},
           {"state", broker.status.alive ? live_state : "fenced"},
+          {"disk_full", broker.status.disk_full},
           {"rack", broker.rack.empty() ? json::value() : json::value(broker.rack)},
           {"endpoints", std::move(endpoints)},
           {"leaders", load.leaders},

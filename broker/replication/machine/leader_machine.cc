@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/replication/machine/limits.h"
+#include "broker/replication/protocol/resignation.h"
 #include "broker/replication/protocol/safety_rules.h"
 
 namespace braid::broker {
@@ -74,8 +75,10 @@ std::optional<ReplicaProposal::Kind> LeaderMachine::step(TrackedReplica& replica
   for (FollowerProgress& follower : replica.term.followers) {
     if (follower.stage == FollowerProgress::Stage::kClosed && context_.peers.contains(follower.broker))
       open_session(replica, follower);
+    if (follower.stage == FollowerProgress::Stage::kPaused) shipper_.resume(replica, follower);
     if (follower.commit_due) send_commit(replica, follower);
   }
+  if (should_resign(replica)) return ReplicaProposal::Kind::kResign;
   review_isr(replica);
   if (!replica.proposal.isr.empty()) return ReplicaProposal::Kind::kChangeIsr;
   if (replica.state.phase != PartitionPhase::kServing && end_held_by_isr(replica) == replica.term.end)
@@ -171,9 +174,20 @@ void LeaderMachine::send_commit(const TrackedReplica& replica, FollowerProgress&
                                   replica.watermarks.fully_replicated});
 }
 
+bool LeaderMachine::should_resign(TrackedReplica& replica) {
+  const BrokerIds& lost = context_.contacts.lost();
+  if (lost.empty() || resignation_successor(replica.state, lost, context_.brokers) == kNoBroker) return false;
+  if (!replica.resigned_at || context_.now >= *replica.resigned_at + kResignationInterval ||
+      context_.contacts.is_isolated())
+    return true;
+  context_.table.push(ReplicaTable::List::kTimed, replica);
+  return false;
+}
+
 void LeaderMachine::review_isr(TrackedReplica& replica) {
   const auto is_member = [&](const FollowerProgress& each) { return has_broker(replica.state.isr, each.broker); };
   const auto belongs = [&](FollowerProgress& each) {
+    if (has_broker(context_.contacts.lost(), each.broker)) return false;
     return is_member(each) ? keeps_up(replica, each) : can_join(replica, each);
   };
   const auto is_unverified = [&](const FollowerProgress& each) {
@@ -220,6 +234,8 @@ bool LeaderMachine::can_join(TrackedReplica& replica, FollowerProgress& follower
   if (follower.stage != FollowerProgress::Stage::kLive || follower.acked_start == kNoReplicaOffset) return false;
   if (follower.acked_end < follower.lag_target) return false;
   if (follower.acked_end < follower.opened_end && has_broker(replica.state.unverified, follower.broker)) return false;
+  // Both end with a change of the contacts, so they need no timer.
+  if (context_.brokers.status(follower.broker).disk_full || context_.contacts.is_silent(follower.broker)) return false;
   if (!may_join_isr(context_.brokers.status(follower.broker), context_.peers.at(follower.broker).epoch)) {
     context_.table.push(ReplicaTable::List::kTimed, replica);
     return false;

@@ -30,6 +30,7 @@ class LeaderMachine {
   void announce_log_start(const TrackedReplica& replica, FollowerProgress& follower);
   void move_watermarks(TrackedReplica& replica);
   void send_commit(const TrackedReplica& replica, FollowerProgress& follower);
+  bool should_resign(TrackedReplica& replica);
   void review_isr(TrackedReplica& replica);
   /// Whether the follower's current process has acknowledged all that an earlier one could have.
   bool is_confirmed(const FollowerProgress& follower) const;

@@ -7,6 +7,8 @@ namespace braid::broker {
 
 /// How often a replica that waits for a timeout is examined. Others are never examined.
 inline constexpr std::chrono::milliseconds kReplicaTick{200};
+/// More replicas than this take turns, so that the CPU time of a failover grows only linearly with their number.
+inline constexpr std::size_t kReplicasPerTickMax = 4096;
 
 /// How long to wait before repeating a proposal, a failed session or a failed read.
 inline constexpr std::chrono::milliseconds kReplicaRetryDelay{500};
@@ -21,6 +23,15 @@ inline constexpr std::chrono::milliseconds kJoinWaitInterval{5'000};
 
 /// An idle stream carries this many heartbeats within its timeout.
 inline constexpr int kHeartbeatsPerStreamTimeout = 4;
+inline constexpr std::chrono::milliseconds kHeartbeatIntervalMax{500};
+
+/// A silent broker counts as lost this much later. It covers the expiry of a lease, and a commit to etcd.
+inline constexpr std::chrono::milliseconds kSilenceGraceMax{2'000};
+/// A leader that resigned in `majority` delays its vote for this long.
+inline constexpr std::chrono::milliseconds kAbstentionTime{5'000};
+/// A broker that reaches some others cannot know whether its successors reach each other. It resigns from a partition
+/// at most this often.
+inline constexpr std::chrono::seconds kResignationInterval{60};
 
 /// Bounds the work of planning one catch-up read.
 inline constexpr std::size_t kChunkPartitionsMax = 256;

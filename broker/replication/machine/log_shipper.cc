@@ -24,11 +24,20 @@ void LogShipper::start(TrackedReplica& replica, FollowerProgress& follower, stor
   proceed(replica, follower);
 }
 
+void LogShipper::resume(TrackedReplica& replica, FollowerProgress& follower) {
+  if (!must_pause(replica, follower)) proceed(replica, follower);
+}
+
+bool LogShipper::must_pause(const TrackedReplica& replica, const FollowerProgress& follower) const {
+  return is_full(follower.broker) && follower.sent_end >= replica.term.start;
+}
+
 void LogShipper::appended(TrackedReplica& replica, const ReplicaBatch& batch, storage::LogPosition position) {
   appended_ = position;
   for (FollowerProgress& follower : replica.term.followers) {
     if (follower.stage == FollowerProgress::Stage::kLive) {
-      if (context_.host.unsent_bytes(follower.broker) < context_.settings.unsent_bytes_max) {
+      if (context_.host.unsent_bytes(follower.broker) < context_.settings.unsent_bytes_max &&
+          !is_full(follower.broker)) {
         send_batch(replica, follower, batch);
       } else {
         proceed(replica, follower);
@@ -87,7 +96,9 @@ void LogShipper::proceed(TrackedReplica& replica, FollowerProgress& follower) {
   follower.buffered = std::vector<FollowerProgress::BufferedBatch>();
   context_.table.changed(replica);
   if (follower.sent_end != replica.term.end) {
-    follower.stage = FollowerProgress::Stage::kQueued;
+    follower.stage =
+        must_pause(replica, follower) ? FollowerProgress::Stage::kPaused : FollowerProgress::Stage::kQueued;
+    if (follower.stage == FollowerProgress::Stage::kPaused) return;
     follower.traffic = CatchUpClass::kInSync;
     if (!has_broker(replica.state.isr, follower.broker)) {
       const ThrottledSides sides = context_.host.throttled(replica.key, follower.broker);
@@ -156,7 +167,8 @@ void LogShipper::send_chunk(const ChannelId& id, Channel& channel, std::span<con
       served.emplace_back(replica, follower);
       continue;
     }
-    const std::size_t bytes = send_range(*replica, *follower, chunk[i].range, results[i]);
+    const std::size_t bytes = is_full(id.first) ? send_log_start(*replica, *follower)
+                                                : send_range(*replica, *follower, chunk[i].range, results[i]);
     follower->commit_due = true;
     served.emplace_back(replica, follower);
     if (id.second != CatchUpClass::kThrottled) continue;
@@ -197,6 +209,12 @@ std::size_t LogShipper::send_range(const TrackedReplica& replica, FollowerProgre
     bytes += batch.bytes.size();
   }
   return bytes;
+}
+
+std::size_t LogShipper::send_log_start(const TrackedReplica& replica, FollowerProgress& follower) {
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  if (follower.sent_end < log.start) send_reset(replica, follower, {log.epoch_at(log.start), log.start});
+  return 0;
 }
 
 void LogShipper::send_reset(const TrackedReplica& replica, FollowerProgress& follower, storage::EpochStart next) {

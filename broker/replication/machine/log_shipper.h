@@ -23,6 +23,8 @@ class LogShipper {
   void epoch_started(storage::LogPosition position) { appended_ = position; }
   /// Begins to send at `from`, or with a reset if that is outside the log.
   void start(TrackedReplica& replica, FollowerProgress& follower, storage::Offset from);
+  /// Continues with a paused follower if its disk has space again, or all its records have been deleted.
+  void resume(TrackedReplica& replica, FollowerProgress& follower);
   void appended(TrackedReplica& replica, const ReplicaBatch& batch, storage::LogPosition position);
   void read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results);
   void chunk_acknowledged(BrokerId peer, CatchUpClass traffic);
@@ -51,6 +53,8 @@ class LogShipper {
 
   /// Returns nulls if the transfer's session has ended.
   Recipient find_recipient(BrokerId peer, const Transfer& transfer);
+  bool is_full(BrokerId peer) const { return context_.brokers.status(peer).disk_full; }
+  bool must_pause(const TrackedReplica& replica, const FollowerProgress& follower) const;
   /// Makes the follower live if it was sent the whole log, and queues it otherwise.
   void proceed(TrackedReplica& replica, FollowerProgress& follower);
   void plan_chunk(BrokerId peer, Channel& channel);
@@ -59,6 +63,8 @@ class LogShipper {
   /// Returns the size of the batches that it sent.
   std::size_t send_range(const TrackedReplica& replica, FollowerProgress& follower, const CatchUpRange& range,
                          const CatchUpBatches& read);
+  /// Replaces send_range() for a full follower, which can free a log that ends below the log start.
+  std::size_t send_log_start(const TrackedReplica& replica, FollowerProgress& follower);
   void send_reset(const TrackedReplica& replica, FollowerProgress& follower, storage::EpochStart next);
   void send_epochs(const TrackedReplica& replica, FollowerProgress& follower, const ReplicaLogView& log,
                    storage::Offset up_to);

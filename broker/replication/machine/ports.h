@@ -20,6 +20,7 @@ struct ReplicatorSettings {
   std::chrono::milliseconds lag_time_max{30'000};    // replica.lag.time.max.ms
   std::chrono::milliseconds stream_timeout{10'000};  // a stream that is silent for so long is closed
   std::chrono::milliseconds voter_wait{5'000};       // replica.election.wait.ms
+  std::chrono::milliseconds silence_max{3'000};      // broker.session.timeout.ms; see PeerContacts
   std::int64_t leader_bytes_per_second = 0;          // leader.replication.throttled.rate; 0: unlimited
   std::int64_t follower_bytes_per_second = 0;        // follower.replication.throttled.rate; 0: unlimited
   std::size_t unsent_bytes_max = 16 << 20;           // above it, a slow peer is served from the log instead

@@ -38,8 +38,9 @@ TrackedReplica* ReplicaTable::pop(List list) {
   return nullptr;
 }
 
-void ReplicaTable::wake(List list) {
-  while (TrackedReplica* replica = pop(list)) changed(*replica);
+void ReplicaTable::wake(List list, std::size_t count_max) {
+  for (; count_max > 0 && !empty(list); --count_max)
+    if (TrackedReplica* replica = pop(list)) changed(*replica);
 }
 
 void ReplicaTable::forget_durability(TrackedReplica& replica) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <unordered_map>
 
+#include "broker/replication/machine/peer_contacts.h"
 #include "broker/replication/machine/tracked_replica.h"
 #include "broker/replication/protocol/recovery_rules.h"
 
@@ -35,8 +36,8 @@ class ReplicaTable {
   TrackedReplica* pop(List list);
   bool empty(List list) const { return lists_[static_cast<std::size_t>(list)].empty(); }
   void changed(TrackedReplica& replica) { push(List::kChanged, replica); }
-  /// Moves a list's replicas to kChanged.
-  void wake(List list);
+  /// Moves a list's first replicas to kChanged.
+  void wake(List list, std::size_t count_max = SIZE_MAX);
 
   /// From now on only the waits that follow make the replica durable.
   void forget_durability(TrackedReplica& replica);
@@ -87,7 +88,8 @@ struct ReplicatorContext {
   ReplicatorSettings settings = {};
   ReplicaTable table = {};
   std::map<BrokerId, Peer> peers = {};  // those with a stream
-  protocol::Instant now = {};           // of the latest flush
+  PeerContacts contacts = {};
+  protocol::Instant now = {};  // of the latest flush
 
   void publish(TrackedReplica& replica, ReplicaWatermarks watermarks) const {
     watermarks.purge_limit = purge_limit(replica.state, watermarks.fully_replicated, brokers);

@@ -78,7 +78,10 @@ struct Replicator::Parts {
     const std::vector<ReplicaVote>& votes = replica.state.votes;
     if (!replica.term.synced || std::ranges::find(votes, context.self, &ReplicaVote::broker) != votes.end())
       return std::nullopt;
-    if (context.now >= replica.term.vote_by || !awaits_more_voters(replica.state, context.brokers)) return Kind::kVote;
+    // The longer log of a leader that has just resigned would win again.
+    const bool abstains = replica.resigned_at && context.now < *replica.resigned_at + kAbstentionTime;
+    if (!abstains && (context.now >= replica.term.vote_by || !awaits_more_voters(replica.state, context.brokers)))
+      return Kind::kVote;
     context.table.push(List::kTimed, replica);
     return std::nullopt;
   }
@@ -119,6 +122,23 @@ struct Replicator::Parts {
     }
   }
 
+  std::chrono::milliseconds heartbeat_interval() const {
+    const auto timeout = std::min(context.settings.stream_timeout, context.settings.silence_max);
+    return std::min(timeout / kHeartbeatsPerStreamTimeout, kHeartbeatIntervalMax);
+  }
+
+  /// Returns when to call it again.
+  protocol::Instant review_contacts() {
+    std::chrono::milliseconds silence_max = context.settings.silence_max;
+    if (!context.brokers.has_feature(FeatureLevel::kFaultRecovery))  // an earlier release sends fewer heartbeats
+      silence_max += context.settings.stream_timeout / kHeartbeatsPerStreamTimeout;
+    if (context.contacts.advance(context.now, silence_max, context.brokers)) {
+      for (auto& [key, replica] : context.table.all())
+        if (replica.term.role == Role::kLeader) context.table.changed(replica);
+    }
+    return context.contacts.empty() ? protocol::Instant::max() : context.now + heartbeat_interval();
+  }
+
   /// Handles heartbeats, timeouts and the follower throttle, and returns when the next of them is due.
   protocol::Instant tend_streams() {
     const protocol::Instant now = context.now;
@@ -129,7 +149,7 @@ struct Replicator::Parts {
       if (now - peer.heard_at > context.settings.stream_timeout) silent.push_back(id);
       if (now >= peer.heartbeat_at) {
         if (context.host.unsent_bytes(id) == 0) context.host.send(id, StreamHeartbeat{});
-        peer.heartbeat_at = now + context.settings.stream_timeout / kHeartbeatsPerStreamTimeout;
+        peer.heartbeat_at = now + heartbeat_interval();
       }
       next = std::min(next, peer.heartbeat_at);
       if (!peer.chunk_ack_due) continue;
@@ -199,8 +219,9 @@ protocol::Instant Replicator::flush(protocol::Instant now) {
   ReplicaTable& table = parts_->context.table;
   parts_->context.now = now;
   protocol::Instant next = parts_->tend_streams();
+  next = std::min(next, parts_->review_contacts());
   if (now >= parts_->tick_at) {
-    table.wake(Parts::List::kTimed);
+    table.wake(Parts::List::kTimed, kReplicasPerTickMax);
     parts_->tick_at = now + kReplicaTick;
   }
   for (table.release_waits(); !table.empty(Parts::List::kChanged); table.release_waits())
@@ -221,7 +242,10 @@ void Replicator::update(const ReplicaKey& key, const PartitionState& state, stor
   replica.key = key;
   replica.state = state;
   replica.lossy_epoch = lossy_epoch;
+  if (new_term && replica.proposal.kind == Parts::Kind::kResign) replica.resigned_at = context.now;
   replica.proposal = {};
+  for (const BrokerId broker : state.replicas)
+    if (broker != context.self) context.contacts.watch(broker);
   if (new_term) {
     replica.term = {.role = role};
     context.table.forget_durability(replica);
@@ -259,6 +283,7 @@ std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
                          .vote = {context.self, log.last_epoch().value, log.end.value},
                          .refusal = refusal,
                          .purge_end = replica->watermarks.fully_replicated.value});
+    if (proposals.back().kind == Parts::Kind::kResign) proposals.back().unreachable = context.contacts.lost();
   }
   return proposals;
 }
@@ -278,6 +303,7 @@ bool Replicator::receive(BrokerId peer, const StreamMessage& message) {
   const auto stream = parts_->context.peers.find(peer);
   if (stream == parts_->context.peers.end()) return true;
   stream->second.heard = true;
+  parts_->context.contacts.heard(peer);
   return std::visit([&](const auto& each) { return parts_->receive(peer, each); }, message);
 }
 
@@ -320,6 +346,8 @@ void Replicator::request_purge(const ReplicaKey& key, storage::Offset end) {
   replica->purge_wanted = replica->state.purge_end < 0 ? replica->watermarks.high_watermark : end;
   context.table.changed(*replica);
 }
+
+const PeerContacts& Replicator::contacts() const { return parts_->context.contacts; }
 
 std::optional<storage::Offset> Replicator::follower_end(const ReplicaKey& key, BrokerId follower) const {
   TrackedReplica* replica = parts_->context.table.find(key);

@@ -7,6 +7,7 @@
 #include <span>
 #include <vector>
 
+#include "broker/replication/machine/peer_contacts.h"
 #include "broker/replication/machine/ports.h"
 #include "protocol/base/clock.h"
 
@@ -65,6 +66,8 @@ class Replicator {
 
   // -- inspection
 
+  /// Which brokers hold a lease but send nothing.
+  const PeerContacts& contacts() const;
   /// On a leader: the end of what an in-session follower has acknowledged.
   std::optional<storage::Offset> follower_end(const ReplicaKey& key, BrokerId follower) const;
   /// On a follower: how many offsets it is behind the last high watermark that its leader sent.

@@ -16,6 +16,7 @@ struct FollowerProgress {
     kClosed,   // there is no session
     kOpening,  // the follower has not reported its log end yet
     kQueued,   // it waits for its turn to catch up
+    kPaused,   // its disk is full, so it gets only the log start
     kReading,  // the log is being read for it
     kLive,     // it was sent the whole log, and gets each batch as it is appended
   };
@@ -96,7 +97,8 @@ struct TrackedReplica {
   storage::Offset damaged_at = kNoReplicaOffset;
   storage::Offset purge_wanted = kNoReplicaOffset;  // the cleaner waits for `state.purge_end` to reach it
   storage::LeaderEpoch lossy_epoch{-1};             // that the last lossy election started
-  std::uint8_t lists = 0;                           // one bit for each list of the ReplicaTable that it is in
+  std::optional<protocol::Instant> resigned_at;
+  std::uint8_t lists = 0;  // one bit for each list of the ReplicaTable that it is in
 
   ReplicaSession session(std::uint32_t number) const { return {key, state.leader_epoch, number}; }
   storage::LeaderEpoch epoch() const { return storage::LeaderEpoch{state.leader_epoch}; }

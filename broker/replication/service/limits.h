@@ -29,6 +29,9 @@ inline constexpr std::chrono::milliseconds kStreamStallRetry{100};
 inline constexpr std::chrono::milliseconds kStreamSliceMax{10};
 inline constexpr std::chrono::milliseconds kStreamSlicePause{1};
 
+/// etcd lengthens shorter leases, and heartbeats are 500 ms apart.
+inline constexpr std::chrono::milliseconds kPeerSilenceMin{3000};
+
 /// After a metadata commit has failed.
 inline constexpr std::chrono::milliseconds kProposalRetryPause{100};
 

@@ -202,6 +202,8 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
       options_.on_events();
       const Result<void> read = co_await stream.read(Stream::kNoTimeout);  // the Replicator closes a silent stream
       if (read.has_error()) co_return read;
+      // A large message may take long to arrive, and its sender is not silent meanwhile.
+      if (link.stream.get() == &stream) static_cast<void>(replicator_.receive(peer, StreamHeartbeat{}));
       yielded_at = shard_.clock().now();
       continue;
     }

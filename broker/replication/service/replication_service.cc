@@ -11,6 +11,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/cluster/model/partition_image.h"
+#include "broker/config/cluster_settings.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/cluster_decisions.h"
@@ -37,6 +38,7 @@ ReplicatorSettings replicator_settings(const Config& config) {
   return {.lag_time_max = configured_interval(config, "replica.lag.time.max.ms"),
           .stream_timeout = configured_interval(config, "replica.socket.timeout.ms"),
           .voter_wait = std::chrono::milliseconds(config.integer("replica.election.wait.ms")),
+          .silence_max = std::max<std::chrono::milliseconds>(cluster_settings(config).session_timeout, kPeerSilenceMin),
           .leader_bytes_per_second = rate("leader.replication.throttled.rate"),
           .follower_bytes_per_second = rate("follower.replication.throttled.rate")};
 }
@@ -253,6 +255,9 @@ void ReplicationService::flush() {
   const protocol::Instant now = shard_.clock().now();
   const protocol::Instant due = replicator_->flush(now);
   streams_->flush();
+  const PeerContacts& contacts = replicator_->contacts();
+  if (std::exchange(contacts_version_, contacts.version()) != contacts.version() && on_contacts_)
+    on_contacts_(contacts);
   if (replicator_->has_proposals() && !std::exchange(committing_, true))
     asio::co_spawn(shard_.lane().loop(), commit_proposals(), asio::detached);
   if (timer_due_ && *timer_due_ <= due) return;

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/metadata/metadata_log.h"
@@ -33,10 +34,13 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   DamageWatch& damage_watch() { return damage_watch_; }
   /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callback.
   void start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
+  /// Before start(). The listener is called when the reachability of other brokers may have changed.
+  void on_contacts(std::function<void(const PeerContacts&)> listener) { on_contacts_ = std::move(listener); }
   /// Saves the high watermarks, once the lane and the workers have stopped.
   void close();
   ReplicationTraffic traffic() const {
-    return {logs_.received_bytes(), sent_bytes_, logs_.reassigned_bytes(), sent_reassigned_bytes_, failed_proposals_};
+    return {logs_.received_bytes(), sent_bytes_,       logs_.reassigned_bytes(),
+            sent_reassigned_bytes_, failed_proposals_, replicator_ ? replicator_->contacts().silent().size() : 0};
   }
 
  private:
@@ -93,6 +97,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::uint64_t sent_bytes_ = 0;
   std::uint64_t sent_reassigned_bytes_ = 0;
   std::uint64_t failed_proposals_ = 0;
+  std::function<void(const PeerContacts&)> on_contacts_;
+  std::uint64_t contacts_version_ = 0;
   bool flush_posted_ = false;
   bool committing_ = false;
   bool watermarks_unsaved_ = false;

@@ -39,6 +39,8 @@ std::vector<FaultInjector::Fault> FaultInjector::process_faults() {
       {"pause", 3, [](FaultInjector&, const Target& t) { t.broker.stalls().process = t.until; }},
       {"slow writes", 1, [](FaultInjector&, const Target& t) { t.broker.stalls().writes = t.until; }},
       {"slow fsyncs", 2, [](FaultInjector&, const Target& t) { t.broker.stalls().fsyncs = t.until; }},
+      {"full disk", 2, [](FaultInjector&, const Target& t) { t.broker.stalls().batches = t.until; }},
+      {"hung disk", 1, [](FaultInjector& self, const Target& t) { self.cluster_.hang_disk(t.broker.id(), t.until); }},
       {"corrupt batch", 3,
        [](FaultInjector& self, const Target& t) {
          if (!self.may_have_hidden_loss(t.partition)) t.broker.damage(t.partition);
@@ -62,13 +64,15 @@ std::vector<FaultInjector::Fault> FaultInjector::network_faults() {
   return {
       {"network partition", 3,
        [](FaultInjector& self, const Target& t) {
-         self.cut({t.broker.id(), self.random_.pick(self.cluster_.brokers).id()}, t.until);
+         self.cluster_.cut({t.broker.id(), self.random_.pick(self.cluster_.brokers).id()}, t.until);
        }},
       {"isolation from brokers and etcd", 3,
        [](FaultInjector& self, const Target& t) {
-         self.cut({t.broker.id()}, t.until);
+         self.cluster_.cut({t.broker.id()}, t.until);
          t.broker.stalls().metadata = self.cluster_.lease_lost_until[t.broker.id()] = t.until;
        }},
+      {"isolation from brokers", 2,
+       [](FaultInjector& self, const Target& t) { self.cluster_.cut({t.broker.id()}, t.until); }},
       {"one-way partition", 2,
        [](FaultInjector& self, const Target& t) {
          self.cluster_.world.links[t.broker.id()][self.random_.pick(self.cluster_.brokers).id()].cut_until = t.until;
@@ -142,13 +146,6 @@ void FaultInjector::restore(SimulatedBroker& victim, protocol::Instant until) {
   // Level 0 makes no promise about a snapshot of the last run.
   if (!victim.has_backup() || (victim.backup_is_of_last_run() && cluster_.starts_at_level_0)) return;
   crash(victim, SimulatedBroker::Exit::kRestore, until);
-}
-
-void FaultInjector::cut(const BrokerIds& side, protocol::Instant until) {
-  SimulatedWorld& world = cluster_.world;
-  for (const BrokerId inside : side)
-    for (BrokerId other = 0; other < world.broker_count; ++other)
-      if (!has_broker(side, other)) world.links[inside][other].cut_until = world.links[other][inside].cut_until = until;
 }
 
 bool FaultInjector::has_other_copy(std::size_t partition, BrokerId victim) {

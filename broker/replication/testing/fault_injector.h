@@ -34,7 +34,6 @@ class FaultInjector {
 
   void crash(SimulatedBroker& victim, SimulatedBroker::Exit how, protocol::Instant until);
   void restore(SimulatedBroker& victim, protocol::Instant until);
-  void cut(const BrokerIds& side, protocol::Instant until);
   bool has_other_copy(std::size_t partition, BrokerId victim);
   /// Whether a loss may be unknown to the controller, so that deleting another copy could delete the last one.
   bool may_have_hidden_loss(std::size_t partition);

@@ -32,7 +32,7 @@ void SimulatedBroker::start() {
   if (last_exit_ != Exit::kClean) registration.crash_epoch = epoch_;
   if (new_store) registration.store_epoch = epoch_;
   registration.alive = true;
-  registration.stopping = false;
+  registration.stopping = registration.disk_full = registration.isolated = false;
 
   ReplicaLogs& logs = *this;
   ReplicatorHost& host = *this;
@@ -221,7 +221,8 @@ void SimulatedBroker::serve_clients(std::size_t partition) {
   for (auto& waiting = replica.async_requests; !waiting.empty() && waiting.front().first <= durable;
        waiting.pop_front())
     checker.acknowledged_by_leader_alone(waiting.front().second, replica.duty.leader_epoch);
-  if (!replica.duty.writable || !world_.has_clients || !world_.random.percent(partition == 0 ? 50 : 5)) return;
+  if (!replica.duty.writable || !world_.has_clients || is_full() || !world_.random.percent(partition == 0 ? 50 : 5))
+    return;
 
   const storage::Offset base = log(partition).end;
   const SimulatedBatch batch{base, storage::Offset{base.value + world_.random.between(1, 3)},
@@ -235,13 +236,13 @@ void SimulatedBroker::serve_clients(std::size_t partition) {
 }
 
 BatchContent SimulatedBroker::random_content(std::size_t partition) {
-  using Kind = BatchContent::Kind;
   SeededRandom& random = world_.random;
   BatchContent content{world_.checkers[partition].new_batch_id(), random.between<std::uint16_t>(0, kSimulatedKeys - 1)};
-  if (random.percent(25)) content.kind = Kind::kTombstone;
+  if (random.percent(25)) content.kind = BatchContent::Kind::kTombstone;
   if (random.percent(70)) return content;
   content.producer = random.between<std::uint8_t>(1, kSimulatedProducers);
-  if (random.percent(50)) content.kind = random.percent(50) ? Kind::kCommitMarker : Kind::kAbortMarker;
+  if (random.percent(50))
+    content.kind = random.percent(50) ? BatchContent::Kind::kCommitMarker : BatchContent::Kind::kAbortMarker;
   return content;
 }
 
@@ -290,6 +291,7 @@ storage::LogPosition SimulatedBroker::submit(const LogOperation& operation) {
 }
 
 ReplicaLogs::Change SimulatedBroker::try_submit(const LogOperation& operation) {
+  if (operation.kind == Operation::kAppend && is_full()) return make_error_code(storage::StorageErrc::disk_full);
   if (!world_.has_faults || !world_.random.percent(2)) return submit(operation);
   return make_error_code(world_.random.percent(90) ? storage::StorageErrc::not_yet : storage::StorageErrc::disk_full);
 }
@@ -349,6 +351,8 @@ void SimulatedBroker::start_read(std::uint64_t read_id, std::vector<CatchUpRange
 void SimulatedBroker::send(BrokerId peer, const StreamMessage& message) {
   SimulatedLink& link = world_.links[id_][peer];
   protocol::check(link.open, "messages are sent on open streams only");
+  world_.checkers.front().insist(!std::holds_alternative<StreamAppend>(message) || !status(peer).disk_full,
+                                 "a batch was sent to a full disk");
   if (!std::holds_alternative<StreamHeartbeat>(message)) ++world_.work_count;
   encode_stream_frame(message, link.frames.emplace_back(stream_frame_bytes(message)));
   link.size_bytes += link.frames.back().size();

@@ -24,6 +24,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
     protocol::Instant metadata;
     protocol::Instant writes;
     protocol::Instant fsyncs;
+    protocol::Instant batches;  // the disk is full
   };
 
   SimulatedBroker(SimulatedWorld& world, BrokerId id) : world_(world), id_(id) {}
@@ -32,6 +33,8 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   bool is_running() const { return replicator_.has_value(); }
   bool is_responsive() const { return is_running() && world_.now >= stalls_.process; }
   bool is_down_with_loss() const { return !is_running() && last_exit_ >= Exit::kPowerLoss; }
+  bool is_full() const { return world_.now < stalls_.batches; }
+  bool is_isolated() const { return is_running() && replicator_->contacts().is_isolated(); }
   Stalls& stalls() { return stalls_; }
   const SimulatedDisk& disk() const { return disk_; }
   const SimulatedLog& log(std::size_t partition) const { return disk_.current().logs[partition]; }

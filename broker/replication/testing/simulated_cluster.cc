@@ -22,6 +22,7 @@ SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace) : world{Seede
   world.settings = {.lag_time_max = std::chrono::milliseconds(world.random.between(400, 1200)),
                     .stream_timeout = std::chrono::milliseconds(world.random.between(800, 3000)),
                     .voter_wait = std::chrono::milliseconds(world.random.between(0, 1500)),
+                    .silence_max = std::chrono::milliseconds(world.random.between(500, 900)),
                     .leader_bytes_per_second = 4000,
                     .follower_bytes_per_second = 2000,
                     .unsent_bytes_max = world.random.between<std::size_t>(600, 4000),
@@ -73,6 +74,17 @@ void SimulatedCluster::commit(std::size_t partition, const LeadershipDecision& d
   if (trace_) trace_state(partition);
 }
 
+void SimulatedCluster::hang_disk(BrokerId id, protocol::Instant until) {
+  SimulatedBroker::Stalls& stalls = broker(id).stalls();
+  stalls.writes = stalls.fsyncs = stalls.metadata = lease_lost_until[id] = until;
+}
+
+void SimulatedCluster::cut(const BrokerIds& side, protocol::Instant until) {
+  for (const BrokerId inside : side)
+    for (BrokerId other = 0; other < world.broker_count; ++other)
+      if (!has_broker(side, other)) world.links[inside][other].cut_until = world.links[other][inside].cut_until = until;
+}
+
 void SimulatedCluster::trace(const char* event, BrokerId id) const {
   if (trace_) std::cout << world.now.time_since_epoch() / kSimulationStep << ": " << event << ' ' << id << '\n';
 }
@@ -115,7 +127,14 @@ void SimulatedCluster::supervise(SimulatedBroker& each) {
   } else if (status.alive != has_lease && world.random.percent(25)) {
     trace(has_lease ? "new lease for broker" : "lease expired for broker", id);
     change_status(id).alive = has_lease;
-  } else if (status.stopping && has_lease && std::ranges::none_of(metadata().partitions, delays)) {
+  } else if (has_lease && status.isolated != each.is_isolated()) {
+    trace(status.isolated ? "end of isolation for broker" : "isolation noticed by broker", id);
+    change_status(id).isolated = each.is_isolated();
+  } else if (has_lease && (each.is_full() ? !status.stopping : status.disk_full) && world.random.percent(25)) {
+    trace(each.is_full() ? "full disk noticed by broker" : "free space noticed by broker", id);
+    BrokerStatus& changed = change_status(id);
+    changed.stopping = changed.disk_full = each.is_full();
+  } else if (status.stopping && !status.disk_full && has_lease && std::ranges::none_of(metadata().partitions, delays)) {
     trace("clean exit of broker", id);
     each.exit(SimulatedBroker::Exit::kClean);
   }

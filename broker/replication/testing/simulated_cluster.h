@@ -21,6 +21,10 @@ class SimulatedCluster {
   void commit(std::size_t partition, const LeadershipDecision& decision);
   /// Commits a new version of the metadata, in which the caller changes this broker.
   BrokerStatus& change_status(BrokerId id) { return world.metadata.emplace_back(metadata()).brokers[id]; }
+  /// The broker can store neither records nor metadata, and gives up its lease.
+  void hang_disk(BrokerId id, protocol::Instant until);
+  /// Separates these brokers from the others, but not from etcd.
+  void cut(const BrokerIds& side, protocol::Instant until);
   void trace(const char* event, BrokerId id) const;
 
   const SimulatedMetadata& metadata() const { return world.metadata.back(); }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/replication/testing/fault_injector.h"
+#include "broker/replication/testing/lasting_fault.h"
 #include "broker/replication/testing/simulated_cluster.h"
 
 namespace braid::broker {
@@ -14,6 +15,7 @@ constexpr int kFaultSteps = 700;
 constexpr int kFaultDurationSteps = 130;  // no fault lasts longer
 constexpr int kRecoveryStepsMax = 3000;
 constexpr int kIdleSteps = 50;
+constexpr int kLastingFaultPercent = 30;
 
 class Simulation {
  public:
@@ -46,6 +48,10 @@ class Simulation {
       return is_healthy(partition) && leader(partition).watermarks(partition).high_watermark > ends[partition];
     };
     if (!run_until(commits)) return "no new record was committed";
+    if (world_.random.percent(kLastingFaultPercent)) {
+      if (const std::string_view failure = survive_lasting_fault(cluster_); !failure.empty()) return failure;
+      if (!run_until(commits)) return "the cluster did not recover from a lasting fault";
+    }
 
     world_.has_clients = false;
     idle_steps_ = 0;

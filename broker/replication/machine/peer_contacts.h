@@ -1,0 +1,49 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+
+#include "broker/cluster/model/partition_state.h"
+#include "protocol/base/clock.h"
+
+namespace braid::broker {
+
+/// Finds the brokers that hold a lease but send nothing to this one. Such a broker is first *silent*, and a little
+/// later *lost*. The time in between lets the controller fence a dead one, and lets each broker publish whether it is
+/// isolated.
+class PeerContacts {
+ public:
+  /// Starts to watch a broker that shares a partition or a stream with this one.
+  void watch(BrokerId peer) { contacts_.try_emplace(peer); }
+  void heard(BrokerId peer) { contacts_[peer].heard = true; }
+  /// Returns whether a broker has become silent or lost, is back, or has another status in the metadata.
+  bool advance(protocol::Instant now, std::chrono::milliseconds silence_max, const BrokerStatuses& brokers);
+
+  /// Rises whenever advance() returns true.
+  std::uint64_t version() const { return version_; }
+  bool empty() const { return contacts_.empty(); }
+  /// Includes the lost brokers.
+  BrokerIds silent() const;
+  bool is_silent(BrokerId peer) const { return contacts_.contains(peer) && contacts_.at(peer).level != Level::kHeard; }
+  /// Empty while another broker is silent and not lost yet, so that one network fault leads to one decision.
+  const BrokerIds& lost() const { return lost_; }
+  /// Whether there are live brokers, and all of them are silent.
+  bool is_isolated() const;
+
+ private:
+  enum class Level : std::uint8_t { kHeard, kSilent, kLost };
+  struct Contact {
+    BrokerStatus status = {};
+    std::chrono::nanoseconds silence{0};
+    Level level = Level::kHeard;
+    bool heard = true;  // since the last call of advance()
+  };
+
+  std::map<BrokerId, Contact> contacts_;
+  BrokerIds lost_;
+  std::uint64_t version_ = 0;
+  protocol::Instant advanced_at_;
+};
+
+}  // namespace braid::broker
