@@ -17,7 +17,11 @@ FetchSessions::Limits session_limits(const Config& config) {
 }  // namespace
 
 NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_failed)
-    : authorizer(of.config, of.clock),
+    : authorizer(of.config, of.clock,
+                 [this](std::string_view topic) {
+                   const MetadataImage::TopicPointer view = metadata.image()->views.find(topic);
+                   return view == nullptr ? std::string() : view->settings->view->source;
+                 }),
       quotas(of.config),
       lane(of.loop),
       peers(of.loop, of.authentication, of.clock),

@@ -37,8 +37,10 @@ def get(broker, target, authorization=None):
 
 
 class SecuredTest(unittest.TestCase):
+    SETTINGS = {}
+
     def setUp(self):
-        self.broker = self.enterContext(Broker(secured(["ann"]) | HTTP | {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256"}))
+        self.broker = self.enterContext(Broker(secured(["ann"]) | HTTP | {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256"} | self.SETTINGS))
         self.admin, self.ann = (self.enterContext(UserClient(self.broker.port, user)) for user in ("admin", "ann"))
         require(self.admin, "create_topics", 7, topics=[new_topic("secret", {"tag.header": "kind"}), new_topic("open")])
         for topic in ("secret", "open"):
@@ -51,22 +53,53 @@ class SecuredTest(unittest.TestCase):
         return errors_in(self.ann.call(api, version, **fields))
 
 
+class OpenByDefault(SecuredTest):
+    SETTINGS = {"allow.everyone.if.no.acl.found": "true"}
+
+    def test_a_view_without_acls_is_open_only_while_its_source_has_none(self):
+        def access():
+            """By name, by id, in the explorer and in a listing."""
+            fetches = [self.errors("fetch", version, **fetch_body("view", view["topic_id"])) for version in (12, 13)]
+            listed = {topic["name"] for topic in require(self.ann, "metadata", 12, topics=None)["topics"]}
+            return fetches, get(self.broker, "/api/v1/records?topic=view&partition=0&offset=0", basic("ann"))[0], "view" in listed
+
+        allowed, denied = ([set(), set()], 200, True), ([{TOPIC_DENIED}] * 2, 403, False)
+        require(self.admin, "create_acls", 3, creations=[acl("bob", "Read Topic", "secret")])
+        self.assertNotIn(TOPIC_DENIED, self.errors("fetch", 12, **fetch_body("view")))  # no such topic yet, and this decision must not last
+        view, = require(self.admin, "create_topics", 7, topics=[new_topic("view", VIEW)])["topics"]
+        self.assertEqual(access(), denied)
+        self.assertEqual(self.errors("fetch", 12, **fetch_body("open")), set())
+        self.grant("Read Topic", "view")
+        self.assertEqual(access(), allowed)
+        require(self.admin, "delete_acls", 3, filters=[acl_filter()])
+        self.assertEqual(access(), allowed)
+
+
 class Requests(SecuredTest):
-    def test_defining_a_view_requires_read_on_its_source(self):
+    def test_defining_a_view_requires_read_and_alter_configs_on_its_source(self):
+        def create(source="secret"):
+            return self.errors("create_topics", 7, topics=[new_topic("view", VIEW | {"view.source": source})])
+
         self.grant("All Topic", "view")
-        self.grant("Write Topic", "secret")
-        for source in ("secret", " secret ", "missing"):
-            self.assertEqual(self.errors("create_topics", 7, topics=[new_topic("view", VIEW | {"view.source": source})]), {TOPIC_DENIED})
-        self.grant("Read Topic", "secret")
-        self.assertEqual(self.errors("create_topics", 7, topics=[new_topic("view", VIEW)]), set())
+        for right in ("Write Topic", "Read Topic", "AlterConfigs Topic"):
+            self.grant(right, "secret")
+            self.assertEqual([create(source) for source in ("secret", " secret ", "missing")], [{TOPIC_DENIED}] * 3, right)
+            require(self.admin, "delete_acls", 3, filters=[acl_filter() | {"resource_name_filter": "secret"}])
+        self.grant("All Topic", "secret")
+        self.assertEqual(create(), set())
 
         wider = {"resource_type": 2, "resource_name": "view", "configs": new_topic("", VIEW | {"view.tags": "public,private"})["configs"]}
-        appended = wider | {"configs": [{"name": "view.tags", "config_operation": 2, "value": "more"}]}
-        for expected in (set(), {TOPIC_DENIED}):
+        changes = [wider | {"configs": [{"name": "view.tags", "config_operation": 2, "value": "more"}]},
+                   wider | {"configs": [{"name": "view.index", "config_operation": 1, "value": None}]}]
+        for denied in (None, "Read Topic", "AlterConfigs Topic"):
+            if denied:
+                self.grant(denied, "secret", permission_type=DENY)
+            expected = {TOPIC_DENIED} if denied else set()
             self.assertEqual(self.errors("alter_configs", 2, resources=[wider]), expected)
-            self.assertEqual(self.errors("incremental_alter_configs", 1, resources=[appended]), expected)
+            for change in changes:
+                self.assertEqual(self.errors("incremental_alter_configs", 1, resources=[change]), expected, (denied, change))
             self.assertEqual(self.errors("fetch", 12, **fetch_body("view")), set())
-            self.grant("Read Topic", "secret", permission_type=DENY)
+            require(self.admin, "delete_acls", 3, filters=[acl_filter() | {"permission_type": DENY}])
 
     def test_changing_the_tag_header_under_a_view_requires_read(self):
         def set_header(topic, header):

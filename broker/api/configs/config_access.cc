@@ -42,16 +42,21 @@ std::optional<ConfigObjection> config_change_denial(const Permissions& permissio
   if (retags_views(image, change) && !permissions.authorize(AclOperation::kRead, topic_resource(change.name)))
     return ConfigObjection{kTopicAuthorizationFailed,
                            "Changing the tag.header of a topic with views requires Read permission on it."};
-  const auto defines_view = [](const ConfigChange& each) {
-    return each.key == "view.source" || each.key == "view.tags";
-  };
-  if (std::ranges::none_of(change.changes, defines_view)) return std::nullopt;
   const TopicImage* const topic = image.find(change.name);
-  // Fail now, because a view that appears before the commit would escape the check.
-  if (topic == nullptr) return ConfigObjection{kUnknownTopicOrPartition, "This server does not host this topic."};
+  if (topic == nullptr) {
+    if (std::ranges::none_of(change.changes, [](const ConfigChange& each) { return each.key.starts_with("view."); }))
+      return std::nullopt;
+    // Fail now, because a view that appears before the commit would escape the check.
+    return ConfigObjection{kUnknownTopicOrPartition, "This server does not host this topic."};
+  }
   const auto& view = topic->settings->view;
-  if (!view || permissions.authorize(AclOperation::kRead, topic_resource(view->source))) return std::nullopt;
+  if (!view || may_define_view(permissions, view->source)) return std::nullopt;
   return ConfigObjection{kTopicAuthorizationFailed, std::string(kViewSourceDenied)};
+}
+
+bool may_define_view(const Permissions& permissions, std::string_view source) {
+  return permissions.authorize(AclOperation::kRead, topic_resource(source)) &&
+         permissions.authorize(AclOperation::kAlterConfigs, topic_resource(source));
 }
 
 }  // namespace braid::broker

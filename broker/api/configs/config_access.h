@@ -14,10 +14,15 @@ namespace braid::broker {
 std::optional<ConfigObjection> config_denial(const Permissions& permissions, AclOperation operation,
                                              ConfigResource type, std::string_view name);
 
-/// Authorizes a change. Changing which records a tag view exposes also requires Read on its source.
+/// Authorizes a change. Altering a view also requires may_define_view(), and changing the tag header of a topic with
+/// views requires Read on that topic.
 std::optional<ConfigObjection> config_change_denial(const Permissions& permissions, const MetadataImage& image,
                                                     const ConfigWish& change);
 
-inline constexpr std::string_view kViewSourceDenied = "Defining a view requires Read permission on its source topic.";
+/// A view outlasts its creator's rights and keeps its source from being deleted, so Read on the source is not enough.
+[[nodiscard]] bool may_define_view(const Permissions& permissions, std::string_view source);
+
+inline constexpr std::string_view kViewSourceDenied =
+    "Creating or altering a view requires Read and AlterConfigs permission on its source topic.";
 
 }  // namespace braid::broker

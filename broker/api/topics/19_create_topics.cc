@@ -148,7 +148,7 @@ std::optional<TopicOutcome> denial(const Permissions& permissions, const NewTopi
       !permissions.authorize(AclOperation::kCreate, topic_resource(topic.name)))
     return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
   const auto source = topic.configs.find("view.source");
-  if (source != topic.configs.end() && !permissions.authorize(AclOperation::kRead, topic_resource(source->second)))
+  if (source != topic.configs.end() && !may_define_view(permissions, source->second))
     return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
   return std::nullopt;
 }

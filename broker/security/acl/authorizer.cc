@@ -1,5 +1,7 @@
 #include "broker/security/acl/authorizer.h"
 
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/config/authorizer_settings.h"
@@ -15,7 +17,7 @@ namespace {
 struct CachedDecision {
   std::uint64_t subject_id = 0;
   ResourceType type = ResourceType::kUnknown;
-  AclOperations granted = 0;
+  std::optional<AclOperations> granted;  // none if no ACL covers the resource
   std::string name;
 };
 
@@ -41,10 +43,19 @@ struct Permissions::Subject {
   std::shared_ptr<const AclSet> acls;
   std::string principal;
   std::string host;
+
+  std::optional<AclOperations> evaluate(AclResource resource) const {
+    CachedDecision& slot = decision_slot(id, resource);
+    if (slot.subject_id == id && slot.type == resource.type && slot.name == resource.name) return slot.granted;
+    const std::optional<AclOperations> result = acls->evaluate(principal, host, resource);
+    if (resource.name.size() <= kAclCachedNameBytesMax) slot = {id, resource.type, result, std::string(resource.name)};
+    return result;
+  }
 };
 
-Authorizer::Authorizer(const Config& config, const protocol::Clock& clock)
+Authorizer::Authorizer(const Config& config, const protocol::Clock& clock, ViewSourceLookup view_source)
     : clock_(clock),
+      view_source_(std::move(view_source)),
       enabled_(has_authorizer(config)),
       operations_without_acl_(config.boolean("allow.everyone.if.no.acl.found") ? kAllOperations : 0) {
   for (const std::string_view principal : super_users(config)) super_users_.emplace(principal);
@@ -64,14 +75,13 @@ void Authorizer::refresh(Permissions& permissions, const std::shared_ptr<const A
 }
 
 AclOperations Permissions::granted(AclResource resource) const {
-  const Subject& subject = *subject_;
-  CachedDecision& slot = decision_slot(subject.id, resource);
-  if (slot.subject_id == subject.id && slot.type == resource.type && slot.name == resource.name) return slot.granted;
-  const AclOperations result = subject.acls->evaluate(subject.principal, subject.host, resource)
-                                   .value_or(subject.authorizer.operations_without_acl_);
-  if (resource.name.size() <= kAclCachedNameBytesMax)
-    slot = {subject.id, resource.type, result, std::string(resource.name)};
-  return result;
+  if (const auto by_acls = subject_->evaluate(resource)) return *by_acls;
+  const Authorizer& authorizer = subject_->authorizer;
+  if (authorizer.operations_without_acl_ == 0 || resource.type != ResourceType::kTopic)
+    return authorizer.operations_without_acl_;
+  // The default must not open a protected topic through a view. Views change without the ACLs, so this is not cached.
+  const std::string source = authorizer.view_source_(resource.name);
+  return !source.empty() && subject_->evaluate(topic_resource(source)) ? 0 : authorizer.operations_without_acl_;
 }
 
 bool Permissions::allows_any(AclOperation operation, ResourceType type) const {

@@ -20,8 +20,11 @@ class AclSet;
 /// and must outlive every use of the Permissions that it fills in.
 class Authorizer {
  public:
+  /// Returns the source of a topic that is a view now, and otherwise an empty string. Called on any thread.
+  using ViewSourceLookup = std::function<std::string(std::string_view topic)>;
+
   /// The clock must outlive this object.
-  Authorizer(const Config& config, const protocol::Clock& clock);
+  Authorizer(const Config& config, const protocol::Clock& clock, ViewSourceLookup view_source);
 
   /// Whether authorizer.class.name is set.
   bool enabled() const { return enabled_; }
@@ -38,6 +41,7 @@ class Authorizer {
   friend class Permissions;
 
   const protocol::Clock& clock_;
+  const ViewSourceLookup view_source_;
   const bool enabled_;
   const AclOperations operations_without_acl_;
   std::set<std::string, std::less<>> super_users_;

@@ -19,6 +19,8 @@ using AclOperation::kAll, AclOperation::kAlterConfigs, AclOperation::kDescribe, 
 using AclPermission::kAllow, AclPermission::kDeny, PatternType::kLiteral, PatternType::kPrefixed, ResourceType::kGroup,
     ResourceType::kTopic;
 
+std::string no_views(std::string_view /*topic*/) { return {}; }
+
 Config config_of(bool allow_if_no_acl) {
   Config config;
   config.set({"authorizer.class.name", "standard", {}, {}});
@@ -56,7 +58,7 @@ TEST(Authorizer, AgreesWithAModelWhileAclsChange) {
       return *std::next(values.begin(), static_cast<int>(random() % values.size()));
     };
     const bool allow_if_no_acl = seed % 2 == 0;
-    Authorizer authorizer(config_of(allow_if_no_acl), clock);
+    Authorizer authorizer(config_of(allow_if_no_acl), clock, no_views);
     Permissions permissions;
     AclSet acls;
     std::set<Acl> model;
@@ -85,7 +87,7 @@ TEST(Authorizer, AgreesWithAModelWhileAclsChange) {
 
 TEST(Authorizer, ExemptsOnlySuperUsers) {
   const SystemClock clock;
-  Authorizer authorizer(config_of(true), clock);
+  Authorizer authorizer(config_of(true), clock, no_views);
   const auto acls = std::make_shared<AclSet>();
   acls->add({kTopic, kLiteral, "*", "User:*", "*", kAll, kDeny});
   Permissions permissions;
@@ -108,7 +110,7 @@ TEST(Authorizer, FindsAnyWritableTopicUnlessADenyCoversTheWholeGrant) {
     bool expected;
   };
   const SystemClock clock;
-  Authorizer authorizer(config_of(false), clock);
+  Authorizer authorizer(config_of(false), clock, no_views);
   for (const Example& each : {Example{kLiteral, "ab", kLiteral, "a", true},
                               {kLiteral, "ab", kPrefixed, "a", false},
                               {kPrefixed, "ab", kLiteral, "ab", true},
