@@ -6,6 +6,7 @@
 #include <string>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/regex_translation.h"
 #include "broker/config/settings.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
@@ -133,7 +134,7 @@ Reason group_reason(const OwnConfigs& own, const Config& broker) {
   return std::nullopt;
 }
 
-/// Each item is KEY=PATTERN, with one of these keys.
+/// Each item is KEY=PATTERN, with one of these keys. No pattern is ever evaluated, so any that Java takes will do.
 Reason client_metrics_reason(const OwnConfigs& own) {
   constexpr std::array<std::string_view, 6> kFacts = {"client_id",
                                                       "client_instance_id",
@@ -145,7 +146,8 @@ Reason client_metrics_reason(const OwnConfigs& own) {
   if (match == own.end()) return std::nullopt;
   for (const std::string_view item : split_list(match->second)) {
     const std::size_t equals = item.find('=');
-    if (equals == std::string_view::npos || std::ranges::count(kFacts, trimmed(item.substr(0, equals))) == 0)
+    if (equals == std::string_view::npos || std::ranges::count(kFacts, trimmed(item.substr(0, equals))) == 0 ||
+        translate_java_regex(trimmed(item.substr(equals + 1))).problem.is_invalid)
       return "Illegal client matching pattern: " + excerpt(item);
   }
   return std::nullopt;

@@ -21,8 +21,8 @@ std::string take_buffer(unsigned char* data, int size) {
 }
 
 void append_escaped(std::string_view value, std::string& text) {
-  const std::size_t first = value.find_first_not_of(' ');
-  const std::size_t last = value.find_last_not_of(' ');
+  const std::size_t first = value.find_first_not_of(" \r");
+  const std::size_t last = value.find_last_not_of(" \r");
   for (std::size_t i = 0; i < value.size(); ++i) {
     if (value[i] == '\0') {
       text += "\\00";
@@ -33,6 +33,13 @@ void append_escaped(std::string_view value, std::string& text) {
   }
 }
 
+std::string dotted_oid(const ASN1_OBJECT& type) {
+  const int size = std::max(OBJ_obj2txt(nullptr, 0, &type, 1), 0);
+  std::string oid(static_cast<std::size_t>(size), '\0');
+  OBJ_obj2txt(oid.data(), size + 1, &type, 1);
+  return oid;
+}
+
 void append_attribute(const X509_NAME_ENTRY& entry, std::string& text) {
   constexpr std::array kKeywords{NID_commonName,       NID_localityName,           NID_stateOrProvinceName,
                                  NID_organizationName, NID_organizationalUnitName, NID_countryName,
@@ -40,16 +47,16 @@ void append_attribute(const X509_NAME_ENTRY& entry, std::string& text) {
   const ASN1_OBJECT* const type = X509_NAME_ENTRY_get_object(&entry);
   const ASN1_STRING* const value = X509_NAME_ENTRY_get_data(&entry);
   const int nid = OBJ_obj2nid(type);
+  constexpr std::array kTextTypes{V_ASN1_UTF8STRING, V_ASN1_PRINTABLESTRING, V_ASN1_IA5STRING, V_ASN1_T61STRING,
+                                  V_ASN1_BMPSTRING};
+  const bool has_keyword = std::ranges::count(kKeywords, nid) > 0;
+  text.append(has_keyword ? upper_case(OBJ_nid2sn(nid)) : dotted_oid(*type)).push_back('=');
+  const bool is_text = has_keyword && std::ranges::count(kTextTypes, ASN1_STRING_type(value)) > 0;
   unsigned char* data = nullptr;
-  if (const int size = std::ranges::count(kKeywords, nid) > 0 ? ASN1_STRING_to_UTF8(&data, value) : -1; size >= 0) {
-    text.append(upper_case(OBJ_nid2sn(nid))).push_back('=');
-    append_escaped(take_buffer(data, size), text);
-    return;
-  }
-  std::array<char, 256> oid{};
-  OBJ_obj2txt(oid.data(), oid.size(), type, 1);
+  if (const int size = is_text ? ASN1_STRING_to_UTF8(&data, value) : -1; size >= 0)
+    return append_escaped(take_buffer(data, size), text);
   const int size = i2d_ASN1_PRINTABLE(value, &data);
-  text.append(oid.data()).append("=#").append(protocol::to_hex(protocol::as_bytes(take_buffer(data, size))));
+  text.append("#").append(protocol::to_hex(protocol::as_bytes(take_buffer(data, size))));
 }
 
 }  // namespace

@@ -8,10 +8,6 @@
 
 #include "broker/transport/problem.h"
 
-namespace re2 {
-class RE2;
-}
-
 namespace braid::broker {
 
 /// `ssl.principal.mapping.rules`: turns the subject of a client certificate into a user name. Immutable.
@@ -20,19 +16,17 @@ class PrincipalRules {
   /// Parses a comma-separated list of `RULE:pattern/replacement/[LU]` and `DEFAULT`.
   static OrProblem<PrincipalRules> parse(std::string_view text);
 
-  /// Applies the first rule whose pattern matches the whole subject. Returns nothing if there is none.
+  /// Applies the first rule whose pattern matches the whole subject. Returns nothing if there is none, or if
+  /// Kafka's result for this subject cannot be reproduced.
   std::optional<std::string> user_name(const std::string& subject) const;
+  bool empty() const { return rules_.empty(); }
 
  private:
-  struct Rule {
-    std::shared_ptr<const re2::RE2> pattern = {};  // null: DEFAULT
-    std::string rewrite = {};                      // in RE2's notation
-    std::string letter_case = {};                  // "L", "U" or empty
-  };
+  struct Rule;
 
-  static OrProblem<Rule> take_rule(std::string_view& text);
+  static OrProblem<std::shared_ptr<const Rule>> take_rule(std::string_view& text);
 
-  std::vector<Rule> rules_;
+  std::vector<std::shared_ptr<const Rule>> rules_;  // null is DEFAULT
 };
 
 }  // namespace braid::broker

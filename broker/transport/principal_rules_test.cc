@@ -10,11 +10,14 @@ TEST(PrincipalRules, ApplyTheFirstRuleThatMatchesTheWholeSubject) {
     const char* rules;
     const char* user;
   };
-  for (const Case& each : {Case{"", "CN=Web/1,O=Shop"},
+  for (const Case& each : {Case{"DEFAULT", "CN=Web/1,O=Shop"},
                            {"RULE:^CN=(.*?),O=(.*)$/$1@$2/L", "web/1@shop"},
                            {"RULE:CN=Web/x/ , RULE:^.*O=(\\w{1,9})$/$1/U, DEFAULT", "SHOP"},
                            {"RULE:^CN=Web\\/(.),.*$/a\\/$1\\$$7/", "a/1$$7"},
                            {"RULE:^CN=Other$/x/,DEFAULT", "CN=Web/1,O=Shop"},
+                           {"RULE:.*/app/", "appapp"},
+                           {"RULE:CN=(?<name>[A-z&&[^_]]+).+/${name}/", "Web"},
+                           {"", "(none)"},
                            {"RULE:^CN=Other$/x/", "(none)"}}) {
     const auto rules = PrincipalRules::parse(each.rules);
     ASSERT_TRUE(rules.has_value()) << each.rules;
