@@ -1,10 +1,12 @@
 #include "broker/config/config.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "broker/config/config_providers.h"
 #include "broker/config/endpoint.h"
+#include "broker/config/environment_escapes.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/listeners.h"
 #include "broker/config/value.h"
@@ -31,6 +33,20 @@ void check_entry(const ConfigEntry& entry, LoadedConfig& loaded) {
   if (setting.key->effect == Effect::kNone ||
       (setting.for_one_listener && !is_listener_security_key(setting.key->name)))
     loaded.notices.add({false, excerpt(entry.key), "is accepted but has no effect"});
+}
+
+/// Listener and mechanism names are not case-sensitive, so of several spellings of a key only the last one is kept.
+void keep_last_spellings(std::vector<ConfigEntry>& entries, ConfigNotices& notices) {
+  std::map<std::string, std::string> last_spellings;
+  for (const ConfigEntry& entry : entries)
+    if (find_setting(entry.key).for_one_listener) last_spellings[upper_case(entry.key)] = entry.key;
+  std::erase_if(entries, [&](const ConfigEntry& entry) {
+    return find_setting(entry.key).for_one_listener && last_spellings[upper_case(entry.key)] != entry.key;
+  });
+  for (const auto& [upper, key] : last_spellings)
+    if (is_listener_security_key(find_setting(key).key->name) &&
+        std::ranges::any_of(key, [](char c) { return c >= 'A' && c <= 'Z'; }))
+      notices.add({true, excerpt(key), "takes effect, although Kafka ignores a prefix that is not in lower case"});
 }
 
 /// One number under two names: whoever gives one of them gives the other, as Kafka has it.
@@ -107,6 +123,7 @@ std::vector<std::string_view> Config::list(std::string_view key) const { return 
 
 LoadedConfig load_config(ConfigLayers layers) {
   LoadedConfig loaded;
+  std::vector<ConfigEntry> entries;
   for (std::vector<ConfigEntry>* layer : {&layers.file, &layers.environment, &layers.command_line}) {
     for (ConfigEntry& entry : *layer) {
       if (entry.key.empty()) {
@@ -114,9 +131,12 @@ LoadedConfig load_config(ConfigLayers layers) {
         continue;
       }
       entry.value = std::string(trimmed(entry.value));
-      loaded.config.set(std::move(entry));
+      if (layer == &layers.environment) resolve_environment_escapes(entry, loaded.notices);
+      entries.push_back(std::move(entry));
     }
   }
+  keep_last_spellings(entries, loaded.notices);
+  for (ConfigEntry& entry : entries) loaded.config.set(std::move(entry));
   resolve_config_providers(loaded.config, loaded.problems);
   for (const auto& [key, entry] : loaded.config.entries()) check_entry(entry, loaded);
   name_the_node_twice(loaded.config);

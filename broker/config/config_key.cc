@@ -25,7 +25,7 @@ KnownSetting find_setting(std::string_view name) {
   constexpr std::string_view kListenerPrefix = "listener.name.";
   if (!name.starts_with(kListenerPrefix)) return {};
   std::string_view rest = name.substr(kListenerPrefix.size());
-  constexpr int kNamesMax = 2;  // the listener's, and a SASL mechanism's
+  constexpr int kNamesMax = 4;  // the listener's, which may contain dots, and a SASL mechanism's
   for (int names = 0; names < kNamesMax; ++names) {
     const std::size_t dot = rest.find('.');
     if (dot == 0 || dot == std::string_view::npos) return {};

@@ -1,19 +1,21 @@
 #include "broker/config/config_providers.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "broker/config/config_file.h"
 #include "broker/config/excerpt.h"
+#include "broker/config/java_regex.h"
 #include "broker/config/value.h"
 
 namespace braid::broker {
@@ -27,16 +29,16 @@ std::string provider_key(std::string_view provider, std::string_view suffix) {
   return std::string("config.providers.").append(provider).append(".").append(suffix);
 }
 
-std::string provider_setting(const Config& config, std::string_view provider, std::string_view suffix) {
+std::optional<std::string> provider_setting(const Config& config, std::string_view provider, std::string_view suffix) {
   const ConfigEntry* const entry = config.find(provider_key(provider, suffix));
-  return entry != nullptr ? entry->value : std::string();
+  return entry != nullptr ? std::optional(entry->value) : std::nullopt;
 }
 
-/// The parts of a placeholder, and the parameter with which its provider restricts them. Empty allows everything.
+/// The parts of a placeholder, and the parameter with which its provider restricts them.
 struct ProviderLookup {
   std::string path;
   std::string key;
-  std::string allowed;
+  std::optional<std::string> allowed;
 };
 
 /// Empty if the file may be read.
@@ -51,7 +53,7 @@ std::string provider_path_problem(const std::string& path, std::string_view allo
 }
 
 TextFile provide_property(const ProviderLookup& lookup) {
-  if (const std::string problem = provider_path_problem(lookup.path, lookup.allowed); !problem.empty())
+  if (const std::string problem = provider_path_problem(lookup.path, lookup.allowed.value_or("")); !problem.empty())
     return {{}, problem};
   const ConfigFile file = load_config_file(lookup.path);
   if (!file.problem.empty()) return {{}, file.problem};
@@ -62,7 +64,8 @@ TextFile provide_property(const ProviderLookup& lookup) {
 
 TextFile provide_file(const ProviderLookup& lookup) {
   const std::string path = lookup.path + "/" + lookup.key;
-  if (const std::string problem = provider_path_problem(path, lookup.allowed); !problem.empty()) return {{}, problem};
+  if (const std::string problem = provider_path_problem(path, lookup.allowed.value_or("")); !problem.empty())
+    return {{}, problem};
   TextFile file = load_text_file(path);
   if (file.text.ends_with('\n')) file.text.pop_back();
   return file;
@@ -70,7 +73,9 @@ TextFile provide_file(const ProviderLookup& lookup) {
 
 TextFile provide_variable(const ProviderLookup& lookup) {
   if (!lookup.path.empty()) return {{}, "the placeholder of an environment variable must not have a path"};
-  if (!lookup.allowed.empty() && !RE2::FullMatch(lookup.key, RE2(lookup.allowed, RE2::Quiet)))
+  const JavaRegex allowed(lookup.allowed.value_or(".*"));
+  if (!allowed.problem().empty()) return {{}, "the provider's allowlist.pattern: " + allowed.problem()};
+  if (!allowed.matches(lookup.key).value_or(false))
     return {{}, excerpt(lookup.key) + " does not match the provider's allowlist.pattern"};
   const char* const value = std::getenv(lookup.key.c_str());
   if (value == nullptr) return {{}, excerpt(lookup.key) + " is not set in the environment"};
@@ -90,9 +95,18 @@ constexpr std::array kProviderClasses{
 
 using ProvidersByName = std::map<std::string_view, const ProviderClass*>;
 
+/// Whether `${inner}` looks like a reference for a provider, a shell or a template, and not like part of a password.
+bool looks_like_placeholder(std::string_view inner) {
+  const std::size_t name = inner.find_first_not_of("{ ");
+  return name != std::string_view::npos && inner.find_first_of("\"\n") == std::string_view::npos &&
+         (std::isalpha(static_cast<unsigned char>(inner[name])) != 0 || inner[name] == '_' || inner[name] == '$');
+}
+
 /// Provided text is not searched for further placeholders.
-TextFile expand_placeholders(std::string_view rest, const ProvidersByName& providers, const Config& config) {
+TextFile expand_placeholders(const ConfigEntry& entry, const ProvidersByName& providers, const Config& config) {
+  const ConfigKey* const key = find_setting(entry.key).key;
   TextFile expanded;
+  std::string_view rest = entry.value;
   while (true) {
     const std::size_t begin = rest.find("${");
     const std::size_t end = rest.find('}', begin);
@@ -100,8 +114,14 @@ TextFile expand_placeholders(std::string_view rest, const ProvidersByName& provi
     std::string_view inner = rest.substr(begin + 2, end - begin - 2);
     const auto provider = providers.find(inner.substr(0, inner.find(':')));
     if (provider == providers.end() || provider->first == inner) {
-      expanded.text.append(rest.substr(0, begin + 2));
-      rest.remove_prefix(begin + 2);
+      const std::string_view innermost =
+          inner.substr(inner.rfind("${") == std::string::npos ? 0 : inner.rfind("${") + 2);
+      if (key != nullptr && key->sensitive && (looks_like_placeholder(inner) || looks_like_placeholder(innermost)))
+        return {{},
+                "contains a ${...} placeholder that no provider in config.providers resolves, and whose own text would "
+                "become the secret"};
+      expanded.text.append(rest.substr(0, end + 1));
+      rest.remove_prefix(end + 1);
       continue;
     }
     inner.remove_prefix(provider->first.size() + 1);
@@ -124,27 +144,28 @@ TextFile expand_placeholders(std::string_view rest, const ProvidersByName& provi
 
 void resolve_config_providers(Config& config, ConfigProblems& problems) {
   constexpr std::string_view kKey = "config.providers";
-  if (!config.given(kKey)) return;
-  const Config original = config;
   ProvidersByName providers;
-  for (const std::string_view name : original.list(kKey)) {
-    const std::string wanted = provider_setting(original, name, kProviderClass);
+  for (const std::string_view name : config.list(kKey)) {
+    const std::string wanted = provider_setting(config, name, kProviderClass).value_or("");
     const auto* const found = std::ranges::find(kProviderClasses, std::string_view(wanted), &ProviderClass::name);
     if (found == kProviderClasses.end())
       return problems.add(
-          problem_with(original, kKey,
+          problem_with(config, kKey,
                        provider_key(excerpt(name), kProviderClass) +
                            " must be Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider"));
     providers.emplace(name, found);
   }
-  for (const auto& [key, entry] : original.entries()) {
-    const TextFile expanded = expand_placeholders(entry.value, providers, original);
+  std::vector<ConfigEntry> resolved;
+  for (const auto& [key, entry] : config.entries()) {
+    if (entry.value.find("${") == std::string::npos) continue;
+    const TextFile expanded = expand_placeholders(entry, providers, config);
     if (expanded.problem.empty()) {
-      config.set({key, std::string(trimmed(expanded.text)), entry.origin, entry.where});
+      resolved.push_back({key, std::string(trimmed(expanded.text)), entry.origin, entry.where});
     } else {
       problems.add(problem_text(entry, expanded.problem));
     }
   }
+  for (ConfigEntry& entry : resolved) config.set(std::move(entry));
 }
 
 bool is_config_provider_key(const Config& config, std::string_view key) {

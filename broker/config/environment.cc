@@ -40,17 +40,19 @@ void append_separators(std::size_t underscores, std::string& key) {
   if (underscores == 1) key += '.';
 }
 
-/// Kafka takes the path of its JAAS file from a JVM option.
-void add_jaas_file(std::string_view options, std::vector<ConfigEntry>& entries) {
-  constexpr std::string_view kOption = "-Djava.security.auth.login.config=";
-  const std::size_t at = options.find(kOption);
-  if (at == std::string_view::npos) return;
-  options.remove_prefix(at + kOption.size());
-  entries.push_back({"java.security.auth.login.config", std::string(options.substr(0, options.find_first_of(" \t\n"))),
-                     ConfigOrigin::kEnvironment, "KAFKA_OPTS"});
-}
-
 }  // namespace
+
+SystemProperties parse_system_properties(std::string_view options) {
+  SystemProperties properties;
+  while (!options.empty()) {
+    const std::string_view option = options.substr(0, options.find_first_of(" \t\n"));
+    options.remove_prefix(std::min(option.size() + 1, options.size()));
+    if (!option.starts_with("-D")) continue;
+    const std::string_view name = option.substr(0, option.find('='));
+    properties[std::string(name.substr(2))] = option.substr(std::min(name.size() + 1, option.size()));
+  }
+  return properties;
+}
 
 std::optional<std::string> key_of_variable(std::string_view variable) {
   if (variable == "CLUSTER_ID") return "cluster.id";
@@ -76,16 +78,20 @@ std::optional<std::string> key_of_variable(std::string_view variable) {
 
 std::vector<ConfigEntry> environment_entries(std::span<const std::string_view> variables) {
   std::vector<ConfigEntry> entries;
+  SystemProperties properties;
   for (const std::string_view variable : variables) {
     const std::size_t equals = variable.find('=');
     if (equals == std::string_view::npos) continue;
     const std::string_view name = variable.substr(0, equals);
-    if (name == "KAFKA_OPTS") add_jaas_file(variable, entries);
+    if (name == "KAFKA_OPTS") properties = parse_system_properties(variable.substr(equals + 1));
     if (auto key = key_of_variable(name)) {
       entries.push_back(
           {std::move(*key), std::string(variable.substr(equals + 1)), ConfigOrigin::kEnvironment, excerpt(name)});
     }
   }
+  // Kafka takes the path of its JAAS file from a JVM option.
+  if (const auto file = properties.find("java.security.auth.login.config"); file != properties.end())
+    entries.push_back({file->first, file->second, ConfigOrigin::kEnvironment, "KAFKA_OPTS"});
   // Later entries win, and the order of the environment must not decide between the two prefixes.
   std::ranges::stable_partition(entries,
                                 [](const ConfigEntry& entry) { return !entry.where.starts_with(kBitnamiPrefix); });

@@ -51,7 +51,8 @@ bool is_continued(std::string_view line) {
 std::string take_logical_line(LineCutter& lines, std::size_t& first_line) {
   while (!lines.at_end()) {
     std::string_view line = without_leading_blanks(lines.take());
-    if (line.empty() || line.front() == '#' || line.front() == '!') continue;
+    // A lone backslash continues nothing, so the next line can still be a comment.
+    if (line.empty() || line == "\\" || line.front() == '#' || line.front() == '!') continue;
     first_line = lines.line();
     std::string logical(line);
     while (is_continued(line)) {
@@ -204,6 +205,18 @@ PropertiesText parse_properties(std::string_view text) {
     result.properties.push_back({std::move(*key), std::move(*value), line_number});
   }
   return result;
+}
+
+std::optional<std::string> unescape_property_value(std::string_view text) {
+  std::string joined;
+  bool continued = false;
+  for (LineCutter lines(text); !lines.at_end();) {
+    const std::string_view line = continued ? without_leading_blanks(lines.take()) : lines.take();
+    continued = is_continued(line);
+    joined += line.substr(0, line.size() - (continued ? 1 : 0));
+    if (!continued && !lines.at_end()) joined += '\n';
+  }
+  return unescaped(joined);
 }
 
 }  // namespace braid::broker

@@ -34,4 +34,8 @@ struct PropertiesText {
 /// texts.
 PropertiesText parse_properties(std::string_view text);
 
+/// Joins the continued lines of one value and resolves its escapes. Other line breaks stay. None if a \u escape is
+/// malformed.
+std::optional<std::string> unescape_property_value(std::string_view text);
+
 }  // namespace braid::broker

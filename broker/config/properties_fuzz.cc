@@ -54,6 +54,10 @@ std::string written(const PropertiesText& text) {
 
 /// The oracle: what was read, written and read again is the same.
 void read_write_read(std::string_view input) {
+  std::string escaped;
+  append_escaped(input, escaped);
+  protocol::check(unescape_property_value(escaped) == input, "a single value comes back");
+  protocol::check(unescape_property_value(input).value_or("").size() <= input.size(), "escapes never add bytes");
   const PropertiesText once = parse_properties(input);
   const PropertiesText twice = parse_properties(written(once));
   protocol::check(!twice.fault.has_value(), "what we escape, we read");

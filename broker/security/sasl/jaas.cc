@@ -1,9 +1,11 @@
 #include "broker/security/sasl/jaas.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/config/value.h"
+#include "broker/limits.h"
 #include "protocol/base/utf8.h"
 
 namespace braid::broker {
@@ -54,17 +56,16 @@ class JaasParser {
  private:
   static bool is_blank(char c) { return static_cast<unsigned char>(c) <= ' '; }
 
-  void skip_past(std::string_view end) {
-    const std::size_t at = rest_.find(end, 2);
-    rest_.remove_prefix(at == std::string_view::npos ? rest_.size() : at + end.size());
+  void skip_past(std::size_t at, std::size_t size) {
+    rest_.remove_prefix(at == std::string_view::npos ? rest_.size() : at + size);
   }
 
   void skip_blanks() {
     while (!rest_.empty()) {
       if (rest_.starts_with("//")) {
-        skip_past("\n");
+        skip_past(rest_.find_first_of("\r\n"), 1);
       } else if (rest_.starts_with("/*")) {
-        skip_past("*/");
+        skip_past(rest_.find("*/", 2), 2);
       } else if (is_blank(rest_.front())) {
         next();
       } else {
@@ -98,7 +99,7 @@ class JaasParser {
 
   OrProblem<std::string> quoted(char quote) {
     std::string text;
-    while (!rest_.empty() && rest_.front() != '\n') {
+    while (!rest_.empty() && rest_.front() != '\n' && rest_.front() != '\r') {
       const char c = next();
       if (c == quote) return text;
       if (c == '\\' && !rest_.empty()) {
@@ -139,10 +140,29 @@ OrProblem<JaasEntry> parse_jaas_entry(std::string_view text) {
 OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text) {
   JaasParser parser(text);
   std::vector<JaasSection> sections;
+  std::set<std::string> names;
   while (!parser.at_end()) {
     TRY(sections.emplace_back(), parser.section());
+    if (!names.insert(sections.back().name).second) return parser.expected("each section name only once");
   }
   return sections;
+}
+
+OrProblem<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties) {
+  std::string expanded;
+  while (true) {
+    const std::size_t begin = text.find("${");
+    const std::size_t end = text.find('}', begin);
+    if (end == std::string_view::npos) return expanded.append(text);
+    const std::string_view name = text.substr(begin + 2, end - begin - 2);
+    const auto found = properties.find(name);
+    if (name != "/" && (found == properties.end() || name.empty() || name.starts_with('{')))
+      return SecurityProblem{"contains a ${NAME} placeholder for which KAFKA_OPTS has no -DNAME=VALUE"};
+    expanded.append(text.substr(0, begin)).append(name == "/" ? name : found->second);
+    text.remove_prefix(end + 1);
+    if (expanded.size() > kConfigFileBytesMax) return SecurityProblem{"is too large with its placeholders replaced"};
+    if (expanded.empty() && text.empty()) return SecurityProblem{"is empty with its placeholders replaced"};
+  }
 }
 
 }  // namespace braid::broker

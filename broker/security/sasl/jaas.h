@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/config/environment.h"
 #include "broker/transport/problem.h"
 
 namespace braid::broker {
@@ -29,5 +30,8 @@ OrProblem<JaasEntry> parse_jaas_entry(std::string_view text);
 
 /// The same for a JAAS file.
 OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text);
+
+/// Replaces each `${NAME}`, as Java does in the path and the option values of a JAAS file. Fails if one has no value.
+OrProblem<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties);
 
 }  // namespace braid::broker

@@ -2,15 +2,21 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "broker/config/config_file.h"
+#include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/logging/log.h"
+#include "broker/security/sasl/jaas_file.h"
+#include "protocol/base/utf8.h"
 
 namespace braid::broker {
 namespace {
 
+constexpr std::string_view kJaasKey = "sasl.jaas.config";
 constexpr std::string_view kKafkaSecurityPackage = "org.apache.kafka.common.security.";
 
 /// Indexed by SaslMechanism.
@@ -36,37 +42,67 @@ OrProblem<> reject_plug_ins(const SecurityConfig& config) {
   return {};
 }
 
-OrProblem<JaasOptions> options_from_file(const SecurityConfig& config, SaslMechanism mechanism,
-                                         std::string_view listener) {
-  constexpr std::string_view kKey = "java.security.auth.login.config";
-  if (config.text(kKey).empty()) return JaasOptions{};
-  const TextFile file = load_text_file(std::string(config.text(kKey)));
-  if (!file.problem.empty()) return config.problem(kKey, file.problem);
-  const auto sections = parse_jaas_file(file.text);
-  if (sections.has_error()) return config.problem(kKey, sections.error().text);
-  for (const std::string& name : {std::string(listener) + ".KafkaServer", std::string("KafkaServer")}) {
-    const auto section =
-        std::ranges::find_if(*sections, [&](const JaasSection& each) { return equal_ignoring_case(each.name, name); });
-    if (section == sections->end()) continue;
-    if (!std::ranges::all_of(section->entries, is_known_module)) return config.problem(kKey, kUnknownLoginModule);
-    for (const JaasEntry& entry : section->entries)
-      if (entry.login_module == kLoginModules[static_cast<std::size_t>(mechanism)]) return entry.options;
-    return JaasOptions{};
+/// As in Kafka, the first entry of the mechanism's module that has an option supplies it.
+OrProblem<JaasOptions> options_of_section(const std::vector<JaasEntry>& entries, SaslMechanism mechanism) {
+  if (!std::ranges::all_of(entries, is_known_module)) return SecurityProblem{std::string(kUnknownLoginModule)};
+  JaasOptions options;
+  for (const JaasEntry& entry : entries)
+    if (entry.login_module == kLoginModules[static_cast<std::size_t>(mechanism)])
+      options.insert(entry.options.begin(), entry.options.end());
+  const SystemProperties properties = jvm_system_properties();
+  for (auto& [name, value] : options) {
+    auto expanded = expand_system_properties(value, properties);
+    if (expanded.has_error()) return SecurityProblem{"the option " + excerpt(name) + " " + expanded.error().text};
+    if (!protocol::is_utf8(name) || !protocol::is_utf8(value)) return SecurityProblem{"the file must be UTF-8 text"};
+    value = *std::move(expanded);
   }
-  return config.problem(kKey, "has no KafkaServer section");
+  return options;
+}
+
+/// None if the file has no section for the listener.
+OrProblem<std::optional<JaasOptions>> options_from_file(std::string_view location, SaslMechanism mechanism,
+                                                        std::string_view listener) {
+  TRY(const std::vector<JaasSection> sections, load_jaas_file(location));
+  TRY(const JaasSection* const section, find_jaas_section(sections, listener));
+  if (section == nullptr) return std::nullopt;
+  TRY(JaasOptions options, options_of_section(section->entries, mechanism));
+  return options;
+}
+
+OrProblem<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMechanism mechanism) {
+  auto entry = parse_jaas_entry(config.text(kJaasKey));
+  if (entry.has_error()) return config.problem(kJaasKey, entry.error().text);
+  if (!is_known_module(*entry)) return config.problem(kJaasKey, kUnknownLoginModule);
+  // Kafka takes PLAIN's users from no other module.
+  if (entry->login_module != kLoginModules[static_cast<std::size_t>(mechanism)])
+    std::erase_if(entry->options, [](const auto& option) { return option.first.starts_with("user_"); });
+  return std::move(entry->options);
 }
 
 }  // namespace
 
 OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
                                           std::string_view listener) {
-  constexpr std::string_view kKey = "sasl.jaas.config";
+  constexpr std::string_view kFileKey = "java.security.auth.login.config";
   TRY_DO(reject_plug_ins(config));
-  if (config.text(kKey).empty()) return options_from_file(config, mechanism, listener);
-  auto entry = parse_jaas_entry(config.text(kKey));
-  if (entry.has_error()) return config.problem(kKey, entry.error().text);
-  if (!is_known_module(*entry)) return config.problem(kKey, kUnknownLoginModule);
-  return std::move(entry->options);
+  const ConfigEntry* const setting = config.text(kJaasKey).empty() ? nullptr : config.find(kJaasKey);
+  std::string full_key = "listener.name.";
+  full_key.append(listener).append(".").append(mechanism_name(mechanism)).append(".").append(kJaasKey);
+  const bool setting_wins = setting != nullptr && (listener.empty() || equal_ignoring_case(setting->key, full_key));
+  if (setting_wins || config.text(kFileKey).empty())
+    return setting == nullptr ? JaasOptions{} : options_from_setting(config, mechanism);
+
+  auto from_file = options_from_file(config.text(kFileKey), mechanism, listener);
+  if (from_file.has_error()) return config.problem(kFileKey, from_file.error().text);
+  if (!*from_file)
+    return setting == nullptr ? config.problem(kFileKey, "has no KafkaServer section")
+                              : options_from_setting(config, mechanism);
+  if (setting != nullptr)
+    log(LogLevel::kWarning, "config",
+        "sasl.jaas.config is ignored, because it lacks the prefix listener.name.NAME.MECHANISM and the JAAS file has a "
+        "section for this listener",
+        {{"listener", excerpt(listener)}, {"mechanism", std::string(mechanism_name(mechanism))}});
+  return **std::move(from_file);
 }
 
 std::string_view jaas_option(const JaasOptions& options, std::string_view name) {

@@ -8,9 +8,10 @@
 
 namespace braid::broker {
 
-/// The JAAS options of a mechanism: from `sasl.jaas.config`, or else from the JAAS file's section for `listener`. Empty
-/// if neither has any. Fails if the configuration names a login module or handler class that is not Kafka's own,
-/// because its checks would not run.
+/// The JAAS options of a mechanism: from `sasl.jaas.config` with its listener and mechanism prefix, else from the JAAS
+/// file's section for `listener`, else from `sasl.jaas.config` with a shorter prefix or none. A client passes no
+/// listener, and its `sasl.jaas.config` always wins. Empty if none has any. Fails if the configuration names a login
+/// module or handler class that is not Kafka's own, because its checks would not run.
 OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
                                           std::string_view listener);
 

@@ -1,0 +1,72 @@
+#include "broker/security/sasl/jaas_file.h"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <cstdlib>
+#include <iterator>
+#include <string>
+
+#include "broker/config/config_file.h"
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+
+namespace braid::broker {
+namespace {
+
+std::string path_of_location(std::string_view location) {
+  if (!location.starts_with("file:")) return std::string(location);
+  location.remove_prefix(std::string_view(location.starts_with("file:///") ? "file://" : "file:").size());
+  std::string path;
+  while (!location.empty()) {
+    const std::string_view digits = location.substr(1, 2);
+    unsigned char byte = 0;
+    const bool is_escape = location.front() == '%' &&
+                           std::from_chars(digits.begin(), digits.end(), byte, 16).ptr - digits.begin() == 2 &&
+                           byte > 0;
+    path += is_escape ? static_cast<char>(byte) : location.front();
+    location.remove_prefix(is_escape ? 3 : 1);
+  }
+  return path;
+}
+
+}  // namespace
+
+SystemProperties jvm_system_properties() {
+  const char* const options = std::getenv("KAFKA_OPTS");
+  return parse_system_properties(options == nullptr ? "" : options);
+}
+
+OrProblem<std::vector<JaasSection>> load_jaas_file(std::string_view location) {
+  if (location.starts_with('=')) location.remove_prefix(1);  // tells Java to read no other JAAS file
+  TRY(const std::string expanded, expand_system_properties(location, jvm_system_properties()));
+  const TextFile file = load_text_file(path_of_location(expanded));
+  if (!file.problem.empty()) return SecurityProblem{file.problem};
+  return parse_jaas_file(file.text);
+}
+
+OrProblem<const JaasSection*> find_jaas_section(const std::vector<JaasSection>& sections, std::string_view listener) {
+  std::string own = listener.empty() ? "KafkaClient" : ".KafkaServer";
+  std::ranges::transform(listener, std::inserter(own, own.begin()),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  // Java compares names exactly, and takes a byte order mark for part of the first one. Such a section is used only if
+  // Kafka would use no other.
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  const JaasSection* misspelled = nullptr;
+  for (const std::string& name : {own, std::string("KafkaServer")}) {
+    const JaasSection* similar = nullptr;
+    for (const JaasSection& section : sections) {
+      const std::size_t mark_bytes = section.name.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
+      if (section.entries.empty() || !equal_ignoring_case(section.name.substr(mark_bytes), name)) continue;
+      if (section.name == name && misspelled == nullptr) return &section;
+      if (section.name == name)
+        return SecurityProblem{"Kafka would ignore the section " + excerpt(misspelled->name) + "; name it exactly " +
+                               excerpt(own) + ", without a byte order mark, or remove it"};
+      if (similar == nullptr) similar = &section;
+    }
+    if (misspelled == nullptr) misspelled = similar;
+  }
+  return misspelled;
+}
+
+}  // namespace braid::broker
