@@ -7,6 +7,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/security_image.h"
 #include "broker/security/sasl/authentication.h"
+#include "broker/security/sasl/crypto.h"
 
 namespace braid::broker {
 namespace {
@@ -22,15 +23,67 @@ void warn_of_missing_scram_users(const Authentication& authentication, const Sec
           {{"listener", name}});
 }
 
+// The secret of the SCRAM decoys is stored as a setting of a broker whose name is not a node id. No request can name
+// that broker, and releases that do not know the secret keep it in their snapshots.
+constexpr std::string_view kDecoyResource = "scram";
+constexpr std::string_view kDecoySecretKey = "decoy.secret";
+
+std::optional<std::string_view> stored_decoy_secret(const MetadataImage& image) {
+  const OwnConfigs& configs = *image.own_configs(ConfigResource::kBroker, kDecoyResource);
+  const auto found = configs.find(kDecoySecretKey);
+  return found == configs.end() ? std::nullopt : std::optional<std::string_view>(found->second);
+}
+
+bool offers_scram(const Authentication& authentication) {
+  return std::ranges::any_of(authentication.secured_listeners(), [](const auto& named) {
+    const std::optional<SaslListener>& sasl = named.second.sasl;
+    return sasl &&
+           std::ranges::any_of(sasl->mechanisms, [](const auto& each) { return as_scram(each.first).has_value(); });
+  });
+}
+
+/// Commits before the loop has its own thread, by running it here. Returns no error if the broker stops meanwhile.
+boost::system::error_code commit_at_startup(MetadataLog& metadata, boost::asio::io_context& loop, const bool& stopping,
+                                            DecideMetadata decide) {
+  const auto outcome = std::make_shared<std::optional<boost::system::error_code>>();
+  boost::asio::co_spawn(loop, metadata.commit(std::move(decide)),
+                        [outcome](const std::exception_ptr& /*none is thrown*/, const protocol::Result<void>& result) {
+                          *outcome = result.error();
+                        });
+  while (!*outcome && !stopping) loop.run_one();
+  return outcome->value_or(boost::system::error_code());
+}
+
+/// The first broker to commit its secret decides for the cluster.
+DecideMetadata decide_decoy_secret(const MetadataLog& metadata, const std::string& secret) {
+  return [&metadata, secret] {
+    MetadataDecision records;
+    if (!stored_decoy_secret(*metadata.state().image()))
+      records.push_back(record_of_config(ConfigResource::kBroker, kDecoyResource, kDecoySecretKey, secret));
+    return records;
+  };
+}
+
 }  // namespace
 
 std::string Broker::Wiring::open_authentication() {
   if (std::string problem = create_bootstrap_users(); !problem.empty()) return problem;
   warn_of_missing_scram_users(authentication, *parts->metadata.image()->security);
-  authentication.start([&metadata = parts->metadata](std::string_view user, ScramMechanism mechanism) {
+  const std::string secret = random_nonce();
+  if (offers_scram(authentication) && !stored_decoy_secret(*parts->metadata.image()) && !stopping) {
+    if (const auto error = commit_at_startup(parts->metadata, loops.front()->context(), stopping,
+                                             decide_decoy_secret(parts->metadata, secret)))
+      log(LogLevel::kWarning, "security",
+          "cannot store the secret for the salts of unknown SCRAM users, so they will change at the next start",
+          {{"error", error.message()}});
+  }
+  authentication.start([&metadata = parts->metadata, secret](std::string_view user, ScramMechanism mechanism) {
     const auto image = metadata.image();
+    // Computed for known users too, so that both take the same time.
+    const ScramCredential decoy =
+        image->security->scram_decoys.decoy(stored_decoy_secret(*image).value_or(secret), user, mechanism);
     const ScramCredential* const stored = image->security->find_scram(user, mechanism);
-    return stored != nullptr ? std::optional(*stored) : std::nullopt;
+    return stored != nullptr ? *stored : decoy;
   });
   // Handshakes get at most half of the processors, so a storm of them leaves the rest to established connections.
   const auto has_tls = [](const ListenerSettings& each) { return each.security.tls; };
@@ -57,14 +110,9 @@ std::string Broker::Wiring::create_bootstrap_users() {
       records.push_back(record_of_scram_credential(user.name, user.mechanism, &user.credential));
     return records;
   };
-  const auto outcome = std::make_shared<std::optional<boost::system::error_code>>();
-  boost::asio::co_spawn(loops.front()->context(), parts->metadata.commit(decide),
-                        [outcome](const std::exception_ptr& /*none is thrown*/, const protocol::Result<void>& result) {
-                          *outcome = result.error();
-                        });
-  while (!*outcome && !stopping) loops.front()->context().run_one();
+  const auto error = commit_at_startup(parts->metadata, loops.front()->context(), stopping, decide);
   if (stopping) return {};
-  if (**outcome) return std::string("cannot store sasl.scram.bootstrap.users: ").append((*outcome)->message());
+  if (error) return std::string("cannot store sasl.scram.bootstrap.users: ").append(error.message());
   log(LogLevel::kInfo, "security",
       *created ? "created the users in sasl.scram.bootstrap.users; remove the key from the configuration"
                : "sasl.scram.bootstrap.users is ignored because SCRAM users exist; remove it from the configuration");

@@ -42,6 +42,8 @@ protocol::Result<void> apply(const protocol::MetaQuotaData& record, SecurityImag
 
 protocol::Result<void> apply(const protocol::MetaScramCredentialData& record, SecurityImage& image) {
   const ScramMechanism mechanism{record.mechanism};
+  if (const ScramCredential* const replaced = image.find_scram(record.user, mechanism))
+    image.scram_decoys.remove(mechanism, *replaced);
   if (record.removed) {
     image.scram_credentials.erase({record.user, mechanism});
     return protocol::ok();
@@ -51,6 +53,7 @@ protocol::Result<void> apply(const protocol::MetaScramCredentialData& record, Se
       std::string(record.user),
       mechanism,
       {owned(record.salt), owned(record.stored_key), owned(record.server_key), record.iterations}}));
+  image.scram_decoys.add(mechanism, *image.find_scram(record.user, mechanism));
   return protocol::ok();
 }
 

@@ -12,6 +12,7 @@
 #include "broker/security/acl/acl_set.h"
 #include "broker/security/quota/quota_set.h"
 #include "broker/security/sasl/scram_credential.h"
+#include "broker/security/sasl/scram_decoys.h"
 #include "protocol/base/result.h"
 #include "protocol/wire/reader.h"
 
@@ -35,6 +36,7 @@ struct SecurityImage {
   std::shared_ptr<const AclSet> acls = std::make_shared<AclSet>();
   std::shared_ptr<const QuotaSet> quotas = std::make_shared<QuotaSet>();
   SharedIndex<UserScramCredential, ScramCredentialsByUser> scram_credentials;
+  ScramDecoys scram_decoys;  // imitates scram_credentials
 
   /// Null if the user has no credential for the mechanism.
   const ScramCredential* find_scram(std::string_view user, ScramMechanism mechanism) const;

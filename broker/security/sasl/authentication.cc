@@ -59,7 +59,7 @@ void warn_of_unused_settings(const Config& config, std::span<const ListenerSetti
 
 bool has_scram_password(const SaslListener& sasl, ScramMechanism mechanism, std::string_view user,
                         std::string_view password) {
-  const ScramCredential stored = sasl.scram_credential_or_decoy(user, mechanism);
+  const ScramCredential stored = sasl.scram_lookup(user, mechanism);
   const protocol::Bytes salted = salt_password(mechanism, password, stored.salt, stored.iterations);
   const ScramCredential given = scram_credential_from_salted(mechanism, salted, stored.salt, stored.iterations);
   return equal_secrets(given.stored_key, stored.stored_key);
@@ -113,6 +113,8 @@ OrProblem<> Authentication::load_listener(const Config& config, const ListenerSe
     if (rules.has_error()) return own.problem(kRules, rules.error().text);
     listener.principal_rules = *std::move(rules);
     listener.asks_for_certificate = !equal_ignoring_case(own.text("ssl.client.auth"), "none");
+    if (listener.asks_for_certificate && !settings.security.sasl && listener.principal_rules.empty())
+      return own.problem(kRules, "has no rule, so every certificate would be rejected; DEFAULT keeps the subject");
     listener.requires_certificate = equal_ignoring_case(own.text("ssl.client.auth"), "required");
     TRY(listener.tls, TlsContext::load(own, TlsRole::kServer));
     refresher_.add_tls("listener " + settings.name, listener.tls);

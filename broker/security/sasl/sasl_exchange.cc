@@ -56,7 +56,7 @@ class ScramExchange final : public SaslExchange {
     user_ = first->user;
     client_nonce_ = first->nonce;
     channel_binding_ = sasl_base64(protocol::as_bytes(first->gs2_header));
-    const ScramCredential credential = listener_.scram_credential_or_decoy(user_, mechanism_);
+    const ScramCredential credential = listener_.scram_lookup(user_, mechanism_);
     std::string challenge = "r=" + client_nonce_;
     challenge.append(server_nonce_).append(",s=").append(sasl_base64(credential.salt));
     challenge.append(",i=").append(std::to_string(credential.iterations));
@@ -73,7 +73,7 @@ class ScramExchange final : public SaslExchange {
     if (last->channel_binding != channel_binding_) return SecurityProblem{"the channel binding has changed"};
     auth_message_.append(last->without_proof);
     // Looked up again, so that a half-finished exchange does not outlive a deleted user.
-    const ScramCredential credential = listener_.scram_credential_or_decoy(user_, mechanism_);
+    const ScramCredential credential = listener_.scram_lookup(user_, mechanism_);
     const protocol::Bytes client_key = apply_client_signature(mechanism_, credential, auth_message_, last->proof);
     if (!equal_secrets(scram_hash(mechanism_, client_key), credential.stored_key))
       return wrong_password(user_, !credential.stored_key.empty());

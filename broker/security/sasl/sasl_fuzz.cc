@@ -14,6 +14,7 @@
 #include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/sasl_exchange.h"
 #include "broker/security/sasl/sasl_messages.h"
+#include "broker/security/sasl/scram_decoys.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -42,8 +43,11 @@ SaslListener listener_with_random_passwords() {
   const protocol::Bytes secret = scram_hash(ScramMechanism::kSha256, protocol::as_bytes(random_nonce()));
   SaslListener listener;
   listener.plain_password_hashes["user"] = secret;
-  listener.scram_lookup = [secret](std::string_view user, ScramMechanism mechanism) -> std::optional<ScramCredential> {
-    if (user != "user") return std::nullopt;
+  listener.scram_lookup = [secret](std::string_view user, ScramMechanism mechanism) {
+    ScramDecoys decoys;
+    decoys.add(mechanism, {.salt = protocol::Bytes(user.size() + 1, static_cast<std::byte>(user.size())),
+                           .iterations = kScramIterationsMin});
+    if (user != "user") return decoys.decoy("secret", user, mechanism);
     return scram_credential_from_salted(mechanism, secret, protocol::as_bytes("salt"), kScramIterationsMin);
   };
   listener.jwt_validator = validator_with_both_key_types();

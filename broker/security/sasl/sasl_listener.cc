@@ -7,7 +7,6 @@
 #include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/login_options.h"
-#include "protocol/base/hex.h"
 
 namespace braid::broker {
 namespace {
@@ -23,7 +22,9 @@ OrProblem<> add_plain_users(const SecurityConfig& config, const JaasOptions& opt
     if (option.starts_with(kPrefix) && !password.empty())
       listener.plain_password_hashes[option.substr(kPrefix.size())] = plain_password_hash(password);
   if (listener.plain_password_hashes.empty())
-    return config.problem("sasl.jaas.config", R"(PLAIN needs at least one option user_NAME="PASSWORD")");
+    return config.problem(
+        "sasl.jaas.config",
+        R"(PLAIN needs a PlainLoginModule with at least one option user_NAME="PASSWORD", here or in the JAAS file)");
   return {};
 }
 
@@ -36,21 +37,12 @@ bool SaslListener::has_plain_password(std::string_view user, std::string_view pa
   return equal_secrets(given, known ? found->second : given) && known;
 }
 
-ScramCredential SaslListener::scram_credential_or_decoy(std::string_view user, ScramMechanism mechanism) const {
-  const std::string text = protocol::to_hex(scram_hmac(mechanism, protocol::as_bytes(decoy_secret), user));
-  const protocol::ByteView salt = protocol::as_bytes(text).first(kScramSaltBytes);
-  ScramCredential decoy{.salt = {salt.begin(), salt.end()}, .iterations = kScramIterationsMin};
-  return scram_lookup(user, mechanism).value_or(std::move(decoy));
-}
-
 OrProblem<SaslListener> load_sasl_listener(const SecurityConfig& config, std::string_view name, protocol::Instant now) {
   using std::chrono::milliseconds;
   constexpr std::string_view kMechanisms = "sasl.enabled.mechanisms";
   SaslListener listener;
   listener.frame_bytes_max = static_cast<std::int32_t>(config.integer("sasl.server.max.receive.size"));
   if (listener.frame_bytes_max < 1) return config.problem("sasl.server.max.receive.size", "must be at least 1");
-  listener.decoy_secret = random_nonce();
-  listener.scram_lookup = [](std::string_view, ScramMechanism) { return std::nullopt; };
   for (const std::string_view item : config.list(kMechanisms)) {
     const std::optional<SaslMechanism> mechanism = find_sasl_mechanism(item);
     if (!mechanism) return config.problem(kMechanisms, kSupportedSaslMechanisms);

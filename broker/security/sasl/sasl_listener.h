@@ -23,16 +23,11 @@ struct SaslListener {
   std::map<SaslMechanism, std::chrono::milliseconds> mechanisms = {};
   std::int32_t frame_bytes_max = 0;  // before authentication
   std::map<std::string, protocol::Bytes, std::less<>> plain_password_hashes = {};
-  ScramLookup scram_lookup = {};
-  std::string decoy_secret = {};
+  ScramLookup scram_lookup = {};  // set before the listener starts
   std::shared_ptr<JwtValidator> jwt_validator = {};
 
   /// Does the same work whether or not the user exists.
   bool has_plain_password(std::string_view user, std::string_view password) const;
-
-  /// An unknown user gets a stable salt and no keys. Its login then proceeds, and fails, like one with a wrong
-  /// password.
-  ScramCredential scram_credential_or_decoy(std::string_view user, ScramMechanism mechanism) const;
 };
 
 /// `config` is the view of the listener called `name`.

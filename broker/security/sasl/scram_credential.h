@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string_view>
 
 #include "protocol/base/bytes.h"
@@ -26,8 +25,8 @@ struct ScramCredential {
   bool operator==(const ScramCredential&) const = default;
 };
 
-/// Finds a user's stored credential. Called from any thread.
-using ScramLookup = std::function<std::optional<ScramCredential>(std::string_view user, ScramMechanism mechanism)>;
+/// Finds a user's stored credential, or a decoy without keys for an unknown user. Called from any thread.
+using ScramLookup = std::function<ScramCredential(std::string_view user, ScramMechanism mechanism)>;
 
 ScramCredential scram_credential_from_salted(ScramMechanism mechanism, protocol::ByteView salted_password,
                                              protocol::ByteView salt, std::int32_t iterations);
