@@ -3,7 +3,7 @@ function(braid_security_test name script)
   braid_python_test(security.${name} ${script}_test.py TIMEOUT 900 SYSTEM_PYTHON ENV ${ARGN})
 endfunction()
 
-foreach(name cluster guide http_port kafka_differential login_limits oauth own_clients sasl settings tls)
+foreach(name cluster guide http_port kafka_differential kafka_setups login_limits oauth own_clients sasl scram_decoy settings tls)
   braid_security_test(${name} ${name})
 endforeach()
 foreach(client librdkafka librdkafka_pypi java franz_go kafkajs)
@@ -13,3 +13,4 @@ braid_security_test(cluster_with_faults cluster BRAID_FULL=1)
 braid_security_test(sasl_on_kafka sasl BRAID_ON_KAFKA=1)
 set_tests_properties(security.librdkafka_pypi security.java security.franz_go security.kafkajs security.sasl_on_kafka security.cluster_with_faults
   PROPERTIES LABELS full)
+add_subdirectory(conformance)

@@ -1,0 +1,131 @@
+// Reads one JSON case per line, and prints what Braid's parsers make of it: {"value": ...} or {"refused": "why"}.
+// KafkaProbe.java does the same with Kafka's classes.
+#include <openssl/x509.h>
+
+#include <boost/json.hpp>
+#include <cstdlib>
+#include <exception>
+#include <iostream>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/config/config_file.h"
+#include "broker/config/environment.h"
+#include "broker/config/regex_translation.h"
+#include "broker/coordinator/consumer/topic_pattern.h"
+#include "broker/security/sasl/login_options.h"
+#include "broker/transport/distinguished_name.h"
+#include "broker/transport/principal_rules.h"
+
+namespace braid::broker {
+namespace {
+
+namespace json = boost::json;
+using Outcome = OrProblem<json::value>;
+
+std::string field(const json::object& given, std::string_view name) { return std::string(given.at(name).as_string()); }
+
+/// The "settings" stand for a properties file, and the "variables" for the environment.
+OrProblem<Config> config_of(const json::object& given) {
+  ConfigLayers layers;
+  for (const auto& [key, value] : given.at("settings").as_object())
+    layers.file.push_back({key, std::string(value.as_string()), ConfigOrigin::kFile, "test"});
+  std::vector<std::string> variables;
+  ::unsetenv("KAFKA_OPTS");
+  for (const auto& [name, value] : given.at("variables").as_object()) {
+    variables.push_back(std::string(name).append("=").append(value.as_string()));
+    if (name == "KAFKA_OPTS") ::setenv("KAFKA_OPTS", value.as_string().c_str(), 1);
+  }
+  layers.environment = environment_entries(std::vector<std::string_view>(variables.begin(), variables.end()));
+  LoadedConfig loaded = load_config(std::move(layers));
+  if (!loaded.problems.empty()) return SecurityProblem{loaded.problems.front()};
+  return std::move(loaded.config);
+}
+
+Outcome properties(const json::object& given) {
+  const ConfigFile file = load_config_file(field(given, "file"));
+  if (!file.problem.empty()) return SecurityProblem{file.problem};
+  json::object all;
+  for (const ConfigEntry& entry : file.entries) all[entry.key] = entry.value;
+  all.erase("");  // sets nothing
+  return json::value(all);
+}
+
+Outcome setting(const json::object& given) {
+  TRY(const Config config, config_of(given));
+  const SecurityConfig own = SecurityConfig::for_listener(config, field(given, "listener"));
+  return json::value(own.text(field(given, "key")));
+}
+
+Outcome login(const json::object& given) {
+  TRY(const Config config, config_of(given));
+  const std::string listener = field(given, "listener");
+  const std::string name = field(given, "mechanism");
+  const auto mechanism = find_sasl_mechanism(name);
+  if (!mechanism) return SecurityProblem{"unknown mechanism"};
+  const SecurityConfig own = SecurityConfig::for_listener(config, listener).for_mechanism(name);
+  TRY(const JaasOptions options, load_login_options(own, *mechanism, listener));
+  json::object all;
+  for (const auto& [key, value] : options) all[key] = value;
+  return json::value(all);
+}
+
+Outcome rules(const json::object& given) {
+  TRY(const PrincipalRules parsed, PrincipalRules::parse(field(given, "rules")));
+  json::array names;
+  for (const json::value& subject : given.at("subjects").as_array()) {
+    const auto name = parsed.user_name(std::string(subject.as_string()));
+    names.push_back(name ? json::value(*name) : json::value());
+  }
+  return json::value(names);
+}
+
+Outcome client_match(const json::object& given) {
+  const RegexProblem problem = translate_java_regex(field(given, "pattern")).problem;
+  return problem.is_invalid ? Outcome(SecurityProblem{problem.text}) : Outcome(json::value(true));
+}
+
+Outcome subscription(const json::object& given) {
+  std::vector<std::string_view> names;
+  for (const json::value& topic : given.at("topics").as_array()) names.emplace_back(topic.as_string());
+  const ResolvedPattern resolved = resolve_pattern(field(given, "pattern"), names, 0);
+  if (!resolved.problem.empty()) return SecurityProblem{resolved.problem};
+  return json::value(json::array(resolved.topics.begin(), resolved.topics.end()));
+}
+
+Outcome subject(const json::object& given) {
+  const auto der = json::value_to<std::vector<unsigned char>>(given.at("der"));
+  const unsigned char* next = der.data();
+  const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> name(d2i_X509_NAME(nullptr, &next, std::ssize(der)),
+                                                                   &X509_NAME_free);
+  if (!name) return SecurityProblem{"OpenSSL rejects the name"};
+  return json::value(distinguished_name(*name));
+}
+
+void answer_all() {
+  const std::map<std::string, Outcome (*)(const json::object&)> kinds{
+      {"properties", properties},     {"setting", setting},           {"login", login},    {"rules", rules},
+      {"client_match", client_match}, {"subscription", subscription}, {"subject", subject}};
+  for (std::string line; std::getline(std::cin, line);) {
+    const json::object given = json::parse(line).as_object();
+    const Outcome outcome = kinds.at(field(given, "kind"))(given);
+    json::object answer;
+    answer[outcome.has_value() ? "value" : "refused"] =
+        outcome.has_value() ? *outcome : json::value(outcome.error().text);
+    std::cout << answer << '\n';
+  }
+}
+
+}  // namespace
+}  // namespace braid::broker
+
+int main() try {
+  braid::broker::answer_all();
+  return 0;
+} catch (const std::exception& failure) {
+  std::cerr << "config_probe: " << failure.what() << '\n';
+  return 1;
+}
