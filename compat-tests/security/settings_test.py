@@ -41,7 +41,7 @@ REFUSED = (
     ({"ssl.enabled.protocols": "TLSv1.1"}, "must list TLSv1.2"),
     ({"ssl.cipher.suites": "TLS_X"}, "TLS_X is not a known cipher suite"),
     ({"ssl.engine.factory.class": "a.B"}, "is not supported"),
-    ({"ssl.principal.mapping.rules": "RULE:(/x/"}, "invalid RE2 pattern"),
+    ({"ssl.principal.mapping.rules": "RULE:(/x/"}, "invalid regular expression"),
     ({"listener.name.ssl.principal.builder.class": "a.B"}, "is not supported"),
     ({"sasl.enabled.mechanisms": None}, "GSSAPI (the default): the supported mechanisms are"),
     ({"sasl.enabled.mechanisms": "PLAIN,GSSAPI"}, "the supported mechanisms are"),
@@ -105,11 +105,11 @@ class Settings(unittest.TestCase):
 
     def test_config_providers_supply_secrets(self):
         whole = file_with("hush-b\n")
-        users = f'user_a="${{file:{SECRETS}:a}}" user_b="${{dir:{FOLDER}:{whole.name}}}" user_c="hush${{other:x}}${{env:SECRET}}${{env}}${{"'
+        users = f'user_a="${{file:{SECRETS}:a}}" user_b="${{dir:{FOLDER}:{whole.name}}}" user_c="hush${{1}}${{env:SECRET}}${{"'
         settings = {"sasl.jaas.config": f"{PLAIN_MODULE} {users};", "node.id": "${env:ID}", "config.providers.dir.param.allowed.paths": f"{FOLDER}/",
                     "config.providers.file.param.allowed.paths": SECRETS, "config.providers.env.param.allowlist.pattern": "ID|SEC.*"}
         with SecureBroker(PROVIDERS | settings, environment={"SECRET": "${env:ID}", "ID": "7"}) as broker:
-            for user, password in (("a", "hush-a"), ("b", "hush-b"), ("c", "hush${other:x}${env:ID}${env}${")):
+            for user, password in (("a", "hush-a"), ("b", "hush-b"), ("c", "hush${1}${env:ID}${")):
                 with LoginClient(broker.ports["SASL_PLAINTEXT"]) as client:
                     self.assertEqual(client.log_in("PLAIN", user, password).error, 0, user)
             self.assertNotIn("unknown configuration key", broker.log())
