@@ -51,8 +51,8 @@ OrProblem<> add_pem_block(std::string_view label, std::string_view text, StoreEn
   const unsigned char* at = octets_of(body->der);
   Certificate certificate(d2i_X509_AUX(nullptr, &at, static_cast<long>(body->der.size())));
   if (!certificate)
-    return SecurityProblem{"contains malformed PEM: cannot parse certificate " +
-                           std::to_string(store.trusted.size() + 1)};
+    return SecurityProblem{std::string("contains malformed PEM: cannot parse certificate ")
+                               .append(std::to_string(store.trusted.size() + 1))};
   store.trusted.push_back(std::move(certificate));
   return {};
 }

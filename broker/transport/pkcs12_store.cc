@@ -112,7 +112,7 @@ class Pkcs12Reader {
       std::string der = encrypted ? der_of(PKCS12_SAFEBAG_get0_pkcs8(bag), i2d_X509_SIG)
                                   : der_of(PKCS12_SAFEBAG_get0_p8inf(bag), i2d_PKCS8_PRIV_KEY_INFO);
       if (store_.keys.size() == kStoreKeysMax)
-        return SecurityProblem{"has more than " + std::to_string(kStoreKeysMax) + " private keys"};
+        return SecurityProblem{std::string("has more than ").append(std::to_string(kStoreKeysMax)) + " private keys"};
       store_.keys.push_back({.alias = attributes.alias, .der = std::move(der), .encrypted = encrypted});
       key_attributes_.push_back(std::move(attributes));
     } else if (type == NID_certBag) {

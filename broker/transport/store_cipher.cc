@@ -179,8 +179,8 @@ OrProblem<PrivateKey> open_traditional_key(const KeyEntry& entry, std::string pa
 OrProblem<> StoreCipher::spend(std::int64_t iterations) {
   if (iterations <= 0) return SecurityProblem{"has an invalid iteration count"};
   if (iterations > iterations_left_)
-    return SecurityProblem{"needs too many key derivation iterations; the limit for a store is " +
-                           std::to_string(kStoreIterationsMax)};
+    return SecurityProblem{std::string("needs too many key derivation iterations; the limit for a store is ")
+                               .append(std::to_string(kStoreIterationsMax))};
   iterations_left_ -= iterations;
   return {};
 }
