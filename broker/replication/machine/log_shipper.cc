@@ -20,7 +20,9 @@ void LogShipper::start(TrackedReplica& replica, FollowerProgress& follower, stor
   follower.sent_epoch = log.epoch_at(from);
   // A reset may discard the only intact copy of a batch that is corrupt here.
   if (from == kNoReplicaOffset && log.is_compacted) follower.checked_end = log.start;
-  if (!has_broker(replica.state.isr, follower.broker)) follower.needs_producers = true;
+  // A snapshot of an ISR member's disk may have been taken while it was catching up.
+  if (!has_broker(replica.state.isr, follower.broker) || has_broker(replica.state.unverified, follower.broker))
+    follower.needs_producers = true;
   proceed(replica, follower);
 }
 
