@@ -123,10 +123,8 @@ class Packages(unittest.TestCase):
         output("openssl", "pkcs12", "-export", "-legacy", "-in", certificate, "-inkey", key, "-out", store, "-passout", "pass:secret")
         store.chmod(0o644)
         client.write_text("security.protocol=SSL\n")
-        providers = self.work / "openssl.cnf"
-        providers.write_text("openssl_conf=init\n[init]\nproviders=providers\n[providers]\ndefault=on\nlegacy=on\n[on]\nactivate=1\n")
         settings = {"KAFKA_LISTENERS": "SSL://127.0.0.1:0", "KAFKA_SSL_KEYSTORE_TYPE": "PKCS12", "KAFKA_SSL_KEYSTORE_LOCATION": str(store),
-                    "KAFKA_SSL_KEYSTORE_PASSWORD": "secret", "OPENSSL_CONF": str(providers)}
+                    "KAFKA_SSL_KEYSTORE_PASSWORD": "secret"}
         # This machine's own settings would replace the paths under test.
         self.environment = {name: value for name, value in self.environment.items() if not name.startswith(("SSL_CERT_", "OPENSSL_"))}
         with self.serving(*braid, "serve", user={}, **settings) as (address, _):
