@@ -114,7 +114,7 @@ void verify_partitions(FileSystem& files, const std::string& shard, InspectOutpu
     report_files(report.repairs, shard, out);
     for (const FileFinding& tail : report.discarded)
       out.note(path_in(shard, tail.path) + ": " + tail.text +
-               "; this is a write in progress, or a torn one that the next start discards");
+               "; this is what the next start would do, unless a write is in progress");
     for (const PartitionId partition : store.partitions()) {
       const std::shared_ptr<const SegmentList> segments = store.segment_files(partition);
       for (const auto& segment : *segments) {

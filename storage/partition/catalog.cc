@@ -121,6 +121,7 @@ Result<std::vector<CatalogEntry>> Catalog::load() {
   TRY_DO(file->read(0, bytes));
 
   std::map<std::string, CatalogEntry> newest;
+  file_bytes_ = 0;
   while (const std::optional<Commit> next = decode_commit(ByteView(bytes).subspan(file_bytes_))) {
     if (file_bytes_ > 0 && next->sequence != sequence_ + 1) break;
     if (!is_readable_format(next->version) || next->run_state > static_cast<std::uint32_t>(RunState::kAsyncWrites))

@@ -8,6 +8,7 @@
 
 #include "storage/errors.h"
 #include "storage/partition/partition_directory.h"
+#include "storage/segment/set_aside.h"
 
 namespace braid::storage {
 namespace {
@@ -95,7 +96,9 @@ class DirectoryRecovery {
         report_.scanned_bytes += batch.bytes;
       };
     }
-    const Result<SegmentRecovery> result = segment->recover(adopt);
+    const Result<SegmentRecovery> result = segment->recover(adopt, TrailingBatches::kSave);
+    if (is_disk_full(result))
+      report_.errors.push_back({path, "the disk is too full to recover the segment; free some space"});
     if (result.has_error() && result.error() == make_error_code(StorageErrc::corrupt))
       return refuse(report_, path,
                     "the segment is shorter than the " + std::to_string(known.bytes) + " bytes that were fsynced");
@@ -104,24 +107,34 @@ class DirectoryRecovery {
     if (result->reindexed && known.bytes > 0)
       report_.repairs.push_back({path, "an index of the segment is missing or incomplete"});
     if (result->truncated_bytes > 0)
-      report_.discarded.push_back({path, std::to_string(result->truncated_bytes) + " bytes from offset " +
-                                             std::to_string(segment->info().end.value) + " on are not valid batches"});
+      report_.discarded.push_back(
+          {path, std::to_string(result->truncated_bytes) + " bytes from offset " +
+                     std::to_string(segment->info().end.value) + " on do not continue the log" +
+                     (result->copy_path.empty() ? "" : " (saved as " + result->copy_path + ")")});
     changed_ = changed_ || rebuild_ || result->reindexed || result->truncated_bytes > 0 || segment->info() != known;
     unused_.erase(known.base);
     segments_.push_back(segment);
     return protocol::ok();
   }
 
-  /// Deletes segments that were trimmed or truncated away, or that follow an incomplete one.
+  /// Deletes the segments below the log start. Any other unused segment may hold the only copy of its records.
   Result<void> delete_leftovers() {
     for (const Offset base : unused_) {
       Segment leftover(cache_, stem(base), {.base = base, .end = base});
-      if (base > end() && logs_.contains(base))
-        report_.discarded.push_back(
-            {leftover.log_path(), "the segment starts beyond the log end offset " + std::to_string(end().value)});
+      if (base >= entry_.spec.start && logs_.contains(base)) TRY_DO(set_aside(leftover.log_path()));
       TRY_DO(leftover.remove());
       changed_ = true;
     }
+    return protocol::ok();
+  }
+
+  Result<void> set_aside(const std::string& path) {
+    TRY(const std::unique_ptr<File> file, files_.open(path, {}));
+    TRY(const std::uint64_t bytes, file->size());
+    if (bytes == 0) return protocol::ok();
+    TRY(const std::string moved, move_aside(files_, path));
+    report_.discarded.push_back({path, "the segment does not continue the log, which ends at offset " +
+                                           std::to_string(end().value) + " (saved as " + moved + ")"});
     return protocol::ok();
   }
 

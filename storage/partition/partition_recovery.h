@@ -15,7 +15,7 @@ namespace braid::storage {
 struct PartitionReport {
   std::vector<FileFinding> errors;     // why the store cannot be opened
   std::vector<FileFinding> repairs;    // derived files that were rebuilt
-  std::vector<FileFinding> discarded;  // incomplete writes beyond a recovery point
+  std::vector<FileFinding> discarded;  // what does not continue a log; whole batches are set aside
   std::int64_t scanned_bytes = 0;      // valid batches beyond the recovery points
 };
 
@@ -25,7 +25,8 @@ struct RecoveredPartition {
 };
 
 /// Loads or creates the catalog and recovers all partitions in parallel. Everything they hold is durable afterwards.
-/// Needs no free disk space. Fails with no_log if data that was once durable is missing.
+/// Needs free disk space only to copy batches that it cuts off. Fails with no_log if data that was once durable is
+/// missing.
 Result<std::vector<RecoveredPartition>> recover_partitions(FileCache& cache, Catalog& catalog, IoPool& pool,
                                                            const PartitionOptions& options, PartitionReport& report);
 

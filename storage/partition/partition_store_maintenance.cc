@@ -38,7 +38,16 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
                                                              PartitionReport& report) {
   TRY(std::unique_ptr<FileLock> lock, lock_store(files));
   std::unique_ptr<PartitionStore> store(new PartitionStore(files, options, std::move(lock)));
-  TRY(const auto recovered, recover_partitions(store->cache_, store->catalog_, store->pool_, options, report));
+  const auto recover = [&] {
+    return recover_partitions(store->cache_, store->catalog_, store->pool_, options, report);
+  };
+  auto outcome = recover();
+  if (is_disk_full(outcome)) {
+    TRY_DO(store->space_reserve_.release());
+    report.errors.clear();
+    outcome = recover();
+  }
+  TRY(const auto recovered, std::move(outcome));
   for (const RecoveredPartition& partition : recovered) {
     store->add(partition.log);
     if (partition.changed) store->catalog_writer_.mark_changed(partition.log);

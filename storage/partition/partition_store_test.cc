@@ -239,6 +239,37 @@ TEST_F(PartitionStoreTest, CorruptionBelowTheRecoveryPointLosesOnlyThatBatch) {
   EXPECT_EQ(read(2)->batches.size(), 6U);
 }
 
+TEST_F(PartitionStoreTest, ASegmentThatDoesNotContinueTheLogIsMovedAside) {
+  fill(4);
+  expect_ok(store->close());
+  const std::string batches = text_of(files, kFirstLog);
+  for (const std::string number : {"1", "2"}) {
+    for (const std::string path : {"orders-0/00000000000000004000.log", "orders-0/00000000000000000002.log"}) {
+      put_text(files, path, 0, batches + number);
+      expect_ok(open());
+      expect_ok(lose_power());
+      EXPECT_EQ(text_of(files, std::string(path).append(".").append(number).append(".cut")), batches + number);
+      EXPECT_EQ(bases(), (Numbers{0, 6}));
+    }
+  }
+}
+
+TEST_F(PartitionStoreTest, BatchesAfterDamageBeyondTheRecoveryPointAreSavedBeforeTheyAreCutOff) {
+  fill(5);
+  const std::string second_log = "orders-0/00000000000000000006.log";
+  const std::string second = text_of(files, second_log);
+  put_text(files, kFirstLog, 1500, "rot");
+  const std::string first = text_of(files, kFirstLog);
+  files.plan({.operation = Operation::kWrite, .for_ever = true, .error = ENOSPC});
+  EXPECT_TRUE(is_disk_full(open()));
+  EXPECT_EQ(text_of(files, kFirstLog), first);
+  files.clear_faults();
+  expect_ok(open());
+  EXPECT_EQ(store->view(id()).end, Offset{2});
+  EXPECT_EQ(text_of(files, std::string(kFirstLog) + ".1.cut"), first.substr(1000));
+  EXPECT_EQ(text_of(files, second_log + ".1.cut"), second);
+}
+
 TEST_F(PartitionStoreTest, ACorruptCatalogIsNotMistakenForATornOne) {
   fill(1);
   expect_ok(store->close());

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/file_position.h"
 #include "storage/log_store.h"
 #include "storage/segment/batch_scanner.h"
 #include "storage/segment/file_cache.h"
@@ -35,6 +36,13 @@ enum class SegmentRead : std::uint8_t {
 struct SegmentRecovery {
   std::int64_t truncated_bytes = 0;
   bool reindexed = false;
+  std::string copy_path = {};  // of the truncated bytes, if they were saved
+};
+
+/// What Segment::recover does before it truncates.
+enum class TrailingBatches : std::uint8_t {
+  kDiscard,  // they are known to exist elsewhere
+  kSave,     // if the bytes hold a whole batch, they are copied aside first
 };
 
 /// Something wrong with a file.
@@ -85,7 +93,8 @@ class Segment {
   /// Reconciles the files with info() after a restart; required before appending, not before reading. If `adopted` is
   /// given, valid batches that follow without a gap are kept and passed to it. Any other trailing bytes are truncated,
   /// and incomplete indexes are rebuilt. Fails with corrupt if the log is shorter than info() says.
-  Result<SegmentRecovery> recover(const std::function<void(const BatchSummary&)>& adopted = {});
+  Result<SegmentRecovery> recover(const std::function<void(const BatchSummary&)>& adopted = {},
+                                  TrailingBatches trailing = TrailingBatches::kDiscard);
   /// Rebuilds both indexes from the log.
   Result<void> reindex();
   /// Checks every batch and index entry. Reports the first problem of each file.
@@ -93,6 +102,9 @@ class Segment {
 
   /// The first batch that ends after `from` and, if given, reaches `timestamp_min`.
   Result<std::optional<LocatedBatch>> locate(Offset from, std::optional<std::int64_t> timestamp_min = {});
+  /// Where a read that has failed with corrupt met the damage: the position of its first batch, or of an invalid header
+  /// before it.
+  std::int64_t find_damage(const ReadRequest& request);
   /// Adds verified batches to `out`, up to request.bytes_max in all; the first may be larger.
   Result<SegmentRead> read(const ReadRequest& request, protocol::RecycledBytes& out);
 
@@ -111,6 +123,9 @@ class Segment {
   static bool follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch);
   Cursor seek(BatchScanner& scanner, Offset from);
   Offset seek_time(std::int64_t timestamp);
+  /// As locate(). `position` is the last one that was examined.
+  Result<std::optional<LocatedBatch>> search(Offset from, std::optional<std::int64_t> timestamp_min,
+                                             std::int64_t& position);
 
   FileSystem& files_;
   const Offset base_;
@@ -137,5 +152,8 @@ using SegmentList = std::vector<std::shared_ptr<Segment>>;
 /// Reads whole batches, starting with the first that ends after request.from. Fails only if that batch is unreadable; a
 /// later problem ends the read. Any thread.
 Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request);
+/// The file and position at which read_segments() failed with corrupt. Waits for the disk.
+std::optional<FilePosition> find_damage_in(std::span<const std::shared_ptr<Segment>> segments,
+                                           const ReadRequest& request);
 
 }  // namespace braid::storage

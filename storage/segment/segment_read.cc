@@ -52,6 +52,18 @@ Offset Segment::seek_time(std::int64_t timestamp) {
 }
 
 Result<std::optional<LocatedBatch>> Segment::locate(Offset from, std::optional<std::int64_t> timestamp_min) {
+  std::int64_t position = 0;
+  return search(from, timestamp_min, position);
+}
+
+std::int64_t Segment::find_damage(const ReadRequest& request) {
+  std::int64_t position = 0;
+  const auto first = search(request.from, request.timestamp_min, position);
+  return first.has_value() && *first ? (*first)->position : position;
+}
+
+Result<std::optional<LocatedBatch>> Segment::search(Offset from, std::optional<std::int64_t> timestamp_min,
+                                                    std::int64_t& position) {
   const SegmentInfo state = info();
   const std::int64_t earliest = timestamp_min.value_or(INT64_MIN);
   if (from >= state.end || state.timestamp_max < earliest) return std::optional<LocatedBatch>();
@@ -59,6 +71,7 @@ Result<std::optional<LocatedBatch>> Segment::locate(Offset from, std::optional<s
   TRY(const std::shared_ptr<File> file, open_log());
   BatchScanner scanner(*file, state.bytes, kSegmentSeekWindowBytes);
   for (Cursor at = seek(scanner, from); at.position < state.bytes;) {
+    position = at.position;
     TRY(const std::optional<BatchSummary> batch, scanner.header_at(at.position));
     if (!batch || !follows(state, at.offset, *batch)) return make_error_code(StorageErrc::corrupt);
     if (batch->end > from && batch->timestamp_max >= earliest) return std::optional(LocatedBatch{at.position, *batch});
@@ -115,6 +128,16 @@ Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segm
   for (ByteView rest = result.memory; !rest.empty(); rest = rest.subspan(result.batches.back().size()))
     result.batches.push_back(rest.first(static_cast<std::size_t>(summarize_batch(rest)->bytes)));
   return result;
+}
+
+std::optional<FilePosition> find_damage_in(std::span<const std::shared_ptr<Segment>> segments,
+                                           const ReadRequest& request) {
+  for (const std::shared_ptr<Segment>& segment : segments) {
+    const SegmentInfo info = segment->info();
+    if (info.end > request.from && info.timestamp_max >= request.timestamp_min.value_or(INT64_MIN))
+      return FilePosition{segment->log_path(), segment->find_damage(request)};
+  }
+  return std::nullopt;
 }
 
 }  // namespace braid::storage

@@ -4,6 +4,7 @@
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
 #include "storage/segment/segment.h"
+#include "storage/segment/set_aside.h"
 
 namespace braid::storage {
 namespace {
@@ -29,6 +30,15 @@ class IndexCheck {
   const Result<std::vector<SparseIndex::Entry>> entries_;
   std::size_t matched_ = 0;
 };
+
+/// The first batch of its full length that begins anywhere in the range. An interrupted append leaves none.
+Result<std::optional<BatchSummary>> find_whole_batch(BatchScanner& scanner, std::int64_t begin, std::int64_t end) {
+  for (std::int64_t position = begin; position < end; ++position) {
+    TRY(std::optional<BatchSummary> batch, scanner.header_at(position));
+    if (batch) return batch;
+  }
+  return std::optional<BatchSummary>();
+}
 
 }  // namespace
 
@@ -82,7 +92,8 @@ Result<void> Segment::reindex() {
   return protocol::ok();
 }
 
-Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSummary&)>& adopted) {
+Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSummary&)>& adopted,
+                                         TrailingBatches trailing) {
   // Not through the cache: an idle partition holds no descriptor.
   TRY(const std::unique_ptr<File> file, files_.open(log_path(), {.mode = OpenMode::kWrite}));
   TRY(const std::uint64_t size, file->size());
@@ -102,6 +113,12 @@ Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSum
     adopted(*batch);
   }
   result.truncated_bytes = file_bytes - state.bytes;
+  if (trailing == TrailingBatches::kSave) {
+    TRY(const std::optional<BatchSummary> whole, find_whole_batch(scanner, state.bytes, file_bytes));
+    if (whole) {
+      TRY(result.copy_path, copy_tail_aside(files_, log_path(), static_cast<std::uint64_t>(state.bytes)));
+    }
+  }
   if (result.truncated_bytes > 0) TRY_DO(file->truncate(static_cast<std::uint64_t>(state.bytes)));
   publish(state);
   return result;

@@ -231,6 +231,45 @@ TEST(StoreEndScenario, DamageInEachFieldOfTheLastGroupWithoutAMarkIsCutAndNothin
   }
 }
 
+TEST(StoreEndScenario, WholeEntriesAreNotCutOffUntilTheyHaveBeenCopied) {
+  TestStore store;
+  const PartitionId id = store.create("a");
+  store.settle();
+  const Appended first = store.append(id);
+  const Appended second = store.append(id);
+  store.settle();
+  damage_field(store, first.position, 149);
+  const Bytes intact = bytes_at(store.files(), kFirstFile, static_cast<std::uint64_t>(second.position.value), 500);
+  store.files().plan({.operation = Operation::kWrite, .path_prefix = "cut/", .for_ever = true, .error = ENOSPC});
+  EXPECT_FALSE(store.open());
+  store.files().clear_faults();
+  ASSERT_TRUE(store.open());
+  const std::string copy = "cut/" + store.files().list("cut")->at(0).name;
+  const auto place = static_cast<std::uint64_t>(second.position.value - first.position.value);
+  EXPECT_EQ(bytes_at(store.files(), copy, place, intact.size()), intact);
+}
+
+TEST(StoreEndScenario, AFileWithEntriesFarBeyondTheEndIsMovedAside) {
+  TestStore longer;
+  const PartitionId id = longer.create("a");
+  const LogPosition file{20 * longer.store().file_bytes()};
+  while (longer.append(id, 10'000).position.value < file.value + 50'000) longer.settle();
+  longer.settle();
+  const Bytes stray = bytes_at(longer.files(), log_file_path(file), 0, 50'000);
+
+  TestStore store;
+  store.append(store.create("a"));
+  store.settle();
+  ASSERT_TRUE(store.close_and_open());
+  store.append(store.named("a"));
+  store.settle();
+  ASSERT_TRUE(
+      store.files().open(log_file_path(file), {.mode = OpenMode::kCreateNew}).value()->write(0, stray).has_value());
+  ASSERT_TRUE(store.reopen_after(kKilled));
+  EXPECT_EQ(store.store().view(store.named("a")).end, Offset{4});
+  EXPECT_EQ(bytes_at(store.files(), log_file_path(file) + ".1.cut", 0, stray.size()), stray);
+}
+
 /// Appends so that the synced log ends `place` bytes into a sector, and says where. The time makes no field of the next
 /// start's entry zero that another one has.
 std::uint64_t end_in_sector(TestStore& store, std::uint64_t place) {

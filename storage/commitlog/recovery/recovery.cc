@@ -15,6 +15,7 @@
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
 #include "storage/errors.h"
+#include "storage/segment/set_aside.h"
 
 namespace braid::storage {
 namespace {
@@ -23,6 +24,16 @@ using protocol::Bytes;
 using Kind = RecoveryFinding::Kind;
 
 constexpr std::int64_t kRewrittenAtOnceMax = 64 * kBlockBytes;
+/// Beyond the reach of a torn tail, this much of each file is searched for entries. A recycled file has 1 GiB of none.
+constexpr std::int64_t kStraySearchBytes = std::int64_t{16} << 20;
+
+bool holds_whole_entry(LogScan& scan, LogPosition from, LogPosition to) {
+  while (const auto found = scan.next(from, to)) {
+    if (found->verdict == LogScan::Verdict::kEntry) return true;
+    from.value = found->header.position.value + kEntryAlignmentBytes;
+  }
+  return false;
+}
 
 std::string cut_path(LogPosition end) {
   char name[40];
@@ -47,6 +58,7 @@ class Recovery {
     TRY_DO(go_on_above_synced());
     leave_unreadable_block();
     TRY_DO(keep_cut_aside());
+    TRY_DO(move_stray_files_aside());
     TRY_DO(write_again());
     TRY_DO(drop_behind_end());
     TRY_DO(remove_orphaned_slice_maps(files_, reading_->state));
@@ -59,11 +71,14 @@ class Recovery {
   Result<void> go_on_above_synced();
   void leave_unreadable_block();
   Result<void> keep_cut_aside();
+  Result<void> move_stray_files_aside();
   Result<void> write_again();
   Result<void> drop_behind_end();
   Result<RecoveredShard> finish();
   LogScan make_scan() const { return {files_, geometry_, options_.identity.seed, existing_}; }
-  void copy_aside(LogScan& scan, LogPosition torn_end, File& aside) const;
+  LogPosition torn_tail_limit() const { return LogPosition{end_.value + 2 * options_.identity.unsynced_bytes_max}; }
+  bool has_stray_entries(LogScan& scan, LogPosition file) const;
+  Result<void> copy_aside(LogScan& scan, LogPosition torn_end, File& aside) const;
 
   FileSystem& files_;
   const RecoveryOptions& options_;
@@ -131,7 +146,9 @@ void Recovery::leave_unreadable_block() {
 /// The copy is also the memory that there was a cut, should this recovery be killed after dropping what it copied.
 Result<void> Recovery::keep_cut_aside() {
   LogScan scan = make_scan();
-  TornTail torn = find_torn_tail(scan, end_, LogPosition{end_.value + 2 * options_.identity.unsynced_bytes_max});
+  const LogPosition last = geometry_.file_of(end_);
+  const bool has_strays = last < end_ && has_stray_entries(scan, last);
+  TornTail torn = find_torn_tail(scan, end_, has_strays ? geometry_.next_file(last) : torn_tail_limit());
   if (torn.end && is_torn_start(scan, end_, *torn.end, reading_->state.incarnation() + 1)) torn.end.reset();
   const auto kept = files_.open(cut_path(end_), {.mode = OpenMode::kRead});
   report_.was_cut = torn.end.has_value() || torn.may_be_unseen || kept.has_value();
@@ -140,23 +157,46 @@ Result<void> Recovery::keep_cut_aside() {
   TRY(const std::unique_ptr<File> aside, files_.open(cut_path(end_), {.mode = OpenMode::kCreate}));
   if (torn.end) {
     report_.add({Kind::kTornTail, log_file_path(geometry_.file_of(end_)), end_, torn.end->value - end_.value});
-    copy_aside(scan, *torn.end, *aside);
+    TRY_DO(copy_aside(scan, *torn.end, *aside));
   }
   TRY_DO(aside->sync());
   return files_.sync_directory("cut");
 }
 
-void Recovery::copy_aside(LogScan& scan, LogPosition torn_end, File& aside) const {
+/// Entries where no torn tail can be: after a long damaged stretch, or in a file from another copy of the directory.
+bool Recovery::has_stray_entries(LogScan& scan, LogPosition file) const {
+  const LogPosition from = std::max(file, LogPosition{round_down(torn_tail_limit().value, kEntryAlignmentBytes)});
+  return holds_whole_entry(scan, from,
+                           std::min(geometry_.next_file(file), LogPosition{from.value + kStraySearchBytes}));
+}
+
+Result<void> Recovery::move_stray_files_aside() {
+  LogScan scan = make_scan();
+  for (const LogPosition file : scan.existing()) {
+    if (file < end_ || !has_stray_entries(scan, file)) continue;
+    TRY(const std::string moved, move_aside(files_, log_file_path(file)));
+    report_.add({Kind::kTornTail, moved, file, geometry_.file_bytes});
+    report_.was_cut = true;
+    existing_.erase(file);
+  }
+  return protocol::ok();
+}
+
+Result<void> Recovery::copy_aside(LogScan& scan, LogPosition torn_end, File& aside) const {
   std::uint64_t at = 0;
   for (LogPosition from = end_; from < torn_end;) {
     const auto left = std::min(geometry_.next_file(from), torn_end).value - from.value;
     const ByteView piece = scan.bytes(from, static_cast<std::size_t>(std::min(left, kBlockBytes)));
-    // A full disk must not keep a broker from starting: what is kept is kept.
-    if (!piece.empty() && aside.write(at, piece).has_error()) break;
-    at += piece.size();
+    const std::size_t piece_bytes = piece.size();
+    if (const auto wrote = piece.empty() ? protocol::ok() : aside.write(at, piece); wrote.has_error()) {
+      // A full disk keeps a broker from starting only if a whole entry would be lost.
+      return holds_whole_entry(scan, end_, torn_end) ? wrote : protocol::ok();
+    }
+    at += piece_bytes;
     from =
-        piece.empty() ? geometry_.next_file(from) : LogPosition{from.value + static_cast<std::int64_t>(piece.size())};
+        piece_bytes == 0 ? geometry_.next_file(from) : LogPosition{from.value + static_cast<std::int64_t>(piece_bytes)};
   }
+  return protocol::ok();
 }
 
 /// Above S the page cache may show what the disk does not hold.
