@@ -12,6 +12,7 @@
 #include "broker/partition/disk_errors.h"
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"
+#include "storage/cleaner/grace_period.h"
 #include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
@@ -128,6 +129,11 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(co
   options.commit_log.raises_epochs = options.partition.raises_epochs = !clustered;
   auto opened = storage::open_store(**files, options, report);
   if (opened.has_error()) return explanation(opened.error(), report.error, shard);
+  // A new cluster member has topics by the time its cleaner starts, which would take the missing file for an upgrade.
+  if (opened->store().partitions().empty()) {
+    if (const auto saved = storage::GracePeriod{}.save(**files, options.now.milliseconds); saved.has_error())
+      return explanation(saved.error(), "cannot write cleaner-state: " + saved.error().message(), shard);
+  }
   if (report.scanned_bytes > 0)
     log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",
         {{"bytes", std::to_string(report.scanned_bytes)}});
