@@ -12,6 +12,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
+#include "storage/file_position.h"
 #include "storage/read_budget.h"
 #include "storage/reservation.h"
 #include "storage/segment_policy.h"
@@ -192,6 +193,11 @@ class LogStore {
   /// Any thread. Like read() for each plan, but returns only the batches that the budget admits, and lets the store
   /// merge the I/O of different partitions. There is one result for each plan.
   virtual ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
+  /// Any thread. Where a recent read from this offset met a corrupt batch, if the store knows. Never waits for the
+  /// disk.
+  virtual std::optional<FilePosition> find_damage(PartitionId /*partition*/, Offset /*from*/) const {
+    return std::nullopt;
+  }
   /// Where to begin reading for the first record with this timestamp or a later one: at or before its batch, and not
   /// far before. The end if surely none. Never waits for the disk.
   virtual Offset find_time(PartitionId partition, std::int64_t timestamp) const = 0;

@@ -85,9 +85,12 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
   const storage::Offset stable_end = std::max(partition->last_stable_offset(), shard_.view(*partition).start);
   if (!is_internal_topic(partition->topic().name))
-    return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable()};
-  // Only the leader can rewrite an internal partition's live records. A follower relocates them to free its files.
-  if (partition->is_writable()) return std::nullopt;
+    return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};
+  // The live records of an internal partition are rewritten by its leader, unless an open transaction or a missing
+  // replica holds its log start. Otherwise they are relocated to free their files.
+  if (partition->is_writable() && partition->status().has_enough_replicas &&
+      !partition->producers().first_unstable_offset())
+    return std::nullopt;
   return Cleanable{{}, stable_end, false};
 }
 
@@ -105,6 +108,11 @@ storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionK
   for (const ProducerTable::Listed& each : producers.list())
     found.producers[each.producer.value] = {each.epoch, each.last_sequence, each.last_offset};
   return found;
+}
+
+void LogCleaner::keep_producers(const storage::PartitionKey& key, storage::Offset end) {
+  if (Partition* const partition = shard_.find(key.topic, key.queue.value))
+    shard_.producer_keeper().keep_below(*partition, end);
 }
 
 void LogCleaner::compacted(const storage::PartitionKey& key, storage::Offset end) {

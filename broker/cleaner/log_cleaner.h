@@ -43,6 +43,7 @@ class LogCleaner final : private storage::CleanerHost {
   std::optional<Cleanable> cleanable(const storage::PartitionKey& key) override;
   storage::CompactionConstraints constraints(const storage::PartitionKey& key, storage::Offset begin,
                                              storage::Offset end) override;
+  void keep_producers(const storage::PartitionKey& key, storage::Offset end) override;
   void compacted(const storage::PartitionKey& key, storage::Offset end) override;
   void start_moved(const storage::PartitionKey& key) override;
   void rewrite_internal_topics() override { rewrite_internal_(); }

@@ -91,6 +91,12 @@ void ProducerKeeper::merge(Partition& partition, protocol::ByteView state) {
   if (partition.producers().size() > known) save(partition);
 }
 
+void ProducerKeeper::keep_below(Partition& partition, Offset end) {
+  if (store_.view(partition.place().stored).kept_as_of >= end) return;
+  partition.producers().commit(end);  // a follower can learn the log start before the high watermark
+  save(partition);
+}
+
 void ProducerKeeper::prune(Partition& partition, Offset below, WallTime now) {
   if (!partition.producers().prune({now.milliseconds - expiration_ms_}, below)) return;
   partition.UnkeptHook::unlink();

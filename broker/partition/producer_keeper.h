@@ -37,6 +37,8 @@ class ProducerKeeper {
   void reset(Partition& partition, protocol::ByteView state);
   /// Adds the leader's producers whose batches all lie below its log start.
   void merge(Partition& partition, protocol::ByteView state);
+  /// Must precede the deletion or compaction of the committed batches below `end`, which a restart then cannot replay.
+  void keep_below(Partition& partition, storage::Offset end);
   /// Frees expired producers, and the aborted transactions below an offset that is durably deleted or compacted.
   void prune(Partition& partition, storage::Offset below, protocol::WallTime now);
   /// Forgets who was silent too long.

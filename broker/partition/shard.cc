@@ -268,10 +268,13 @@ void Shard::report_read_error(const Partition& partition, Offset offset, const b
   std::string cause = error.message();
   if (error == make_error_code(storage::StorageErrc::corrupt)) cause = "the stored batch is corrupt or unreadable";
   if (error == make_error_code(storage::StorageErrc::not_yet)) cause = "the partition's index is being rebuilt";
+  const auto damage = store_.find_damage(partition.place().stored, offset);
   log(LogLevel::kError, "partition", "cannot read records: " + cause,
       {{"topic", partition.topic().name},
        {"partition", std::to_string(partition.place().index)},
        {"offset", std::to_string(offset.value)},
+       {"file", damage ? damage->path : std::string("unknown")},
+       {"position", damage ? std::to_string(damage->position) : std::string("unknown")},
        {"suppressed", std::to_string(*suppressed)}});
 }
 
@@ -289,6 +292,7 @@ void Shard::sync_by(Partition& partition, std::chrono::milliseconds interval) {
 }
 
 Result<LogPosition> Shard::trim(Partition& partition, Offset start) {
+  if (start <= view(partition).end) producer_keeper_.keep_below(partition, start);
   TRY(const LogPosition position, store_.trim(partition.place().stored, start));
   if (position.value > 0)
     synced_queue_.push(

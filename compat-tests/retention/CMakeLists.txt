@@ -1,5 +1,6 @@
 # Retention, relocation and compaction as clients and operators see them.
 foreach(layout commitlog partition)
   braid_python_test(retention.cleaning_on_${layout} cleaning_test.py TIMEOUT 900 ENV BRAID_LAYOUT=${layout})
+  braid_python_test(retention.space_on_${layout} space_test.py TIMEOUT 900 ENV BRAID_LAYOUT=${layout})
   braid_python_test(retention.streams_restore_on_${layout} streams_restore_test.py TIMEOUT 900 FULL ENV BRAID_LAYOUT=${layout})
 endforeach()

@@ -6,21 +6,12 @@
 #include <string>
 #include <utility>
 
-#include "storage/cleaner/compaction.h"
 #include "storage/cleaner/limits.h"
-#include "storage/cleaner/relocation.h"
 
 namespace braid::storage {
 namespace {
 
 using Severity = CleanerHost::Severity;
-
-DiskPressure disk_pressure(FileSystem& files) {
-  const auto space = files.space();
-  if (space.has_error() || space->total_bytes == 0) return {};  // some file systems do not say
-  return {.eager = space->available_bytes < space->total_bytes / 100 * (100 - kEagerDiskPercent),
-          .available_bytes = static_cast<std::int64_t>(space->available_bytes)};
-}
 
 }  // namespace
 
@@ -30,8 +21,11 @@ Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Cloc
       clock_(clock),
       started_(clock.now()),
       started_ms_(clock.wall_now().milliseconds),
-      access_(store, host),
-      retention_(access_) {
+      access_(store, host, clock),
+      retention_(access_),
+      compaction_(access_),
+      relocation_(access_),
+      arrivals_(started_ms_) {
   std::set<TopicId> existing;
   for (const PartitionId id : store.partitions()) {
     const PartitionView view = store.view(id);
@@ -48,21 +42,52 @@ std::int64_t Cleaner::uptime_ms() const {
 // A forward jump of the wall clock must not age old records, and a backward jump must not make new ones look old.
 std::int64_t Cleaner::now_ms() const { return std::min(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds); }
 
+std::int64_t Cleaner::tick_interval_ms() const {
+  return std::clamp(std::min(settings_.retention_interval_ms, settings_.backoff_ms), kCleanerTickMsMin, kCleanerTickMs);
+}
+
 void Cleaner::run() {
-  while (tick().has_value()) {
-    const std::int64_t interval_ms = std::min(settings_.retention_interval_ms, settings_.backoff_ms);
-    if (host_.pause(std::clamp(interval_ms, kCleanerTickMsMin, kCleanerTickMs)).has_error()) break;
-  }
+  while (tick().has_value() && host_.pause(tick_interval_ms()).has_value()) continue;
   if (grace_.reason != GracePeriod::Reason::kNone) save_state();
 }
 
 Result<void> Cleaner::tick() {
+  TRY_DO(run_round_if_due());
+  if (!compaction_.has_work() && !relocation_.has_work()) return protocol::ok();
+  // Counted from the end of a round, so that slow rounds leave time for the jobs.
+  std::int64_t checked_at_ms = uptime_ms();
+  while (compaction_.has_work() || relocation_.has_work() || access_.is_throttled()) {
+    TRY_DO(access_.is_throttled() ? access_.pause_for_throttle() : run_step());
+    if (uptime_ms() - checked_at_ms < tick_interval_ms()) continue;
+    TRY_DO(run_round_if_due());
+    checked_at_ms = uptime_ms();
+  }
+  return publish_status();
+}
+
+Result<void> Cleaner::run_step() {
+  const CleanerCounters& counters = access_.counters();
+  const auto moved_bytes = [&] { return counters.relocated_bytes + counters.compaction_written_bytes; };
+  const std::int64_t before_bytes = moved_bytes();
+  const bool relocates = relocation_.has_work() && (relocation_is_next_ || !compaction_.has_work());
+  relocation_is_next_ = !relocates;
+  access_.begin_step();
+  TRY_DO(relocates ? reported(relocation_.step(now_ms(), compaction_.moved_partition()), "relocation")
+                   : compaction_.step(now_ms()));
+  if (moved_bytes() > before_bytes) follows_up_ = true;  // shared files may have become free
+  return reported(access_.sweep(), "deleting relocated segments");
+}
+
+Result<void> Cleaner::run_round_if_due() {
   const std::uint64_t deletions_before = deletions_;
   const auto look = [this] {
     settings_ = host_.settings();
     deletions_ = access_.store().deletions();
   };
   TRY_DO(host_.on_lane(look));
+  access_.configure(settings_);
+  if (!settings_.compaction_enabled) compaction_.cancel();
+  TRY_DO(compaction_.drop_outdated());
   const std::int64_t at_ms = uptime_ms();
   const std::int64_t elapsed_ms = at_ms - std::exchange(tick_at_ms_, at_ms);
   retention_.elapsed(elapsed_ms);
@@ -73,7 +98,9 @@ Result<void> Cleaner::tick() {
                                              ? later_by(*retention_at_ms_, settings_.retention_interval_ms)
                                              : std::min(settings_.initial_delay_ms, settings_.retention_interval_ms);
   const Due due{.retention = (disk_full && retention_at_ms_) || at_ms >= next_retention_ms,
-                .compaction = at_ms >= later_by(compaction_at_ms_, settings_.backoff_ms)};
+                .compaction = at_ms >= later_by(compaction_at_ms_, settings_.backoff_ms),
+                .disk_full = disk_full || was_disk_full_};
+  was_disk_full_ = due.disk_full && !due.compaction;
   if (due.retention) retention_at_ms_ = at_ms;
   if (due.compaction) compaction_at_ms_ = at_ms;
   if (!std::exchange(follows_up_, false) && !due.retention && !due.compaction && deletions_ == deletions_before)
@@ -83,45 +110,36 @@ Result<void> Cleaner::tick() {
 
 // A step that fails does not stop the later ones: on a full disk, they may free the space that it needs.
 Result<void> Cleaner::run_round(Due due) {
-  const DiskPressure pressure = disk_pressure(files_);
-  access_.set_throttle(pressure.eager ? 0 : settings_.bytes_per_second_max);
   // Before the survey, so that what is appended in between is never taken for dead bytes.
   TRY_DO(reported(load_shared_files(), "reading the sizes of the CommitLog files"));
   TRY(Survey survey, access_.survey());
+  const std::int64_t latest_ms = std::max(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds);
+  arrivals_.update(survey, latest_ms);
   TRY_DO(retention_.measure(survey));
   TRY_DO(announce_grace_period(survey));
-  for (SurveyedPartition& partition : survey) grace_.restrict(partition.entry.key.topic, partition.policy);
-
-  if (due.retention || due.compaction) {
-    const std::int64_t latest_ms = std::max(started_ms_ + uptime_ms(), clock_.wall_now().milliseconds);
-    TRY_DO(reported(retention_.mark_ages(survey, latest_ms), "retention"));
+  for (SurveyedPartition& partition : survey) {
+    CleaningPolicy& policy = partition.policy;
+    grace_.restrict(partition.entry.key.topic, policy);
+    // The dirty ratio cannot rise while writes are refused.
+    if (due.disk_full) policy.dirty_ratio_min = std::min(policy.dirty_ratio_min, kFullDiskDirtyRatio);
   }
+
+  if (due.retention || due.compaction) TRY_DO(reported(retention_.mark_ages(survey, latest_ms), "retention"));
   if (due.retention) TRY_DO(reported(retention_.expire(survey, now_ms()), "retention"));
-  if (due.compaction && settings_.compaction_enabled) TRY_DO(compact(survey));
-  TRY_DO(reported(free_shared_files(survey, pressure), "relocation"));
+  if (due.compaction && settings_.compaction_enabled) compaction_.schedule(survey, settings_.key_bytes_max);
+  TRY_DO(reported(free_shared_files(survey), "relocation"));
   TRY_DO(reported(access_.sweep(), "deleting relocated segments"));
 
   ++access_.counters().rounds;
-  const bool holds = grace_.reason != GracePeriod::Reason::kNone;
-  auto latest = std::make_shared<const CleanerStatus>(CleanerStatus{
-      access_.counters(), report_space(survey, shared_files_), holds ? settings_.grace_ms - grace_.elapsed_ms : 0});
-  return host_.on_lane([&] { status_.swap(latest); });
+  space_ = report_space(survey, shared_files_);
+  return publish_status();
 }
 
-Result<void> Cleaner::compact(Survey& survey) {
-  const std::int64_t deadline_ms = uptime_ms() + kCompactionRoundMs;
-  for (std::size_t count = 0; count < survey.size(); ++count) {
-    if (uptime_ms() > deadline_ms) {
-      compaction_at_ms_ = -settings_.backoff_ms;  // continues at the next tick
-      break;
-    }
-    SurveyedPartition& partition = survey[next_compacted_++ % survey.size()];
-    if (!partition.policy.compacts) continue;
-    const Result<void> compacted = compact_if_due(access_, partition, settings_.key_bytes_max, now_ms());
-    TRY_DO(access_.contain(compacted, "compaction", partition));
-    if (compacted.has_error()) TRY_DO(reported(access_.sweep(), "deleting relocated segments"));
-  }
-  return protocol::ok();
+Result<void> Cleaner::publish_status() {
+  const bool holds = grace_.reason != GracePeriod::Reason::kNone;
+  auto latest = std::make_shared<const CleanerStatus>(
+      CleanerStatus{access_.counters(), space_, holds ? settings_.grace_ms - grace_.elapsed_ms : 0});
+  return host_.on_lane([&] { status_.swap(latest); });
 }
 
 Result<void> Cleaner::load_shared_files() {
@@ -143,11 +161,12 @@ Result<void> Cleaner::load_shared_files() {
   return outcome;
 }
 
-Result<void> Cleaner::free_shared_files(Survey& survey, DiskPressure pressure) {
+Result<void> Cleaner::free_shared_files(const Survey& survey) {
+  DiskPressure pressure = access_.disk_pressure();
   RelocatingStore& store = access_.store();
   TRY_DO(host_.on_lane([&] { pressure.reserve_bytes = store.layout().reserve_bytes(); }));
-  const RelocationPlan plan = plan_relocation(survey, shared_files_, pressure, now_ms());
-  const std::int64_t relocated_before = access_.counters().relocated_bytes;
+  const RelocationPlan plan =
+      plan_relocation(survey, shared_files_, pressure, now_ms(), settings_.retention_interval_ms);
   bool catalog_is_bloated = false;
   const auto request = [&] {
     if (plan.rolls) store.layout().roll();
@@ -155,9 +174,11 @@ Result<void> Cleaner::free_shared_files(Survey& survey, DiskPressure pressure) {
     catalog_is_bloated = store.catalog_is_bloated();
   };
   TRY_DO(host_.on_lane(request));
-  if (plan.needs_reserve) TRY_DO(store.layout().release_reserve());
-  TRY_DO(relocate(access_, survey, plan, now_ms()));
-  if (plan.rolls || access_.counters().relocated_bytes > relocated_before) follows_up_ = true;
+  if (!relocation_.has_planned_work()) {
+    if (plan.needs_reserve) TRY_DO(store.layout().release_reserve());
+    relocation_.schedule(survey, plan);
+  }
+  if (plan.rolls) follows_up_ = true;
   return plan.rewrites_internal_topics || catalog_is_bloated ? rewrite_catalog(access_) : protocol::ok();
 }
 

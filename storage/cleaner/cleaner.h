@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
+#include "storage/cleaner/arrival_times.h"
+#include "storage/cleaner/compaction.h"
 #include "storage/cleaner/grace_period.h"
-#include "storage/cleaner/relocation_plan.h"
+#include "storage/cleaner/relocation.h"
 #include "storage/cleaner/retention.h"
 #include "storage/cleaner/space_report.h"
 #include "storage/cleaner/store_access.h"
@@ -23,7 +25,8 @@ struct CleanerStatus {
   std::int64_t grace_left_ms = 0;
 };
 
-/// Frees disk space in rounds of retention, relocation and compaction. See docs/retention.md.
+/// Frees disk space. A round surveys the partitions, applies retention, and schedules compaction and relocation. These
+/// two take turns in short steps, between which further rounds run on time. See docs/retention.md.
 class Cleaner {
  public:
   /// Runs on the lane before the broker serves, and waits for the disk. The arguments must outlive this object.
@@ -31,7 +34,8 @@ class Cleaner {
 
   /// The cleaner's thread: calls tick() until the host shuts down.
   void run();
-  /// Runs a round if one is due. Errors are reported to the host and retried later; only shutdown is returned.
+  /// Runs a round if one is due, and continues until no scheduled work is left. Errors are reported to the host and
+  /// retried later; only shutdown is returned.
   Result<void> tick();
   /// On the lane.
   std::shared_ptr<const CleanerStatus> status() const { return status_; }
@@ -40,13 +44,17 @@ class Cleaner {
   struct Due {
     bool retention = false;
     bool compaction = false;
+    bool disk_full = false;  // a write has been refused since the last check for compaction
   };
 
   std::int64_t uptime_ms() const;
   std::int64_t now_ms() const;
+  std::int64_t tick_interval_ms() const;
+  Result<void> run_round_if_due();
   Result<void> run_round(Due due);
-  Result<void> compact(Survey& survey);
-  Result<void> free_shared_files(Survey& survey, DiskPressure pressure);
+  Result<void> run_step();
+  Result<void> publish_status();
+  Result<void> free_shared_files(const Survey& survey);
   Result<void> load_shared_files();
   Result<void> announce_grace_period(const Survey& survey);
   void advance_grace_period(std::int64_t elapsed_ms);
@@ -62,15 +70,20 @@ class Cleaner {
   // Owned by the cleaner's thread. Times are uptime.
   StoreAccess access_;
   Retention retention_;
+  CompactionJob compaction_;
+  RelocationJob relocation_;
+  ArrivalTimes arrivals_;
   GracePeriod grace_;
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
+  SpaceReport space_;
   std::optional<std::int64_t> retention_at_ms_;
   std::int64_t compaction_at_ms_ = 0;
   std::int64_t tick_at_ms_ = 0;
   std::int64_t saved_at_ms_ = 0;
   std::uint64_t deletions_ = 0;
-  std::size_t next_compacted_ = 0;
+  bool relocation_is_next_ = false;
+  bool was_disk_full_ = false;
   bool follows_up_ = true;  // the last round left work for the next tick
   bool grace_announced_ = false;
 

@@ -32,13 +32,16 @@ class CleanerHost {
   virtual CleanerSettings settings() = 0;
   struct Cleanable {
     CleaningPolicy policy;
-    Offset stable_end;              // the last stable offset: nothing at or above it is deleted, moved or compacted
+    Offset stable_end;              // the last stable offset: nothing at or above it is compacted
     bool applies_retention = true;  // false on a follower, which takes its log start from the leader
+    Offset high_watermark = {};     // nothing at or above it is deleted; never counts as below stable_end
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;
   /// For a compaction whose dirty range is [begin, end).
   virtual CompactionConstraints constraints(const PartitionKey& key, Offset begin, Offset end) = 0;
+  /// The batches below `end` are about to be deleted or compacted: LogStore::keep_state must cover them.
+  virtual void keep_producers(const PartitionKey& key, Offset end) = 0;
   /// The aborted records below `end` have been removed, durably.
   virtual void compacted(const PartitionKey& key, Offset end) = 0;
   /// Retention has moved the partition's log start, durably.

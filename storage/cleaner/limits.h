@@ -25,10 +25,13 @@ inline constexpr std::size_t kCleanerReadBytesMax = std::size_t{1} << 20;
 inline constexpr std::int64_t kScanBytesPerMs = std::int64_t{8} << 10;
 inline constexpr std::int64_t kScanBytesMax = std::int64_t{256} << 20;
 
-/// Relocation commits after this many partitions or bytes, which bounds the work that a crash or an error wastes.
+/// Compaction and relocation work in steps of at most this time, including the pause that the throttle requires.
+/// Retention and the other job get their turn in between.
+inline constexpr std::int64_t kCleanerStepMs = 500;
+
+/// Relocation commits after each step, and a step ends after this many partitions.
 inline constexpr std::size_t kRelocatedPerCommit = 2048;
-inline constexpr std::int64_t kRelocatedBytesPerCommit = std::int64_t{256} << 20;
-/// A round plans no further files once it has this much to move, so that retention is not starved.
+/// A plan includes no further files once it has this much to move, so that it is soon based on a new survey.
 inline constexpr std::int64_t kRelocatedBytesPerRound = std::int64_t{2} << 30;
 /// With more partitions in one commit, one sync of the file system replaces the fsyncs of each.
 inline constexpr std::size_t kRelocatedSyncedSinglyMax = 32;
@@ -36,8 +39,22 @@ inline constexpr std::size_t kRelocatedSyncedSinglyMax = 32;
 /// The least memory for keys, whatever is configured: each pass rewrites the partition.
 inline constexpr std::int64_t kCompactionKeyBytesMin = std::int64_t{64} << 10;
 
-/// A round starts no further compaction after this long, so that retention is not starved.
-inline constexpr std::int64_t kCompactionRoundMs = 10'000;
+/// A range of compaction is at most this share of the disk, so that it fits into the reserve, but not below the
+/// minimum.
+inline constexpr std::int64_t kRangesPerDisk = 128;
+inline constexpr std::int64_t kRangeBytesMin = std::int64_t{1} << 20;
+/// A range also ends once it has removed this many times its size, so that the space is freed.
+inline constexpr std::int64_t kRemovedRangesPerCommit = 4;
+/// On a full disk, compaction leaves at least this much free, and all partitions together wait this long for files to
+/// be freed before they fail.
+inline constexpr std::int64_t kCompactionSparedBytesMin = std::int64_t{256} << 10;
+inline constexpr std::int64_t kCompactionSpaceWaitMs = 5000;
+
+/// While the disk refuses writes, a partition is compacted from this dirty ratio on.
+inline constexpr double kFullDiskDirtyRatio = 0.01;
+
+/// An open transaction keeps retention from deleting at most this much of its partition.
+inline constexpr std::int64_t kHeldByTransactionBytesMax = std::int64_t{16} << 20;
 
 /// Above this disk usage the cleaner relocates sooner and ignores its throttle.
 inline constexpr std::uint64_t kEagerDiskPercent = 80;
@@ -50,9 +67,13 @@ inline constexpr std::int64_t kRelocationSlackBytes = std::int64_t{2} << 20;
 /// The active CommitLog file is rolled early only to free at least this much: on a nearly full disk, and otherwise.
 inline constexpr std::int64_t kUrgentRollBytesMin = std::int64_t{1} << 20;
 inline constexpr std::int64_t kIdleRollBytesMin = std::int64_t{16} << 20;
+/// On a disk with enough space, a file is given up early only if it has this many dead bytes for each live one.
+inline constexpr std::int64_t kDeadBytesPerLiveByte = 100;
 
 /// Timestamps up to this far in the future are ordinary clock skew and are taken as they are.
 inline constexpr std::int64_t kClockSkewMs = 10'000;
+/// Arrival times per partition, at 16 bytes each. Over a history of a week, records seem at most a fifth too young.
+inline constexpr std::size_t kArrivalMarksMax = 128;
 /// A wall clock that is this far ahead of the last run at startup is not trusted at once.
 inline constexpr std::int64_t kClockJumpMs = std::int64_t{24} * 60 * 60 * 1000;
 /// How often the time of the last run is saved.

@@ -32,6 +32,8 @@ struct CleanerSettings {
   bool compaction_enabled = true;
   std::size_t key_bytes_max = std::size_t{128} << 20;
   double bytes_per_second_max = 0;  // of relocation and compaction; 0: no limit
+  /// Compaction replaces about this much at a time, or less on a small disk. Only tests change it.
+  std::int64_t range_bytes_max = std::int64_t{64} << 20;
 };
 
 /// `time_ms + duration_ms` without overflow. The duration must not be negative.

@@ -20,14 +20,20 @@ struct FileUse {
 };
 using FileUses = std::map<LogPosition, FileUse>;
 
+struct PlanTime {
+  std::int64_t now_ms = 0;
+  std::int64_t overdue_ms = 0;  // a follower expects the leader to have deleted what expired before this time
+};
+
 /// "Soon" is within as long again as the file has existed. Where all topics have one retention, a file with expired
 /// records is older than that retention, so the rest always expires soon and nothing moves.
-bool expires_soon_by_time(const SurveyedPartition& partition, const Span& span, const SharedFile& file,
-                          std::int64_t now_ms) {
+bool expires_soon_by_time(const SurveyedPartition& partition, std::int64_t age_from_ms, const SharedFile& file,
+                          PlanTime time) {
   if (partition.policy.retention_ms < 0) return false;
-  const std::int64_t from_ms = std::min(partition.age_from_ms(span.end, span.timestamp_max, now_ms), now_ms);
-  const std::int64_t file_age_ms = std::max<std::int64_t>(now_ms - file.created_ms, 0);
-  return later_by(from_ms, partition.policy.retention_ms) <= now_ms + file_age_ms + kCleanerTickMs;
+  const std::int64_t due_ms = later_by(age_from_ms, partition.policy.retention_ms);
+  if (!partition.applies_retention && due_ms < time.overdue_ms) return false;
+  const std::int64_t file_age_ms = std::max<std::int64_t>(time.now_ms - file.created_ms, 0);
+  return due_ms <= time.now_ms + file_age_ms + kCleanerTickMs;
 }
 
 /// The partition is still being written and has at least half of its limit from this span on.
@@ -54,19 +60,21 @@ bool can_keep_writing(DiskPressure pressure, const SharedFile& file) {
   return !pressure.eager || (pressure.reserve_bytes > 0 && pressure.available_bytes >= file.bytes);
 }
 
-void find_pins(const Survey& survey, LogPosition recent_file, DiskPressure pressure, std::int64_t now_ms,
-               FileUses& sparse) {
+void find_pins(const Survey& survey, LogPosition recent_file, DiskPressure pressure, PlanTime time, FileUses& sparse) {
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
     if (partition.internal) continue;
     std::int64_t bytes_from_span = partition.live_bytes();
+    std::int64_t age_from_ms = 0;  // a span cannot expire before those that precede it
     for (const Span& span : partition.spans) {
-      const auto use = span.log_file ? sparse.find(*span.log_file) : sparse.end();
-      if (use != sparse.end() && span.end <= partition.stable_end &&
-          !expires_soon_by_time(partition, span, *use->second.file, now_ms) &&
-          (!can_keep_writing(pressure, *use->second.file) ||
-           !expires_soon_by_size(partition, bytes_from_span, recent_file)))
-        use->second.pins[index] = span.end;
+      age_from_ms = std::max(age_from_ms, std::min(partition.age_from_ms(span, time.now_ms), time.now_ms));
+      if (const auto use = span.log_file ? sparse.find(*span.log_file) : sparse.end(); use != sparse.end()) {
+        const SharedFile& file = *use->second.file;
+        const bool expires_soon =
+            expires_soon_by_time(partition, age_from_ms, file, time) ||
+            (can_keep_writing(pressure, file) && expires_soon_by_size(partition, bytes_from_span, recent_file));
+        if (span.end > partition.stable_end || !expires_soon) use->second.pins[index] = span.end;
+      }
       bytes_from_span -= span.bytes;
     }
   }
@@ -97,15 +105,31 @@ void raise_boundaries(Boundaries& boundaries, const Boundaries& to) {
 bool should_roll(const FileUse& active, DiskPressure pressure) {
   const std::int64_t dead_bytes = active.file->bytes - active.live_bytes();
   if (dead_bytes >= std::max({kUrgentRollBytesMin, pressure.available_bytes / 2, active.file->bytes / 4})) return true;
-  return active.user_bytes == 0 && dead_bytes >= std::max(kIdleRollBytesMin, 8 * active.internal_bytes);
+  return dead_bytes >=
+         std::max({kIdleRollBytesMin, 8 * active.internal_bytes, kDeadBytesPerLiveByte * active.user_bytes});
+}
+
+/// In the partition layout: the few records that retention cannot delete yet, at the end of an otherwise dead segment.
+Boundaries find_segment_pins(const Survey& survey, DiskPressure pressure) {
+  Boundaries pins;
+  for (std::size_t index = 0; index < survey.size(); ++index) {
+    const SurveyedPartition& partition = survey[index];
+    if (partition.internal || partition.spans.empty() || partition.is_in_shared_files()) continue;
+    const Span& first = partition.spans.front();
+    if (first.place == Span::Place::kRelocated || first.begin < partition.stable_end) continue;
+    if (first.dead_bytes.value_or(0) >= std::max(kIdleRollBytesMin, kDeadBytesPerLiveByte * first.bytes) &&
+        first.bytes + kRelocationBytesPerPartition <= pressure.available_bytes)
+      pins[index] = first.end;
+  }
+  return pins;
 }
 
 }  // namespace
 
 RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
-                               std::int64_t now_ms) {
+                               std::int64_t now_ms, std::int64_t retention_interval_ms) {
+  if (files.empty()) return {.boundaries = find_segment_pins(survey, pressure)};
   RelocationPlan plan;
-  if (files.empty()) return plan;
   const auto pays = [&](std::int64_t moved_bytes, std::int64_t freed_bytes) {
     return moved_bytes < (pressure.eager ? freed_bytes / 4 * 3 : freed_bytes / 2);
   };
@@ -119,7 +143,8 @@ RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile>
   std::erase_if(sparse, [&](const auto& each) {
     return each.second.file->active || !pays(each.second.live_bytes(), each.second.file->bytes);
   });
-  find_pins(survey, files[files.size() - std::min<std::size_t>(files.size(), 2)].position, pressure, now_ms, sparse);
+  const PlanTime time{now_ms, now_ms - kClockSkewMs - 2 * std::min(retention_interval_ms, INT64_MAX / 4)};
+  find_pins(survey, files[files.size() - std::min<std::size_t>(files.size(), 2)].position, pressure, time, sparse);
 
   // A move that does not pay for one file may pay for several together.
   Boundaries postponed;

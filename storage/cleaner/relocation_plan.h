@@ -21,11 +21,12 @@ struct RelocationPlan {
 struct DiskPressure {
   bool eager = false;
   std::int64_t available_bytes = INT64_MAX / 2;
+  std::int64_t total_bytes = INT64_MAX / 2;
   std::int64_t reserve_bytes = 0;  // can be made available in addition
 };
 
 /// A pure function. docs/retention.md describes the rules.
 RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
-                               std::int64_t now_ms);
+                               std::int64_t now_ms, std::int64_t retention_interval_ms);
 
 }  // namespace braid::storage

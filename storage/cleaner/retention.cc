@@ -8,42 +8,54 @@
 namespace braid::storage {
 namespace {
 
+/// Retention waits for an open transaction only while that holds back little. Kafka does not wait at all.
+Offset deletable_end(const SurveyedPartition& partition) {
+  std::int64_t held_bytes = 0;
+  for (const Span& span : partition.spans)
+    if (span.begin >= partition.stable_end && span.dead_bytes) held_bytes += span.bytes;
+  return held_bytes > kHeldByTransactionBytesMax ? partition.high_watermark : partition.stable_end;
+}
+
 /// Decides for the oldest records of a partition, a span or a batch at a time, whether they are deleted.
 class Expiry {
  public:
   Expiry(const SurveyedPartition& partition, std::int64_t now_ms)
-      : partition_(partition), now_ms_(now_ms), left_bytes_(partition.live_bytes()) {
+      : partition_(partition), now_ms_(now_ms), end_(deletable_end(partition)), left_bytes_(partition.live_bytes()) {
     // A size that is only an upper bound must not delete anything that precedes it.
     for (const Span& span : partition.spans)
       if (!span.dead_bytes) unmeasured_end_ = span.end;
   }
 
-  bool is_due(const Span& records) const {
+  Offset end() const { return end_; }
+  bool is_due(const Span& batch) const {
+    return is_due(batch, partition_.age_from_ms(batch.end, batch.timestamp_max, now_ms_));
+  }
+  bool take_batch(const Span& batch) { return is_due(batch) && take(batch); }
+  bool take_span(const Span& span) { return is_due(span, partition_.age_from_ms(span, now_ms_)) && take(span); }
+
+ private:
+  bool is_due(const Span& records, std::int64_t from_ms) const {
     const CleaningPolicy& policy = partition_.policy;
-    if (records.end > partition_.stable_end) return false;
-    const std::int64_t from_ms = partition_.age_from_ms(records.end, records.timestamp_max, now_ms_);
+    if (records.end > end_) return false;
     const bool too_old = policy.retention_ms >= 0 && later_by(from_ms, policy.retention_ms) < now_ms_;
     return too_old || (policy.retention_bytes >= 0 && records.end >= unmeasured_end_ &&
                        left_bytes_ - records.bytes >= policy.retention_bytes);
   }
   bool take(const Span& records) {
-    if (!is_due(records)) return false;
     left_bytes_ -= records.bytes;
     return true;
   }
 
- private:
   const SurveyedPartition& partition_;
   const std::int64_t now_ms_;
+  const Offset end_;
   std::int64_t left_bytes_;
   Offset unmeasured_end_;
 };
 
-/// A batch without a timestamp is as old as the newest one in its file, as in Kafka.
-Span span_of(const protocol::RecordBatch& batch, const Span& holder) {
-  return {.end = Offset{batch.next_offset()},
-          .bytes = std::ssize(batch.bytes()),
-          .timestamp_max = batch.max_timestamp() < 0 ? holder.timestamp_max : batch.max_timestamp()};
+Span span_of(const protocol::RecordBatch& batch) {
+  return {
+      .end = Offset{batch.next_offset()}, .bytes = std::ssize(batch.bytes()), .timestamp_max = batch.max_timestamp()};
 }
 
 bool needs_age_mark(const SurveyedPartition& partition, std::int64_t now_ms) {
@@ -55,9 +67,7 @@ bool needs_age_mark(const SurveyedPartition& partition, std::int64_t now_ms) {
                       : policy.compacts        ? std::max(entry.start, entry.compaction.clean_end)
                                                : entry.boundary;
   if (entry.age_mark.end > done && entry.age_mark.time_ms <= now_ms) return false;
-  return std::ranges::any_of(partition.spans, [&](const Span& span) {
-    return span.end > done && (span.timestamp_max < 0 || span.timestamp_max > now_ms + kClockSkewMs);
-  });
+  return partition.has_unusable_timestamps(done, now_ms);
 }
 
 }  // namespace
@@ -100,7 +110,7 @@ Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
   return access_.change_each(marked.size(), [&](std::size_t index) -> Result<LogPosition> {
     SurveyedPartition& partition = *marked[index];
     if (!access_.exists(partition)) return LogPosition{0};
-    partition.entry.age_mark = {partition.stable_end, now_ms};
+    partition.entry.age_mark = {partition.high_watermark, now_ms};
     return access_.store().commit(partition.id, partition.entry, std::nullopt);
   });
 }
@@ -108,7 +118,7 @@ Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
 Result<void> Retention::find_cut(const SurveyedPartition& partition, std::int64_t now_ms, Cut& cut) {
   Expiry expiry(partition, now_ms);
   auto span = partition.spans.begin();
-  for (; span != partition.spans.end() && expiry.take(*span); ++span)
+  for (; span != partition.spans.end() && expiry.take_span(*span); ++span)
     cut = {span->end, span->dead_bytes.value_or(0) + span->bytes};
   if (span == partition.spans.end() || allowance_bytes_ <= 0) return protocol::ok();
 
@@ -117,13 +127,13 @@ Result<void> Retention::find_cut(const SurveyedPartition& partition, std::int64_
       first.batch.bytes > 0 && first.start == cut.offset && first.generation == partition.entry.generation;
   if (is_known && !expiry.is_due(first.batch)) return protocol::ok();
   CutTracker tracker(partition.spans, span->begin);
-  return access_.scan(partition, span->begin, std::min(span->end, partition.stable_end),
+  return access_.scan(partition, span->begin, std::min(span->end, expiry.end()),
                       [&](const protocol::RecordBatch& batch) {
-                        first = {cut.offset, partition.entry.generation, span_of(batch, *span)};
+                        first = {cut.offset, partition.entry.generation, span_of(batch)};
                         allowance_bytes_ -= first.batch.bytes;
                         // The span as a whole is not due, so its size may be an upper bound for its last batch too.
                         if (first.batch.end >= span->end && !span->dead_bytes) return ScanStep::kStop;
-                        if (!expiry.take(first.batch)) return ScanStep::kStop;
+                        if (!expiry.take_batch(first.batch)) return ScanStep::kStop;
                         tracker.pass(batch);
                         cut = tracker.cut();
                         return continue_if(allowance_bytes_ > 0);
@@ -149,6 +159,7 @@ Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
     if (!access_.is_current(partition)) return LogPosition{0};
     access_.refresh(partition);
     const std::int64_t before_bytes = partition.live_bytes();
+    access_.host().keep_producers(partition.entry.key, cuts[index].second.offset);
     TRY(const LogPosition position, access_.store().expire(partition.id, cuts[index].second));
     access_.refresh(partition);
     access_.counters().expired_bytes += before_bytes - partition.live_bytes();
@@ -164,7 +175,7 @@ bool Retention::would_expire(const SurveyedPartition& partition, std::int64_t no
   if (partition.spans.empty()) return false;
   bool is_due = false;
   const auto judge = [&](const protocol::RecordBatch& batch) {
-    is_due = Expiry(partition, now_ms).is_due(span_of(batch, partition.spans.front()));
+    is_due = Expiry(partition, now_ms).is_due(span_of(batch));
     return ScanStep::kStop;
   };
   return access_.scan(partition, partition.entry.start, partition.stable_end, judge).has_error() || is_due;

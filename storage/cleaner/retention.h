@@ -19,7 +19,7 @@ class Retention {
   void elapsed(std::int64_t duration_ms);
   /// Finds the size of spans that were cut by DeleteRecords or before a restart.
   Result<void> measure(Survey& survey);
-  /// Records that batches without a timestamp, or with one after `now_ms`, exist now, so that they age from now.
+  /// Records that batches without a timestamp, or with one after `now_ms`, exist now, for the sake of a restart.
   Result<void> mark_ages(Survey& survey, std::int64_t now_ms);
   Result<void> expire(Survey& survey, std::int64_t now_ms);
   /// True if expire() would delete the partition's first batch, or if that cannot be read.

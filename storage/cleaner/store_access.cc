@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/system/errc.hpp>
 #include <cerrno>
+#include <chrono>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@ Result<Survey> StoreAccess::survey() {
     partition.id = ids[index];
     partition.topic_name = store_.view(partition.id).name;
     partition.truncations = store_.truncations(partition.id);
+    partition.undated_end = store_.undated_end(partition.id);
     refresh(partition);
     const auto cleanable =
         partition.id == store_.catalog_partition() ? std::nullopt : host_.cleanable(partition.entry.key);
@@ -32,6 +34,7 @@ Result<Survey> StoreAccess::survey() {
     if (cleanable) {
       partition.policy = partition.configured = cleanable->policy;
       partition.stable_end = cleanable->stable_end;
+      partition.high_watermark = std::max(cleanable->high_watermark, cleanable->stable_end);
       partition.applies_retention = cleanable->applies_retention;
     }
   };
@@ -58,7 +61,9 @@ Result<ReadBatches> StoreAccess::read(PartitionId partition, const ReadRequest& 
   Result<ReadPlan> plan = ReadPlan{};
   TRY_DO(host_.on_lane([&] { plan = store_.plan_read(partition, request); }));
   if (plan.has_error()) return plan.error();
-  return store_.read(*plan);
+  Result<ReadBatches> found = store_.read(*plan);
+  if (found.has_error()) damage_ = store_.find_damage(partition, request.from);
+  return found;
 }
 
 Result<void> StoreAccess::scan(const SurveyedPartition& partition, Offset from, Offset end, const Visitor& visit) {
@@ -121,36 +126,72 @@ Result<void> StoreAccess::prepare_segments() {
   return sync();
 }
 
-Result<void> StoreAccess::throttle(std::size_t bytes) {
-  if (bytes_per_second_ <= 0) return protocol::ok();
-  owed_ms_ += 1000 * static_cast<double>(bytes) / std::max(bytes_per_second_, 1.0);
-  while (owed_ms_ >= kCleanerTickMsMin) {
-    owed_ms_ -= kCleanerTickMsMin;
-    TRY_DO(host_.pause(kCleanerTickMsMin));
-    // A new limit applies at once, so that one that was set too low can be undone.
-    double current = 0;
-    TRY_DO(host_.on_lane([&] { current = host_.settings().bytes_per_second_max; }));
-    if (std::exchange(bytes_per_second_, current) != current) owed_ms_ = 0;
-  }
-  return protocol::ok();
+DiskPressure StoreAccess::disk_pressure() {
+  const auto space = store_.relocated_files().file_system().space();
+  if (space.has_error() || space->total_bytes == 0) return {};  // some file systems do not say
+  const auto bounded = [](std::uint64_t bytes) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 2));
+  };
+  return {.eager = space->available_bytes < space->total_bytes / 100 * (100 - kEagerDiskPercent),
+          .available_bytes = bounded(space->available_bytes),
+          .total_bytes = bounded(space->total_bytes)};
+}
+
+void StoreAccess::configure(const CleanerSettings& settings) {
+  const DiskPressure disk = disk_pressure();
+  range_bytes_ = std::min(std::max(disk.total_bytes / kRangesPerDisk, kRangeBytesMin), settings.range_bytes_max);
+  const double bytes_per_second = disk.eager ? 0 : settings.bytes_per_second_max;
+  if (std::exchange(bytes_per_second_, bytes_per_second) != bytes_per_second) owed_ms_ = 0;
+}
+
+void StoreAccess::begin_step() {
+  step_bytes_ = 0;
+  step_end_ = clock_.now() + std::chrono::milliseconds(kCleanerStepMs);
+}
+
+void StoreAccess::spend(std::size_t bytes) {
+  step_bytes_ += static_cast<std::int64_t>(bytes);
+  if (bytes_per_second_ > 0) owed_ms_ += 1000 * static_cast<double>(bytes) / std::max(bytes_per_second_, 1.0);
+}
+
+// Copied bytes count twice: they are read and written.
+bool StoreAccess::step_is_over() const {
+  return step_bytes_ >= 2 * range_bytes_ || owed_ms_ >= kCleanerStepMs || clock_.now() >= step_end_;
+}
+
+bool StoreAccess::is_throttled() const { return owed_ms_ >= kCleanerTickMsMin; }
+
+Result<void> StoreAccess::pause_for_throttle() {
+  owed_ms_ -= kCleanerTickMsMin;
+  return host_.pause(kCleanerTickMsMin);
+}
+
+void StoreAccess::set_writing(const std::optional<PartitionKey>& key) {
+  writing_ = key;
+  if (key) sweep_later(*key);
 }
 
 Result<void> StoreAccess::contain(const Result<void>& outcome, std::string_view activity,
                                   const SurveyedPartition& partition) {
   if (outcome.has_value() || is_shutdown(outcome.error())) return outcome;
+  const std::optional<FilePosition> damage = std::exchange(damage_, std::nullopt);
   for (const StorageErrc transient : {StorageErrc::offset_out_of_range, StorageErrc::unknown_partition,
                                       StorageErrc::stale_read, StorageErrc::not_yet})
     if (outcome.error() == make_error_code(transient)) return protocol::ok();
   ++counters_.errors;
-  host_.report(CleanerHost::Severity::kError, std::string(activity) + " of " + partition.name() +
-                                                  " failed and will be retried: " + outcome.error().message());
+  std::string cause = outcome.error().message();
+  if (damage && outcome.error() == make_error_code(StorageErrc::corrupt))
+    cause += " in " + damage->path + " at position " + std::to_string(damage->position);
+  host_.report(CleanerHost::Severity::kError,
+               std::string(activity) + " of " + partition.name() + " failed and will be retried: " + cause);
   return protocol::ok();
 }
 
 Result<void> StoreAccess::sweep() {
   TRY_DO(host_.on_lane([&] { unswept_.merge(store_.take_unswept()); }));
-  if (unswept_.empty()) return protocol::ok();
-  const std::vector<PartitionKey> keys(unswept_.begin(), unswept_.end());
+  std::vector<PartitionKey> keys(unswept_.begin(), unswept_.end());
+  if (writing_) std::erase(keys, *writing_);
+  if (keys.empty()) return protocol::ok();
   std::vector<std::vector<RelocatedSegment>> listed(keys.size());
   const auto list = [&](std::size_t index) {
     if (const auto id = store_.find(keys[index].topic, keys[index].queue)) listed[index] = store_.entry(*id).segments;

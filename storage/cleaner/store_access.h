@@ -3,12 +3,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <set>
 #include <span>
 #include <string_view>
 
+#include "protocol/base/clock.h"
 #include "protocol/records/record_batch.h"
 #include "storage/cleaner/cleaner_host.h"
+#include "storage/cleaner/relocation_plan.h"
 #include "storage/cleaner/survey.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -27,11 +30,16 @@ struct CleanerCounters {
 enum class ScanStep : std::uint8_t { kContinue, kStop };
 constexpr ScanStep continue_if(bool condition) { return condition ? ScanStep::kContinue : ScanStep::kStop; }
 
+/// The outcome of one step of a longer job.
+enum class Work : std::uint8_t { kRemains, kDone };
+constexpr Work done_if(bool condition) { return condition ? Work::kDone : Work::kRemains; }
+
 /// Blocking access to the store from the cleaner's thread. Every call fails with operation_canceled during shutdown.
 class StoreAccess {
  public:
-  /// The store and the host must outlive this object.
-  StoreAccess(RelocatingStore& cleaned, CleanerHost& broker) : store_(cleaned), host_(broker) {}
+  /// The arguments must outlive this object.
+  StoreAccess(RelocatingStore& cleaned, CleanerHost& broker, const protocol::Clock& clock)
+      : store_(cleaned), host_(broker), clock_(clock) {}
 
   /// Only for use in jobs on the lane, unless RelocatingStore says otherwise.
   RelocatingStore& store() { return store_; }
@@ -59,14 +67,27 @@ class StoreAccess {
   /// Must precede the writing of segments. Also ensures that no crash can take back the surveyed records.
   Result<void> prepare_segments();
 
-  void set_throttle(double bytes_per_second) { bytes_per_second_ = bytes_per_second; }
-  /// Pauses as long as the throttle requires for this much I/O.
-  Result<void> throttle(std::size_t bytes);
+  /// Measures the disk. The reserve is not filled in.
+  DiskPressure disk_pressure();
+  /// Derives the throttle and the range size from the settings and the disk. A new throttle applies at once.
+  void configure(const CleanerSettings& settings);
+  /// The size of a range of compaction, and the most that one step writes.
+  std::int64_t range_bytes() const { return range_bytes_; }
+
+  /// A job accounts for its I/O with spend() and returns once the step is over. It does some work in every step.
+  void begin_step();
+  void spend(std::size_t bytes);
+  bool step_is_over() const;
+  /// While this is true, the next step has to wait in short calls of pause_for_throttle().
+  bool is_throttled() const;
+  Result<void> pause_for_throttle();
 
   /// Confines an error to its partition: reports it unless a concurrent deletion caused it. Only shutdown is returned.
   Result<void> contain(const Result<void>& outcome, std::string_view activity, const SurveyedPartition& partition);
   /// The partition's directory may get files that are never committed.
   void sweep_later(const PartitionKey& key) { unswept_.insert(key); }
+  /// The partition has uncommitted files that are needed beyond this step. It is swept only afterwards.
+  void set_writing(const std::optional<PartitionKey>& key);
   /// Deletes the segment files that no durable catalog entry lists.
   Result<void> sweep();
 
@@ -75,8 +96,14 @@ class StoreAccess {
 
   RelocatingStore& store_;
   CleanerHost& host_;
+  const protocol::Clock& clock_;
   CleanerCounters counters_;
   std::set<PartitionKey> unswept_;
+  std::optional<PartitionKey> writing_;
+  std::optional<FilePosition> damage_;  // of the last failed read
+  std::int64_t range_bytes_ = 0;
+  std::int64_t step_bytes_ = 0;
+  protocol::Instant step_end_ = {};
   double bytes_per_second_ = 0;
   double owed_ms_ = 0;
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -22,15 +23,30 @@ struct SurveyedPartition {
   CleaningPolicy configured = {};
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};
+  Offset high_watermark = {};
   std::uint32_t truncations = 0;
   RelocationEntry entry = {};
   std::vector<Span> spans = {};
+  Offset undated_end = {};  // after the last batch without a timestamp that was appended since startup
+
+  // From ArrivalTimes.
+  std::vector<AgeMark> arrivals = {};
+  std::int64_t undated_from_ms = INT64_MAX;  // for a batch without a timestamp if there are no arrivals
 
   /// "topic-partition", for messages.
   std::string name() const;
   std::int64_t live_bytes() const;
-  /// The time from which the age of records counts, given their end offset and their greatest timestamp.
+  Offset dirty_begin() const { return std::max(entry.start, entry.compaction.clean_end); }
+  bool is_in_shared_files() const { return !spans.empty() && spans.back().log_file; }
+
+  /// True if committed records at or above `from` may have no timestamp, or one in the future.
+  bool has_unusable_timestamps(Offset from, std::int64_t now_ms) const;
+  /// A time at which the records below `end` are known to have existed, or INT64_MAX.
+  std::int64_t arrival_ms(Offset end) const;
+  /// The time from which the age of a batch counts, given its end offset and its greatest timestamp.
   std::int64_t age_from_ms(Offset end, std::int64_t timestamp_max, std::int64_t now_ms) const;
+  /// The latest such time of the span's batches.
+  std::int64_t age_from_ms(const Span& span, std::int64_t now_ms) const;
 };
 
 using Survey = std::vector<SurveyedPartition>;

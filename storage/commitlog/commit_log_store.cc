@@ -13,6 +13,9 @@ namespace braid::storage {
 
 using protocol::check;
 
+/// A kept state up to this size, about 20 producers, is also appended on a full disk.
+constexpr std::size_t kEssentialStateBytesMax = 4096;
+
 namespace {
 
 EntryHeader with_next_epoch(EntryHeader truncation, NextEpoch epoch) {
@@ -246,6 +249,18 @@ void CommitLogStore::keep_state(PartitionId partition, Offset as_of, ByteView st
   of->kept_as_of = as_of;
   of->keep(state);
   kept_changed_ = true;
+}
+
+Result<LogPosition> CommitLogStore::persist_state(PartitionId partition) {
+  const ShardPartition* const of = state_.partition(partition);
+  if (of == nullptr) return make_error_code(StorageErrc::unknown_partition);
+  const Bytes payload = encode_kept_state({of->kept_as_of, of->kept()});
+  // The blocks that are kept back on a full disk must suffice for the deletions themselves.
+  if (payload.size() > kEssentialStateBytesMax) {
+    const Result<Reservation> room = reserve(entry_bytes(payload.size()), Purpose::kProduce);
+    if (room.has_error() && room.error() != make_error_code(StorageErrc::not_yet)) return room.error();
+  }
+  return control_.append(about(*of, EntryType::kStartMoved, of->start.decided()), payload);
 }
 
 EntryHeader CommitLogStore::about(const ShardPartition& partition, EntryType type, Offset base) {

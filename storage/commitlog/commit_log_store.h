@@ -110,6 +110,10 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   LogBrowser browser() { return {geometry_, identity_.seed, tail_, log_files_, queues_}; }
   const Identity& identity() const { return identity_; }
   SpaceReserve& space_reserve() { return space_reserve_; }
+  /// Appends the partition's kept state to the log. Fails like reserve().
+  Result<LogPosition> persist_state(PartitionId partition);
+  /// Any thread. The first entry that the plan reads, unless its place is lost. Waits for the disk.
+  std::optional<FilePosition> locate(const ReadPlan& plan) { return reader_.locate(plan); }
   /// Starts a new log file soon, so that the active one can be freed. The closed file stays shorter than file_bytes().
   void roll();
 

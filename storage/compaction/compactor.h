@@ -40,6 +40,11 @@ class Compactor {
   /// After the pass, keys below this offset are unique.
   Offset scanned_end() const { return scanned_end_; }
 
+  /// Replaces Options::now_ms and Options::delete_horizon_ms, so that a slow pass does not shorten a tombstone's life.
+  void set_time(std::int64_t now_ms, std::int64_t delete_horizon_ms) {
+    options_.now_ms = now_ms;
+    options_.delete_horizon_ms = delete_horizon_ms;
+  }
   /// Returns what remains of the batch, valid until the next call, or nothing if it is removed. The last batch of the
   /// pass and of each producer remain even without records, so that offsets and sequences can be continued.
   protocol::Result<protocol::ByteView> filter(const protocol::RecordBatch& batch, bool is_last);

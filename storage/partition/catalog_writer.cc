@@ -50,6 +50,8 @@ Result<void> CatalogWriter::prepare(const PartitionChange& change, bool create_f
     case PartitionChange::Kind::kTrim:
       log.trim(change.offset);
       break;
+    case PartitionChange::Kind::kCommit:  // of the partition as it is
+      break;
   }
   return protocol::ok();
 }

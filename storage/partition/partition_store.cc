@@ -227,6 +227,18 @@ void PartitionStore::keep_state(PartitionId partition, Offset as_of, ByteView st
   queue_.keep(of.log, of.slot, of.kept);
 }
 
+Result<LogPosition> PartitionStore::persist_state(PartitionId partition) {
+  TRY(const Partition* const found, lookup(partition));
+  TRY(const LogPosition position, submit({.kind = PartitionChange::Kind::kCommit, .log = found->log}));
+  queue_.end_group();
+  return position;
+}
+
+std::optional<FilePosition> PartitionStore::locate(const ReadPlan& plan) {
+  const Read& source = *static_cast<const Read*>(plan.source.get());
+  return source.files == nullptr ? std::nullopt : find_damage_in(*source.files, plan.request);
+}
+
 Result<ReadPlan> PartitionStore::plan_read(PartitionId partition, const ReadRequest& request) {
   TRY(const Partition* const found, lookup(partition));
   if (request.from < found->start.decided() || request.from > found->end)

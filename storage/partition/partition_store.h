@@ -59,6 +59,10 @@ class PartitionStore final : public LogStore {
   Result<ReadBatches> read(const ReadPlan& plan) override;
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
+  /// Commits the kept state to the catalog before anything that is appended later is written. Fails like reserve().
+  Result<LogPosition> persist_state(PartitionId partition);
+  /// Any thread. Where the read of this plan failed with corrupt. Waits for the disk.
+  static std::optional<FilePosition> locate(const ReadPlan& plan);
   Progress progress() const override { return writer_.progress(); }
   void request_sync() override { writer_.request_sync(); }
   Result<Step> write_out(protocol::Instant now) override { return writer_.write_out(now); }

@@ -8,7 +8,8 @@ namespace braid::storage {
 
 /// Whatever follows a change of the same directory goes into the next group, which preserves their order.
 WriteGroup& WriteQueue::group_for(const PartitionLog& log) {
-  if (groups_.empty() || changed_.contains(log.directory())) {
+  if (groups_.empty() || is_group_ended_ || changed_.contains(log.directory())) {
+    is_group_ended_ = false;
     groups_.emplace_back().end = end_;
     if (!changed_.empty()) changed_.clear();
   }
@@ -53,6 +54,11 @@ LogPosition WriteQueue::change(PartitionChange operation) {
 void WriteQueue::keep(const std::shared_ptr<PartitionLog>& log, Slot& slot, KeptState kept) {
   const std::lock_guard lock(mutex_);
   write_for(log, slot).kept = std::move(kept);
+}
+
+void WriteQueue::end_group() {
+  const std::lock_guard lock(mutex_);
+  is_group_ended_ = true;
 }
 
 bool WriteQueue::empty() const {

@@ -27,7 +27,7 @@ struct PartitionWrite {
 
 /// An operation that takes effect through the catalog.
 struct PartitionChange {
-  enum class Kind : std::uint8_t { kCreate, kRemove, kStartEpoch, kTrim, kTruncate, kReset };
+  enum class Kind : std::uint8_t { kCreate, kRemove, kStartEpoch, kTrim, kTruncate, kReset, kCommit };
   Kind kind = Kind::kCreate;
   std::shared_ptr<PartitionLog> log;
   Offset offset = {};
@@ -56,6 +56,8 @@ class WriteQueue {
   LogPosition append(const std::shared_ptr<PartitionLog>& log, Slot& slot, ByteView stamped, const Batch& batch);
   LogPosition change(PartitionChange operation);
   void keep(const std::shared_ptr<PartitionLog>& log, Slot& slot, KeptState kept);
+  /// Later operations are performed only after the changes so far are durable.
+  void end_group();
 
   bool empty() const;
   std::list<WriteGroup> take();
@@ -68,6 +70,7 @@ class WriteQueue {
   mutable std::mutex mutex_;
   std::list<WriteGroup> groups_;
   std::unordered_set<std::string> changed_;  // directories that have a change in the last group
+  bool is_group_ended_ = false;
   LogPosition end_;
 };
 

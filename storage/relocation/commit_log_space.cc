@@ -33,6 +33,9 @@ class CommitLogSpace final : public LayoutSpace {
     const auto living = store_.state().partition(partition)->slices.living(start);
     return !living.empty() && living.front().first < start;
   }
+  Result<LogPosition> persist_state(PartitionId partition) override { return store_.persist_state(partition); }
+  bool trim_persists_state() const override { return false; }
+  std::optional<FilePosition> find_damage(const ReadPlan& plan) const override { return store_.locate(plan); }
 
   std::vector<SharedFile> shared_files() const override {
     const LogPosition written = store_.progress().written;

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "storage/env/file_system.h"
@@ -34,6 +35,12 @@ class LayoutSpace {
   virtual std::vector<Span> spans(PartitionId partition) const = 0;
   /// True if the first of spans() begins below `start`. Does not allocate.
   virtual bool begins_below(PartitionId partition, Offset start) const = 0;
+  /// Makes the partition's kept state durable before anything that is appended later. Fails like LogStore::reserve.
+  virtual Result<LogPosition> persist_state(PartitionId partition) = 0;
+  /// True if LogStore::trim does that by itself.
+  virtual bool trim_persists_state() const = 0;
+  /// Any thread. Where the read of this plan failed with corrupt. Waits for the disk.
+  virtual std::optional<FilePosition> find_damage(const ReadPlan& plan) const = 0;
   /// The files that partitions share, oldest first. Only the active file has its size, until load() is called.
   virtual std::vector<SharedFile> shared_files() const { return {}; }
   /// Any thread. Reads the size and the creation time of a sealed file from the disk.

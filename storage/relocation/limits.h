@@ -23,6 +23,9 @@ inline constexpr std::int64_t kRelocatedSyncBytes = std::int64_t{4} << 20;
 inline constexpr std::int64_t kRelocatedSegmentBytesMin = std::int64_t{1} << 20;
 inline constexpr std::int64_t kRelocatedSegmentBytesMax = std::int64_t{1} << 30;
 
+/// Failed reads whose file and position are remembered until they have been logged.
+inline constexpr std::size_t kRecentDamageMax = 64;
+
 /// The catalog is rewritten when it has this many entries more than two for each partition.
 inline constexpr std::int64_t kCatalogSlackEntries = 256;
 inline constexpr std::size_t kCatalogReadBytes = std::size_t{1} << 20;

@@ -25,6 +25,10 @@ class PartitionSpace final : public LayoutSpace {
     return !segments->empty() && segments->front()->info().base < start;
   }
 
+  Result<LogPosition> persist_state(PartitionId partition) override { return store_.persist_state(partition); }
+  bool trim_persists_state() const override { return true; }
+  std::optional<FilePosition> find_damage(const ReadPlan& plan) const override { return PartitionStore::locate(plan); }
+
  private:
   PartitionStore& store_;
   FileSystem& files_;

@@ -1,5 +1,6 @@
 #include "storage/relocation/relocated_files.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <vector>
@@ -23,6 +24,14 @@ Result<std::vector<DirectoryEntry>> list_if_present(FileSystem& files, std::stri
   auto entries = files.list(directory);
   if (entries.has_error() && is_missing(entries.error())) return std::vector<DirectoryEntry>{};
   return entries;
+}
+
+/// Of a file named "<base offset>.<generation>.<suffix>"; 0 for any other name.
+std::uint32_t generation_of(const std::string& name) {
+  std::uint32_t generation = 0;
+  if (const std::size_t dot = name.find('.'); dot != std::string::npos)
+    std::from_chars(name.data() + dot + 1, name.data() + name.size(), generation);
+  return generation;
 }
 
 }  // namespace
@@ -62,6 +71,12 @@ Result<ReadBatches> RelocatedFiles::read(const PartitionKey& key, const Relocate
   return read_segments({&reader, 1}, {Offset{segment.info.end.value - 1}, request.end, request.bytes_max});
 }
 
+FilePosition RelocatedFiles::find_damage(const PartitionKey& key, const RelocatedSegment& segment,
+                                         const ReadRequest& request) {
+  const std::shared_ptr<Segment> reader = reader_of(relocated_stem(key, segment), segment.info);
+  return {reader->log_path(), reader->find_damage(request)};
+}
+
 Result<SegmentInfo> RelocatedFiles::prefix(const PartitionKey& key, const RelocatedSegment& segment, Offset end) {
   const std::string stem = relocated_stem(key, segment);
   TRY(const SegmentInfo kept, reader_of(stem, segment.info)->prefix(end));
@@ -85,13 +100,19 @@ Result<void> RelocatedFiles::sync(const PartitionKey& key, std::span<const Reloc
 
 Result<void> RelocatedFiles::remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed) {
   const std::string directory = relocated_directory(key);
-  std::set<std::string> stems;
-  for (const RelocatedSegment& segment : listed) stems.insert(relocated_stem(key, segment));
   TRY(const std::vector<DirectoryEntry> entries, list_if_present(files_, directory));
+  std::set<std::string> stems;
+  std::uint32_t generation_max = UINT32_MAX;
+  for (const RelocatedSegment& segment : listed) {
+    const std::string stem = relocated_stem(key, segment);
+    stems.insert(stem);
+    if (!std::ranges::binary_search(entries, stem.substr(directory.size() + 1) + kLogSuffix, {}, &DirectoryEntry::name))
+      generation_max = std::min(generation_max, segment.generation);
+  }
   for (const DirectoryEntry& entry : entries) {
     const std::string path = directory + "/" + entry.name;
     const std::string stem = path.substr(0, path.rfind('.'));
-    if (stems.contains(stem)) continue;
+    if (stems.contains(stem) || generation_of(entry.name) > generation_max) continue;
     TRY_DO(remove_tree(files_, path));
     decltype(readers_)::node_type closed;  // outside the lock: the last close of a deleted file frees its blocks
     const std::lock_guard lock(mutex_);

@@ -45,12 +45,15 @@ class RelocatedFiles {
   /// The partitions that have a directory.
   Result<std::set<PartitionKey>> list_partitions();
   Result<ReadBatches> read(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
+  /// Where a read() that failed with corrupt met the damage.
+  FilePosition find_damage(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
   /// What remains of the segment without the batches that end after `end`. Changes no file.
   Result<SegmentInfo> prefix(const PartitionKey& key, const RelocatedSegment& segment, Offset end);
 
   /// Makes the segments and the directories above them durable.
   Result<void> sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);
-  /// Deletes the partition's other files, and bytes beyond the end of its last segment.
+  /// Deletes the partition's other files, and bytes beyond the end of its last segment. If a listed segment is missing,
+  /// the files of later generations stay: the catalog may have lost the entry that replaced it with them.
   Result<void> remove_unlisted(const PartitionKey& key, std::span<const RelocatedSegment> listed);
 
  private:

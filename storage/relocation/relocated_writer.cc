@@ -12,8 +12,13 @@
 
 namespace braid::storage {
 
-RelocatedWriter::RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max)
-    : files_(files), entry_(entry), segment_bytes_max_(segment_bytes_max), segments_(entry.segments) {
+RelocatedWriter::RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max,
+                                 std::int64_t other_bytes)
+    : files_(files),
+      entry_(entry),
+      segment_bytes_max_(segment_bytes_max),
+      segments_(entry.segments),
+      earlier_bytes_(other_bytes) {
   for (const RelocatedSegment& segment : segments_) earlier_bytes_ += segment.info.bytes;
 }
 

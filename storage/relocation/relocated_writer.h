@@ -13,8 +13,10 @@ namespace braid::storage {
 /// of finish() and committed it to the catalog. After an error the writer is discarded.
 class RelocatedWriter {
  public:
-  /// Continues the segments of `entry`. Both references must outlive the writer.
-  RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max);
+  /// Continues the segments of `entry`. Both references must outlive the writer. Segments grow with the partition,
+  /// which has `other_bytes` besides them.
+  RelocatedWriter(RelocatedFiles& files, const RelocationEntry& entry, std::int64_t segment_bytes_max,
+                  std::int64_t other_bytes = 0);
 
   Result<void> append(ByteView batch);
   /// Returns all segments of the partition, old and new.

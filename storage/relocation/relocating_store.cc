@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/relocation/limits.h"
 
@@ -77,6 +78,7 @@ Result<LogPosition> RelocatingStore::expire(PartitionId partition, const Cut& st
   if (known == nullptr || !known->owns_start() ||
       (known->entry->segments.empty() && known->entry->boundary == known->inner_start &&
        known->start.shown(progress().synced) == known->inner_start)) {
+    if (!layout_->trim_persists_state()) TRY_DO(persist_state(partition, start.offset));
     TRY(const LogPosition position, noted(inner_.trim(partition, start.offset)));
     if (Tracked& tracked = track(partition); start.offset > tracked.inner_start) {
       tracked.inner_start = start.offset;
@@ -86,6 +88,7 @@ Result<LogPosition> RelocatingStore::expire(PartitionId partition, const Cut& st
   }
   if (start.offset > inner_.view(partition).end) return make_error_code(StorageErrc::offset_out_of_range);
   if (start.offset <= known->entry->start) return LogPosition{0};
+  TRY_DO(persist_state(partition, start.offset));
   RelocationEntry changed = entry(partition);
   changed.trim(start.offset);
   TRY(const LogPosition position, record(partition, std::move(changed), start.dead_bytes));
@@ -102,6 +105,8 @@ void RelocatingStore::measured(PartitionId partition, const Cut& cut) {
 Result<LogPosition> RelocatingStore::commit(PartitionId partition, RelocationEntry changed,
                                             std::optional<std::int64_t> dead_bytes) {
   RelocationEntry current = entry(partition);
+  if (changed.compaction.clean_end > current.compaction.clean_end)
+    TRY_DO(persist_state(partition, changed.compaction.clean_end));
   changed.epochs = std::move(current.epochs);
   changed.trim(current.start);
   return record(partition, std::move(changed), dead_bytes);
@@ -177,6 +182,8 @@ Result<LogPosition> RelocatingStore::remove(PartitionId partition) {
     catalog_version_.fetch_add(1);
   }
   tracked_.erase(partition);
+  durable_states_.erase(partition);
+  undated_ends_.erase(partition);
   return position;
 }
 
@@ -196,6 +203,17 @@ Result<Reservation> RelocatingStore::reserve(std::size_t bytes, Purpose purpose)
   Result<Reservation> reservation = inner_.reserve(bytes, purpose);
   if (reservation.has_error() && reservation.error() == make_error_code(StorageErrc::disk_full)) disk_full_.store(true);
   return reservation;
+}
+
+Appended RelocatingStore::append(PartitionId partition, const Batch& batch, Reservation& reservation) {
+  const Appended appended = inner_.append(partition, batch, reservation);
+  if (protocol::RecordBatch(batch.bytes).max_timestamp() < 0) undated_ends_[partition] = appended.end;
+  return appended;
+}
+
+Offset RelocatingStore::undated_end(PartitionId partition) const {
+  const auto found = undated_ends_.find(partition);
+  return found == undated_ends_.end() ? Offset{0} : found->second;
 }
 
 std::set<PartitionKey> RelocatingStore::take_unswept() { return std::exchange(unswept_, {}); }

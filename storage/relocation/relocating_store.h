@@ -15,6 +15,7 @@
 
 #include "storage/log_store.h"
 #include "storage/relocation/layout_space.h"
+#include "storage/relocation/recent_damage.h"
 #include "storage/relocation/relocated_files.h"
 #include "storage/relocation/relocation_catalog.h"
 #include "storage/start_offset.h"
@@ -29,7 +30,8 @@ namespace braid::storage {
 /// To the wrapped store, moving the boundary is a trim. It is issued only after the catalog entry that lists the
 /// segments has been fsynced, so a crash leaves every record in at least one of the two places.
 ///
-/// The contract and the threads are those of LogStore.
+/// The contract and the threads are those of LogStore. In addition, the state given to keep_state() is durable no later
+/// than a trim or a compaction that follows it.
 class RelocatingStore final : public LogStore {
  public:
   /// Must be called before the store's threads start. The clock must outlive the result. Fails with corrupt if the
@@ -74,6 +76,8 @@ class RelocatingStore final : public LogStore {
   std::uint64_t deletions() const { return deletions_; }
   /// Counts the truncations and resets of the partition. What was derived from an earlier count must not be committed.
   std::uint32_t truncations(PartitionId partition) const;
+  /// The offset after the last batch without a timestamp that was appended since the store was opened.
+  Offset undated_end(PartitionId partition) const;
 
   // -- LogStore
 
@@ -86,6 +90,9 @@ class RelocatingStore final : public LogStore {
   Result<ReadPlan> plan_read(PartitionId partition, const ReadRequest& request) override;
   Result<ReadBatches> read(const ReadPlan& plan) override;
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget) override;
+  std::optional<FilePosition> find_damage(PartitionId partition, Offset from) const override {
+    return damage_.find(partition, from);
+  }
   Offset find_time(PartitionId partition, std::int64_t timestamp) const override;
   std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
 
@@ -96,15 +103,11 @@ class RelocatingStore final : public LogStore {
   Result<Reservation> reserve(std::size_t bytes, Purpose purpose) override;
   std::size_t entry_bytes(std::size_t batch_bytes) const override { return inner_.entry_bytes(batch_bytes); }
   std::int64_t file_bytes() const override { return inner_.file_bytes(); }
-  Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override {
-    return inner_.append(partition, batch, reservation);
-  }
+  Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override;
   Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) override {
     return inner_.start_epoch(partition, epoch);
   }
-  void keep_state(PartitionId partition, Offset as_of, ByteView state) override {
-    inner_.keep_state(partition, as_of, state);
-  }
+  void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override { return inner_.progress(); }
   void request_sync() override { inner_.request_sync(); }
   Result<Step> write_out(protocol::Instant now) override { return inner_.write_out(now); }
@@ -148,16 +151,21 @@ class RelocatingStore final : public LogStore {
   Result<RelocationEntry> truncated_entry(PartitionId partition, Offset end);
   Result<LogPosition> restart_inner(PartitionId partition, RelocationEntry changed, Offset start, NextEpoch epoch);
   void track_anew(PartitionId partition);
+  /// Makes the kept state durable before whatever is appended next, unless the durable one covers the batches below
+  /// `removed_end`.
+  Result<void> persist_state(PartitionId partition, Offset removed_end);
+  void note_discarded_state(PartitionId partition);
   Result<LogPosition> noted(Result<LogPosition> position);
   Result<ReadBatches> read_relocated(const ReadPlan& plan);
   void retry_if_relocated(Result<ReadBatches>& result) const;
-  void report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result) const;
+  void report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result);
 
   const std::unique_ptr<LayoutSpace> layout_;
   LogStore& inner_;
 
   // Any thread.
   RelocatedFiles files_;
+  RecentDamage damage_;
   std::function<void(PartitionId, Offset)> on_corrupt_;
   std::atomic<std::uint64_t> catalog_version_{0};
   std::atomic<std::uint64_t> segment_truncations_{0};
@@ -166,6 +174,9 @@ class RelocatingStore final : public LogStore {
   // Owned by the lane.
   RelocationCatalog catalog_;
   std::unordered_map<PartitionId, Tracked> tracked_;
+  std::unordered_map<PartitionId, Offset>
+      durable_states_;  // a lower bound of its offset, once a state has been replaced
+  std::unordered_map<PartitionId, Offset> undated_ends_;
   std::deque<DeferredTrim> deferred_trims_;
   std::set<PartitionKey> unswept_;
   std::map<PartitionKey, std::uint32_t> removed_generations_;  // of removed partitions that the catalog may still list

@@ -36,6 +36,11 @@ void append_live(std::span<const Span> whole, const Cut& cut, std::vector<Span>&
   }
 }
 
+const RelocatedSegment& segment_to_read(const ReadPlan& plan, const RelocationEntry& entry) {
+  return *std::ranges::upper_bound(entry.segments, plan.request.from, {},
+                                   [](const RelocatedSegment& segment) { return segment.info.end; });
+}
+
 }  // namespace
 
 std::vector<PartitionId> RelocatingStore::partitions() const {
@@ -139,17 +144,22 @@ void RelocatingStore::retry_if_relocated(Result<ReadBatches>& result) const {
     result = make_error_code(StorageErrc::stale_read);
 }
 
-void RelocatingStore::report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result) const {
-  if (result.has_error() && result.error() == make_error_code(StorageErrc::corrupt) && on_corrupt_)
-    on_corrupt_(plan.partition, plan.request.from);
+void RelocatingStore::report_if_corrupt(const ReadPlan& plan, const Result<ReadBatches>& result) {
+  if (result.has_value() || result.error() != make_error_code(StorageErrc::corrupt)) return;
+  std::optional<FilePosition> place;
+  if (is_relocated(plan)) {
+    const RelocationEntry& planned = *static_cast<const RelocatedRead*>(plan.source.get())->entry;
+    place = files_.find_damage(planned.key, segment_to_read(plan, planned), plan.request);
+  } else {
+    place = layout_->find_damage(plan);
+  }
+  if (place) damage_.add(plan.partition, plan.request.from, *std::move(place));
+  if (on_corrupt_) on_corrupt_(plan.partition, plan.request.from);
 }
 
 Result<ReadBatches> RelocatingStore::read_relocated(const ReadPlan& plan) {
   const auto& planned = *static_cast<const RelocatedRead*>(plan.source.get());
-  const auto& segments = planned.entry->segments;
-  const auto holder = std::ranges::upper_bound(segments, plan.request.from, {},
-                                               [](const RelocatedSegment& segment) { return segment.info.end; });
-  Result<ReadBatches> result = files_.read(planned.entry->key, *holder, plan.request);
+  Result<ReadBatches> result = files_.read(planned.entry->key, segment_to_read(plan, *planned.entry), plan.request);
   if (planned.segment_truncations != segment_truncations_.load()) return make_error_code(StorageErrc::stale_read);
   if (result.has_value()) return result;
   // Compaction or retention may have deleted the segment after the plan.

@@ -34,6 +34,7 @@ Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end,
     TRY(position, restart_inner(partition, std::move(changed), boundary, epoch));
   }
   inner_.keep_state(partition, start, {});  // the wrapped store would name the boundary
+  note_discarded_state(partition);
   return position;
 }
 
@@ -86,6 +87,8 @@ void RelocatingStore::track_anew(PartitionId partition) {
   const std::uint32_t count = truncations(partition) + 1;
   std::erase_if(deferred_trims_, [&](const DeferredTrim& each) { return each.partition == partition; });
   tracked_.erase(partition);
+  undated_ends_.erase(partition);
+  note_discarded_state(partition);
   ++deletions_;
   track(partition).truncations = count;
 }

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -86,7 +87,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     batch.bytes = bytes;
     batch.epoch = epochs.empty() ? LeaderEpoch{0} : epochs.back().epoch;
     batch.now = wall_now();
-    batch.segments.bytes = kSegmentBytes;
+    batch.segments.bytes = segment_bytes;
     std::int64_t offset = store->append(id(topic), batch, *reservation).base.value;
     for (const KeyValue& record : records) appended[topic][offset++] = record;
     settle();
@@ -106,11 +107,15 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
     }
   }
 
+  void advance(std::int64_t duration_ms) {
+    wall_ms += duration_ms;
+    uptime_ms += duration_ms;
+  }
+
   /// Lets time pass, then runs rounds of the cleaner.
   void clean(std::int64_t after_ms = 0, int rounds = 1) {
     for (int round = 0; round < rounds; ++round) {
-      wall_ms += after_ms;
-      uptime_ms += after_ms;
+      advance(after_ms);
       EXPECT_TRUE(cleaner->tick().has_value());
       settle();
     }
@@ -179,6 +184,7 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   Result<void> pause(std::int64_t duration_ms) override {
     paused_ms += duration_ms;
     if (duration_ms > 0) settle();
+    if (duration_ms > 0 && in_pauses) in_pauses(duration_ms);
     return protocol::ok();
   }
   void report(Severity /*severity*/, const std::string& message) override { messages += message + "\n"; }
@@ -186,11 +192,14 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   std::optional<Cleanable> cleanable(const PartitionKey& key) override {
     const auto policy = policies.find(key.topic);
     if (policy == policies.end()) return std::nullopt;
-    return Cleanable{policy->second, std::min(stable_end, store->view(*store->find(key.topic, key.queue)).end)};
+    const Offset end = std::min(high_watermark, store->view(*store->find(key.topic, key.queue)).end);
+    const Offset stable = !unstable_topic || key.topic == topic_id(*unstable_topic) ? std::min(stable_end, end) : end;
+    return Cleanable{policy->second, stable, !followed.contains(key.topic), end};
   }
   CompactionConstraints constraints(const PartitionKey& /*key*/, Offset /*begin*/, Offset /*end*/) override {
     return known;
   }
+  void keep_producers(const PartitionKey& /*key*/, Offset /*end*/) override {}
   void compacted(const PartitionKey& /*key*/, Offset end) override {
     std::erase_if(known.aborted, [&](const AbortedTransaction& aborted) { return aborted.marker < end; });
   }
@@ -209,13 +218,18 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   std::unique_ptr<Cleaner> cleaner;
 
   CommitLogOptions commit_log_options = small_store_options();
+  std::int64_t segment_bytes = kSegmentBytes;
   CleanerSettings cleaner_settings;
   std::map<TopicId, CleaningPolicy> policies;
   CompactionConstraints known;
   Offset stable_end{INT64_MAX};
+  std::optional<int> unstable_topic;  // if set, stable_end applies to it alone
+  Offset high_watermark{INT64_MAX};
+  std::set<TopicId> followed;
   std::int64_t wall_ms = 1'700'000'000'000;
   std::int64_t uptime_ms = 0;
-  std::function<void()> between_jobs;  // what clients do while the cleaner works
+  std::function<void()> between_jobs;           // what clients do while the cleaner works
+  std::function<void(std::int64_t)> in_pauses;  // and while it waits for this many milliseconds
 
   std::map<int, RecordsByOffset> appended;
   std::string messages;
@@ -239,8 +253,7 @@ class CleanedStoreTest : public testing::TestWithParam<Layout> {
   void fill(int topic, int batches, std::size_t value_bytes, std::int64_t step_ms = 0) {
     for (int i = 0; i < batches; ++i) {
       ASSERT_TRUE(world.append(topic, {{"k" + std::to_string(i % 10), std::string(value_bytes, 'v')}}));
-      world.wall_ms += step_ms;
-      world.uptime_ms += step_ms;
+      world.advance(step_ms);
     }
   }
   void expect_contents(int topic, const RecordsByOffset& expected) {

@@ -26,6 +26,21 @@ std::optional<CreatedPayload> decode_created(ByteView payload) {
   return in.ok() && in.remaining() == 0 && is_topic_name(created.name) ? std::optional(created) : std::nullopt;
 }
 
+Bytes encode_kept_state(const KeptStatePayload& kept) {
+  Bytes payload(8 + kept.state.size());
+  protocol::Writer out(payload);
+  out.i64(kept.as_of.value);
+  out.bytes(kept.state);
+  return payload;
+}
+
+std::optional<KeptStatePayload> decode_kept_state(ByteView payload) {
+  protocol::Reader in(payload);
+  const Offset as_of{in.i64()};
+  if (!in.ok() || as_of.value < 0) return std::nullopt;
+  return KeptStatePayload{as_of, payload.last(in.remaining())};
+}
+
 Bytes encode(const SnapshotPiece& piece, bool last) {
   std::size_t size = 8 + 4 + (last ? 4 + 8 * piece.files.size() : 0);
   for (const PartitionRecord& record : piece.partitions) size += encoded_size(record.view());

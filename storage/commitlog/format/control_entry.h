@@ -25,6 +25,15 @@ struct CreatedPayload {
 protocol::Bytes encode_created(std::uint32_t indexing, std::string_view name);
 std::optional<CreatedPayload> decode_created(protocol::ByteView payload);
 
+/// The optional payload of a "start moved" entry: the arguments of LogStore::keep_state. Borrows its bytes.
+struct KeptStatePayload {
+  Offset as_of;
+  protocol::ByteView state;
+};
+
+protocol::Bytes encode_kept_state(const KeptStatePayload& kept);
+std::optional<KeptStatePayload> decode_kept_state(protocol::ByteView payload);
+
 /// A part of a state snapshot: some partitions, and in the last part the log files that are kept.
 struct SnapshotPiece {
   LogPosition first_piece;  // the entry that the snapshot begins with

@@ -81,6 +81,14 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
   return results;
 }
 
+std::optional<FilePosition> LogReader::locate(const ReadPlan& plan) {
+  ReadBudget budget{.bytes_left = 1};
+  const Selection selection = select(plan, budget);
+  if (selection.extents.empty()) return std::nullopt;
+  const LogPosition entry = selection.extents.front().begin;
+  return FilePosition{log_file_path(options_.geometry.file_of(entry)), options_.geometry.place_in_file(entry)};
+}
+
 LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget) {
   if (budget.exhausted()) return {.limited = true};
   const PlannedRead& planned = planned_of(plan);

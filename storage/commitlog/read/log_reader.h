@@ -51,6 +51,8 @@ class LogReader {
   Result<ReadBatches> read(const ReadPlan& plan);
   /// Selects the entries of all plans first, then loads them in one pass over the log.
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
+  /// The first entry that the plan reads, unless its place is lost.
+  std::optional<FilePosition> locate(const ReadPlan& plan);
 
   /// What was taken from the log's files, and what of it was asked for: entries between neighbours are not.
   struct FileBytes {

@@ -51,7 +51,7 @@ void ShardState::apply(const EntryHeader& header, ByteView payload, std::span<co
     case EntryType::kRemoved:
       return apply_removed(header);
     case EntryType::kStartMoved:
-      return apply_start_moved(header, synced);
+      return apply_start_moved(header, payload, synced);
     case EntryType::kTruncated:
       return apply_truncated(header);
     case EntryType::kEpochStarted: {
@@ -170,8 +170,12 @@ void ShardState::erase(PartitionId id, LogPosition entry_end) {
   partitions_.erase(found);
 }
 
-void ShardState::apply_start_moved(const EntryHeader& header, LogPosition synced) {
+void ShardState::apply_start_moved(const EntryHeader& header, ByteView payload, LogPosition synced) {
   ShardPartition& of = spoken_of(header);
+  if (const auto kept = decode_kept_state(payload); kept && kept->as_of <= of.queue.end()) {
+    of.kept_as_of = kept->as_of;
+    of.keep(kept->state);
+  }
   if (header.base <= of.start.decided()) return;
   if (header.base > of.queue.end()) {
     of.queue.reset(header.base);

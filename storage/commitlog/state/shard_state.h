@@ -79,7 +79,7 @@ class ShardState {
   void apply_batch(const EntryHeader& header, std::span<const std::int64_t> tags);
   void apply_created(const EntryHeader& header, ByteView payload);
   void apply_removed(const EntryHeader& header);
-  void apply_start_moved(const EntryHeader& header, LogPosition synced);
+  void apply_start_moved(const EntryHeader& header, ByteView payload, LogPosition synced);
   void apply_truncated(const EntryHeader& header);
   void truncate(ShardPartition& of, Offset end);
   void reset(ShardPartition& of, Offset start);

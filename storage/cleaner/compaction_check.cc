@@ -1,0 +1,88 @@
+#include "storage/cleaner/compaction_check.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace braid::storage {
+
+CompactionCheck::CompactionCheck(StoreAccess& access, const SurveyedPartition& partition, std::int64_t now_ms)
+    : access_(access),
+      partition_(partition),
+      policy_(partition.policy),
+      now_ms_(now_ms),
+      tombstones_due_(partition.dirty_begin() > partition.entry.start &&
+                      partition.entry.compaction.horizon_ms.value_or(INT64_MAX) <= now_ms),
+      cleanable_end_(partition.dirty_begin()) {
+  for (const Span& span : partition.spans)
+    if (span.end <= cleanable_end_) clean_bytes_ += span.bytes;
+}
+
+Result<Work> CompactionCheck::step() {
+  if (!scan_end_) {
+    TRY(scan_end_, take_spans());
+  }
+  bool is_interrupted = false;
+  const auto take_batch = [&](const protocol::RecordBatch& batch) {
+    const Offset end{batch.next_offset()};
+    if (!take(end, partition_.age_from_ms(end, batch.max_timestamp(), now_ms_), std::ssize(batch.bytes())))
+      return ScanStep::kStop;
+    is_interrupted = access_.step_is_over();
+    return continue_if(!is_interrupted);
+  };
+  TRY_DO(access_.scan(partition_, cleanable_end_, *scan_end_, take_batch));
+  return done_if(!is_interrupted);
+}
+
+std::optional<Offset> CompactionCheck::due_end() const {
+  const bool is_due = tombstones_due_ || (overdue_ && cleanable_bytes_ > 0) || is_dirty_enough(cleanable_bytes_);
+  return is_due ? std::optional(cleanable_end_) : std::nullopt;
+}
+
+Result<Offset> CompactionCheck::take_spans() {
+  if (policy_.compaction_lag_ms_max < INT64_MAX) {
+    TRY(const std::int64_t age_ms, load_age_ms(cleanable_end_));
+    overdue_ = age_ms >= policy_.compaction_lag_ms_max;
+  }
+  if (!tombstones_due_ && !overdue_ && !is_dirty_enough(partition_.live_bytes() - clean_bytes_)) return cleanable_end_;
+  for (const Span& span : partition_.spans) {
+    if (span.end <= cleanable_end_) continue;
+    // Kafka leaves the active segment alone. Records in an active file are cleanable once Kafka would have rolled it.
+    if (span.place == Span::Place::kActive && span.bytes < policy_.segment_bytes) {
+      TRY(const std::int64_t age_ms, load_age_ms(cleanable_end_));
+      if (age_ms < std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) break;
+    }
+    if (!take(span.end, partition_.age_from_ms(span, now_ms_), span.bytes))
+      return std::min(span.end, partition_.stable_end);
+  }
+  return cleanable_end_;
+}
+
+bool CompactionCheck::take(Offset end, std::int64_t age_from_ms, std::int64_t bytes) {
+  const std::int64_t lag_ms = policy_.compaction_lag_ms_min;
+  if (end > partition_.stable_end || (lag_ms > 0 && later_by(age_from_ms, lag_ms) > now_ms_)) return false;
+  cleanable_end_ = end;
+  cleanable_bytes_ += bytes;
+  return true;
+}
+
+// The first batch arrived before all others, so its arrival bounds their wait whatever the order of the timestamps.
+Result<std::int64_t> CompactionCheck::load_age_ms(Offset from) {
+  std::int64_t from_ms = now_ms_;
+  const auto judge = [&](const protocol::RecordBatch& batch) {
+    const Offset end{batch.next_offset()};
+    from_ms =
+        std::min({from_ms, partition_.age_from_ms(end, batch.max_timestamp(), now_ms_), partition_.arrival_ms(end)});
+    return ScanStep::kStop;
+  };
+  TRY_DO(access_.scan(partition_, from, partition_.stable_end, judge));
+  for (const Span& span : partition_.spans)
+    if (span.end > from && span.end <= partition_.stable_end)
+      from_ms = std::min(from_ms, partition_.age_from_ms(span, now_ms_));
+  return now_ms_ - from_ms;
+}
+
+bool CompactionCheck::is_dirty_enough(std::int64_t bytes) const {
+  return static_cast<double>(bytes) > policy_.dirty_ratio_min * static_cast<double>(clean_bytes_ + bytes);
+}
+
+}  // namespace braid::storage
