@@ -132,6 +132,7 @@ asio::awaitable<void> ClusterService::run() {
 
 /// Does the most urgent thing.
 asio::awaitable<Result<ClusterStep>> ClusterService::step() {
+  if (withdrawing_ && !holders_outdated_) co_return ClusterStep::kIdle;
   const BrokerStatus recorded = metadata_.image()->cluster->status(own_.id);
   Result<void> done = protocol::ok();
   if (registered_ && recorded.epoch > own_.status.epoch) {
@@ -141,8 +142,6 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
     auto holders = co_await leases_.load();
     if (holders.has_error()) co_return holders.error();
     holders_ = std::move(*holders);
-  } else if (withdrawing_) {
-    co_return ClusterStep::kIdle;
   } else if (!holders_.contains(own_.id)) {
     done = co_await claim_lease();
   } else if (!holds_lease()) {
