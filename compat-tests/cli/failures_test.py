@@ -1,13 +1,16 @@
-"""Brokers that fail, lose responses or require a login."""
+"""Brokers that fail, lose responses or require a login, and commands that cannot do what they were asked."""
 
 import contextlib
+import signal
 import socket
 import socketserver
 import threading
 import unittest
 
+import confluent_kafka
+
 from cli_case import FAST_GROUPS, CliCase
-from harness.broker import PATIENCE_SECONDS, Broker
+from harness.broker import PATIENCE_SECONDS, Broker, eventually
 from harness.certificates import properties_file
 from harness.cluster import Cluster
 from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, TRUST, SecureBroker
@@ -106,6 +109,51 @@ class FaultyNetwork(CliCase):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         self.bootstrap = f"127.0.0.1:{silent.getsockname()[1]}"
         self.assert_fails("topic list --timeout 0.2", f"timed out.*{self.bootstrap}|{self.bootstrap}: timed out")
+
+
+class NothingIsSilent(CliCase):
+    def setUp(self):
+        self.bootstrap = f"127.0.0.1:{self.enterContext(Broker(FAST_GROUPS)).port}"
+        self.braid("topic create t")
+
+    def test_follow_waits_for_a_start_beyond_the_end(self):
+        year_2100 = 4_102_444_800_000
+        self.braid("topic alter t --config", f"message.timestamp.after.max.ms={year_2100}")
+        consumers = [self.start(f"topic consume t --follow -n 2 {start}") for start in ("--offset 1 -g a", f"--since {year_2100} -g b")]
+        eventually(lambda: len(self.json("group list")) == 2, "both commands to commit their position")
+        producer = confluent_kafka.Producer({"bootstrap.servers": self.bootstrap})
+        for value, timestamp in (("early", year_2100 - 1), ("first", year_2100), ("second", year_2100 - 1)):
+            producer.produce("t", value, timestamp=timestamp)
+        self.assertEqual(producer.flush(PATIENCE_SECONDS), 0)
+        self.assertEqual([each.communicate(timeout=PATIENCE_SECONDS)[0] for each in consumers], [b"first\nsecond\n"] * 2)
+
+    def test_a_committed_offset_beyond_the_end_is_an_error(self):
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": self.bootstrap, "group.id": "g"})
+        self.addCleanup(consumer.close)
+        consumer.commit(offsets=[confluent_kafka.TopicPartition("t", 0, 99)], asynchronous=False)
+        self.braid("topic produce t", stdin=b"a\n")
+        self.assert_fails("topic consume t -g g", "offset 99 of group g is beyond the end of t-0, which is 1")
+
+    def test_a_signal_ends_a_consumer_whose_output_is_blocked(self):
+        text = "first\n" + "x" * 400_000 + "\n"
+        self.braid("topic produce t --compression lz4", stdin=text.encode())
+        consumer = self.start("topic consume t -g g")
+        self.assertEqual(self.next_line(consumer), b"first\n")
+        self.assertEqual(consumer.stdout.read(1), b"x")
+        consumer.send_signal(signal.SIGINT)
+        self.assertEqual(consumer.wait(PATIENCE_SECONDS), 130)
+        self.assertIn(b"were not committed", consumer.stderr.read())
+        self.assertTrue(self.braid("topic consume t -g g").endswith(text.removeprefix("first\n")))
+
+    def test_deleting_a_misspelled_key_changes_nothing(self):
+        self.assert_fails("topic alter t --delete-config retention.mss --config retention.bytes=1", "no key retention.mss; did you mean retention.ms")
+        self.assertEqual(self.json("topic describe t")["configs"], {})
+        self.braid("topic alter t --delete-config retention.ms --delete-config tag.header")
+
+    def test_security_keys_that_are_not_used_get_a_warning(self):
+        file = properties_file({"security.protocoll": "SASL_SSL", "sasl.mechanism": "PLAIN", "ssl.truststore.type": "PEM"})
+        self.assert_fails(f"topic list --command-config {file}",
+                          r"protocoll in .* no effect\n.*sasl.mechanism .*check security.protocol\n.*ssl.truststore", code=0)
 
 
 class Security(CliCase):

@@ -1,7 +1,5 @@
 #include "broker/cli/client/session.h"
 
-#include <algorithm>
-#include <array>
 #include <boost/json/serialize.hpp>
 #include <csignal>
 #include <cstdio>
@@ -32,9 +30,11 @@ void print_note(const SessionOptions& options, std::string_view message) {
   std::fprintf(stderr, "%s: %s\n", options.command.c_str(), protocol::printable(message).c_str());
 }
 
-bool is_client_security_key(std::string_view key) {
-  constexpr std::array<std::string_view, 4> kPrefixes{"security.protocol", "ssl.", "sasl.", "config.providers"};
-  return std::ranges::any_of(kPrefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
+/// Whether the chosen security.protocol reads the key. A login may use ssl.* to reach its token endpoint.
+bool uses_security_key(const ClientSecurity& security, std::string_view key) {
+  if (key.starts_with("sasl.")) return security.sasl != nullptr;
+  if (key.starts_with("ssl.")) return security.tls != nullptr || security.sasl != nullptr;
+  return key == "security.protocol" || key.starts_with("config.providers");
 }
 
 Outcome<> apply_command_config(const SessionOptions& options, ConnectionSettings& settings) {
@@ -49,8 +49,10 @@ Outcome<> apply_command_config(const SessionOptions& options, ConnectionSettings
     } else if (entry.key == "client.id") {
       if (entry.value.size() > client::kStringBytesMax) return Failure{"client.id is too long"};
       settings.cluster.client_id = trimmed(entry.value);
-    } else if (!is_client_security_key(entry.key)) {
-      print_note(options, "warning: " + excerpt(entry.key) + " in --command-config has no effect");
+    } else if (!uses_security_key(*security, entry.key)) {
+      const bool needs_protocol = entry.key.starts_with("ssl.") || entry.key.starts_with("sasl.");
+      print_note(options, "warning: " + excerpt(entry.key) + " in --command-config has no effect" +
+                              (needs_protocol ? "; check security.protocol" : ""));
     }
   }
   for (client::Address& server : settings.servers) server.security = *security;
@@ -109,11 +111,9 @@ int run_session(const SessionOptions& options, const std::function<Outcome<>(Cli
   ClientSession session{options, cluster};
   Outcome<> outcome = cluster.connect(settings.servers, session.deadline());
   if (outcome.has_value()) outcome = command(session);
-  if (outcome.has_error()) {
-    session.note(outcome.error().message);
-    return kExitFailure;
-  }
-  return client::interrupt_signal() == 0 ? kExitOk : kExitSignalBase + client::interrupt_signal();
+  if (outcome.has_error()) session.note(outcome.error().message);
+  if (client::interrupt_signal() != 0) return kExitSignalBase + client::interrupt_signal();
+  return outcome.has_error() ? kExitFailure : kExitOk;
 }
 
 }  // namespace braid::broker

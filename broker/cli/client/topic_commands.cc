@@ -32,6 +32,17 @@ Failure with_key_suggestion(Failure failure, const client::Settings& configs, st
   return failure;
 }
 
+/// Brokers accept the deletion of any key, so a misspelled one would seem to have been reset.
+Outcome<> require_known_keys(ClientSession& session, const std::string& topic, const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) {
+    if (std::ranges::any_of(topic_keys(), [&key](const ResourceKey& known) { return known.key.name == key; })) continue;
+    TRY(const auto configs, client::describe_topic_configs(session.cluster, topic, session.deadline()));
+    if (!configs.contains(key))
+      return Failure{fmt::format("topic {} has no key {}", topic, key), false, ErrorCode::kInvalidConfig};
+  }
+  return {};
+}
+
 /// Waits until the next command will find the partitions. None for a user who may change the topic but not describe it.
 Outcome<std::optional<client::TopicMetadata>> await_change(ClientSession& session, const std::string& name,
                                                            std::int32_t partitions) {
@@ -120,7 +131,8 @@ Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions&
 
 Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& options) {
   const client::TopicChange& change = options.change;
-  const Outcome<> altered = client::alter_topic(session.cluster, options.topic, change, session.deadline());
+  Outcome<> altered = require_known_keys(session, options.topic, change.remove);
+  if (altered.has_value()) altered = client::alter_topic(session.cluster, options.topic, change, session.deadline());
   if (altered.has_error()) return with_key_suggestion(altered.error(), change.set, change.remove);
   if (change.partitions) {
     TRY_DO(await_change(session, options.topic, *change.partitions));
