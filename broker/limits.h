@@ -82,8 +82,8 @@ inline constexpr std::int64_t kSweepPeriodMsMax = 1000;
 
 // -- broker/net, the HTTP listener
 
-/// Connections at a time: some Prometheus servers, dashboards and probes. More wait in the kernel's queue until one of
-/// these is closed, which kHttpReadMs and kHttpWriteMs see to.
+/// Connections at a time: some Prometheus servers, dashboards and probes. A further connection replaces the one that
+/// has been idle for the longest time.
 inline constexpr std::size_t kHttpConnectionsMax = 64;
 inline constexpr int kHttpBacklog = 64;
 

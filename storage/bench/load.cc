@@ -27,7 +27,7 @@ CommitLogOptions Load::usual_options() {
 Load::Load(FileSystem& files, CommitLogOptions options, Shape shape)
     : shape_(shape), files_(files), waiting_(shape.outstanding) {
   const double begin = seconds_now();
-  auto opened = CommitLogStore::open(files_, std::move(options), clock_.wall_now());
+  auto opened = CommitLogStore::open(files_, options, clock_.wall_now());
   check(opened.has_value(), "the store opens");
   open_seconds_ = seconds_now() - begin;
   store_ = *std::move(opened);

@@ -117,7 +117,7 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::open(FileSystem& files, 
   if (store.has_value() || (!is_disk_full(store) && store.error() != make_error_code(StorageErrc::disk_full)))
     return store;
   TRY_DO(SpaceReserve(files).release());
-  return try_open(files, std::move(options), now);
+  return try_open(files, options, now);
 }
 
 Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& files, CommitLogOptions options,
@@ -139,7 +139,7 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& fil
   ConsumeQueueFiles queues(files, queue_files, "consumequeue");
   const std::vector<PartitionId> damaged = damaged_queues(recovered, queues, options.queues_checked_at_open);
   TRY(std::unique_ptr<CommitLogStore> store,
-      make(files, std::move(options), identity, std::move(lock), std::move(recovered), report, now));
+      make(files, options, identity, std::move(lock), std::move(recovered), report, now));
   TRY_DO(store->queue_repair_.rebuild_now(damaged));
   return store;
 }
@@ -153,7 +153,7 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::make(FileSystem& files, 
   // What is kept back must leave room in a small file.
   options.essential_bytes = std::min(options.essential_bytes, identity.file_bytes / 4);
   std::unique_ptr<CommitLogStore> store(
-      new CommitLogStore(files, std::move(options), identity, std::move(lock), std::move(recovered)));
+      new CommitLogStore(files, options, identity, std::move(lock), std::move(recovered)));
   TRY_DO(store->start(last_block, now));
   return store;
 }

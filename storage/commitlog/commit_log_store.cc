@@ -30,7 +30,7 @@ EntryHeader with_next_epoch(EntryHeader truncation, NextEpoch epoch) {
 CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, const Identity& identity,
                                std::unique_ptr<FileLock> lock, RecoveredShard recovered)
     : files_(files),
-      options_(std::move(options)),
+      options_(options),
       identity_(identity),
       geometry_{identity.file_bytes},
       lock_(std::move(lock)),

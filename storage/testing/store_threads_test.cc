@@ -57,7 +57,7 @@ class Gate {
 class StoreThreadsTest : public testing::Test {
  protected:
   void open(CommitLogOptions options = small_store_options()) {
-    auto opened = CommitLogStore::open(files_, std::move(options), {});
+    auto opened = CommitLogStore::open(files_, options, {});
     ASSERT_TRUE(opened.has_value());
     store_ = *std::move(opened);
     threads_ = std::make_unique<StoreThreads>(*store_, clock_, [this] { lane_.tell(); });
@@ -112,7 +112,7 @@ TEST_F(StoreThreadsTest, WhatComesWhileAGroupIsSyncedIsTheNextGroup) {
   });
   CommitLogOptions options = small_store_options();
   options.prepared_bytes_min = options.prepared_bytes_max = 100 * 1024;
-  open(std::move(options));
+  open(options);
   // Chores sync too: until nothing is left to prepare.
   std::uint64_t chores = ~std::uint64_t{0};
   ASSERT_TRUE(lane_.turn_until(*threads_, [&] { return std::exchange(chores, threads_->counts().chores) == chores; }));
@@ -159,7 +159,7 @@ TEST_F(StoreThreadsTest, TheLaneIsToldOnceBeforeItsTurn) {
 TEST_F(StoreThreadsTest, InAsyncModeTheIntervalBringsTheSync) {
   CommitLogOptions options = small_store_options();
   options.bounds = {.interval = 10ms, .bytes = 1 << 20};
-  open(std::move(options));
+  open(options);
   const LogPosition end = append(Durability::kWritten);
   threads_->appended();
   EXPECT_TRUE(lane_.turn_until(*threads_, [&] { return synced() >= end; }));
@@ -192,7 +192,7 @@ TEST_F(StoreThreadsTest, AsyncAcknowledgementsDoNotWaitForThePeriodicFsync) {
   CommitLogOptions options = small_store_options();
   options.new_store.file_bytes = 16 << 20;
   options.bounds = {.interval = 1ms, .bytes = 8 << 20};
-  open(std::move(options));
+  open(options);
   gate.close();
   const LogPosition before = synced();
   LogPosition end = append(Durability::kWritten);
@@ -243,7 +243,7 @@ TEST_F(StoreThreadsTest, AFailedWriteEndsTheTurnsWithItsError) {
 TEST_F(StoreThreadsTest, AFailedChoreEndsTheTurnsWithItsError) {
   CommitLogOptions options = small_store_options();
   options.prepared_bytes_min = options.prepared_bytes_max = 100 * 1024;
-  open(std::move(options));
+  open(options);
   files_.plan({.operation = Operation::kWrite, .path_prefix = "checkpoint/", .error = EIO});
   Result<void> outcome = protocol::ok();
   EXPECT_TRUE(lane_.turn_until(*threads_, [&] {

@@ -42,7 +42,7 @@ class QueueRepair {
     std::vector<PartitionId> queues;
     std::optional<int> slot;
   };
-  QueueRepair(Shard shard, Unchecked unchecked) : shard_(std::move(shard)), unchecked_(std::move(unchecked)) {}
+  QueueRepair(const Shard& shard, Unchecked unchecked) : shard_(shard), unchecked_(std::move(unchecked)) {}
 
   /// Before anything is served. A full disk must not keep a broker from starting: there maintenance goes on with it.
   Result<void> rebuild_now(const std::vector<PartitionId>& damaged);

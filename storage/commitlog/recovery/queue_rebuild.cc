@@ -28,7 +28,7 @@ void cut(ConsumeQueue& queue, Offset end) {
 QueueRebuild::QueueRebuild(FileSystem& files, LogGeometry geometry, std::set<LogPosition> existing, Options options,
                            std::vector<Queue> queues)
     : geometry_(geometry),
-      options_(std::move(options)),
+      options_(options),
       scan_(files, geometry, options_.seed, std::move(existing)),
       at_(std::ranges::min(queues, {}, &Queue::from).from) {
   for (Queue& queue : queues) {
