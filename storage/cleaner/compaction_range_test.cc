@@ -154,7 +154,8 @@ TEST_P(CompactionRanges, SurviveAppendsDeletionsAndRelocationBetweenSteps) {
   int pauses = 0;
   world.in_pauses = [&](std::int64_t duration_ms) {
     world.advance(duration_ms);
-    if (++pauses > 3000 || pauses % 20 != 0 || HasFailure()) return;
+    ++pauses;
+    if (pauses > 3000 || pauses % 20 != 0 || HasFailure()) return;
     append_random(1);
     const PartitionView view = world.view(1);
     if (random.next() % 12 == 0) {

@@ -102,7 +102,7 @@ class DirectoryRecovery {
     if (result.has_error() && result.error() == make_error_code(StorageErrc::corrupt))
       return refuse(report_, path,
                     "the segment is shorter than the " + std::to_string(known.bytes) + " bytes that were fsynced");
-    TRY_DO(result);
+    if (result.has_error()) return result.error();
     if (rebuild_) TRY_DO(segment->reindex());
     if (result->reindexed && known.bytes > 0)
       report_.repairs.push_back({path, "an index of the segment is missing or incomplete"});
