@@ -154,6 +154,14 @@ int verify_peer_chain(X509_STORE_CTX* chain, TlsRole peer) {
   return strength_error(X509_STORE_CTX_get0_chain(chain));
 }
 
+std::string_view trusted_entry_caveat(X509* entry) {
+  if (X509_get_version(entry) == X509_VERSION_1 && X509_self_signed(entry, 0) != 1)
+    return "has X.509 version 1, so its owner can issue client certificates with any name";
+  if (X509_get_ext_by_NID(entry, NID_name_constraints, -1) >= 0) return "has name constraints that are not enforced";
+  if (X509_cmp_current_time(X509_get0_notAfter(entry)) <= 0) return "has expired, but is trusted until it is removed";
+  return {};
+}
+
 void use_java_chain_rules(SSL_CTX* context, TlsRole own) {
   SSL_CTX_set_cert_verify_callback(
       context, own == TlsRole::kServer ? verify_for_openssl<TlsRole::kClient> : verify_for_openssl<TlsRole::kServer>,

@@ -3,6 +3,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
 
+#include <string_view>
+
 #include "broker/transport/tls_context.h"
 
 namespace braid::broker {
@@ -13,6 +15,9 @@ namespace braid::broker {
 
 /// Verifies the chain of a peer in the role `peer` against the store of `chain`, and returns an X509_V_* value.
 int verify_peer_chain(X509_STORE_CTX* chain, TlsRole peer);
+
+/// How verify_peer_chain() trusts this entry further than its content suggests. Empty if it does not.
+std::string_view trusted_entry_caveat(X509* entry);
 
 /// Makes the sessions of a context in the role `own` use verify_peer_chain().
 void use_java_chain_rules(SSL_CTX* context, TlsRole own);

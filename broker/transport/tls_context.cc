@@ -15,6 +15,7 @@
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/transport/certificate_policy.h"
+#include "broker/transport/distinguished_name.h"
 #include "broker/transport/key_store.h"
 #include "broker/transport/limits.h"
 #include "broker/transport/transport_errc.h"
@@ -133,6 +134,19 @@ bool advertise_authorities(SSL_CTX* context, const std::vector<Certificate>& aut
   return bytes > kAuthorityNamesBytesMax || std::ranges::all_of(authorities, add);
 }
 
+/// Logs one line for each kind of caveat, because a store can have hundreds of entries.
+void warn_of_trusted_entries(const SecurityConfig& config, std::string_view key,
+                             const std::vector<Certificate>& trusted) {
+  std::map<std::string_view, std::vector<const X509*>> by_caveat;
+  for (const Certificate& each : trusted)
+    if (const std::string_view caveat = trusted_entry_caveat(each.get()); !caveat.empty())
+      by_caveat[caveat].push_back(each.get());
+  for (const auto& [caveat, entries] : by_caveat)
+    log(LogLevel::kWarning, "security", config.problem(key, std::string("a trusted certificate ").append(caveat)).text,
+        {{"subject", excerpt(distinguished_name(*X509_get_subject_name(entries.front())))},
+         {"certificates", std::to_string(entries.size())}});
+}
+
 OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const StoreSource& source, TlsRole role) {
   const bool is_server = role == TlsRole::kServer;
   const std::string client_auth = upper_case(config.text("ssl.client.auth"));
@@ -146,6 +160,7 @@ OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const Stor
     return {};
   }
   TRY(const std::vector<Certificate> trusted, parse_trust_store(config, source));
+  if (is_server) warn_of_trusted_entries(config, source.key, trusted);
   ERR_clear_error();
   use_java_chain_rules(context, role);
   X509_STORE* const store = SSL_CTX_get_cert_store(context);

@@ -387,6 +387,13 @@ class Chains(Comparison):
             "a root of its own": presenting(BROKER, ISSUER, AUTHORITY, upper),
         })
 
+    def test_a_pinned_client_of_version_1_can_issue_and_braid_warns(self):
+        request = openssl("req", "-new", "-key", ALICE.key_file, "-subj", "/CN=alice")
+        version_1 = openssl("x509", "-req", "-in", request, "-CA", CLIENT_AUTHORITY.store, "-set_serial", 1)
+        log = self.compare(trust_store(version_1, "PEM", None), {"issued by it": Identity("CN=admin", ALICE).store},
+                           {"a sibling": Identity("CN=bob", CLIENT_AUTHORITY).store})
+        self.assertRegex(log, "version 1, so its owner can issue .*CN=alice")
+
     def test_a_trusted_entry_is_a_name_and_a_key(self):
         last = Identity("CN=Last", authority=None, extensions=[x509.BasicConstraints(True, 0)])
         below_last = Identity("CN=Below", last, authority=True)

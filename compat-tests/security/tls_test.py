@@ -8,6 +8,8 @@ import socket
 import ssl
 import unittest
 
+from cryptography import x509
+
 from harness.certificates import AUTHORITY, SERVER, Identity, client_context, file_with, pkcs12_file
 from harness.records_on_the_wire import create_topic, fetch_request, produce_error, produce_request, record_batch
 from harness.schema_client import call
@@ -63,6 +65,15 @@ class Tls(unittest.TestCase):
                     self.assertFalse(client.is_served(), cause)
                     self.assertIn(cause, broker.line_about(client))
                 self.assertEqual(broker.metric("failed_authentication_total", "SSL"), len(cases))
+
+    def test_limits_of_trusted_certificates_that_do_not_apply_are_warnings(self):
+        constrained = Identity("CN=Constrained", extensions=[x509.NameConstraints([x509.DNSName("shop.test")], None)])
+        entries = (AUTHORITY, ALICE, constrained, Identity("CN=Old", days=-1), Identity("CN=Older", days=-1))
+        trusted = file_with("".join(each.pem for each in entries))
+        with SecureBroker(MUTUAL | {"listeners": "SSL://127.0.0.1:0", "ssl.truststore.location": trusted}) as broker:
+            self.assertRegex(broker.log(), "has name constraints that are not enforced.*CN=Constrained.* certificates=1")
+            self.assertRegex(broker.log(), "has expired, but is trusted.*CN=Old.* certificates=2")
+            self.assertEqual(broker.log().count("a trusted certificate"), 2)
 
     def test_plaintext_is_one_log_line_and_a_port_probe_is_none(self):
         with SecureBroker() as broker:
