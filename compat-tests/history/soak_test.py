@@ -1,0 +1,165 @@
+"""Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
+group offsets, compaction, relocation, retention, tags, views and the key index.
+
+BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
+"""
+
+import concurrent.futures
+import contextlib
+import importlib.util
+import itertools
+import os
+import random
+import shutil
+import sys
+import threading
+import time
+import unittest
+
+if importlib.util.find_spec("confluent_kafka") is None:
+    print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
+    sys.exit(77)
+
+from compacted_table import CompactedTable
+from harness.broker import eventually, run
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.cluster_faults import FAULTS, repair
+from harness.faults import Faults
+from harness.records_on_the_wire import record_batch
+from harness.secure_broker import AUTHORIZER, SASL, TLS
+from harness.transaction_calls import Session
+from transaction_rules import findings
+from transaction_workload import Workload
+
+SECONDS = int(os.environ.get("BRAID_SOAK_SECONDS") or (1800 if os.environ.get("BRAID_FULL") else 45))
+SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
+SETTINGS = TLS | SASL | AUTHORIZER | {
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+    "super.users": "User:ANONYMOUS;User:alice",
+    "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
+    "commitlog.file.bytes": 1 << 20, "commitlog.relocate.after.ms": 2000,
+    "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200,
+    "disk.stall.timeout.ms": 2000,
+    "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
+LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog"}, 3: {"storage.layout": "partition"}}
+EXPIRING = "expiring"
+FAULT_SECONDS = (1, 5)
+
+
+class Soak(unittest.TestCase):
+    def setUp(self):
+        self.chance, self.stopped = random.Random(SEED), threading.Event()
+        self.disks = {node_id: self.enterContext(Faults()) for node_id in LAYOUTS}
+
+    def start_brokers(self):
+        for node_id, layout in LAYOUTS.items():
+            self.cluster.add_broker(layout, start=False).environment.update(self.disks[node_id].environment)
+        self.cluster.start_brokers()
+        for broker in self.cluster.brokers.values():
+            broker.await_ready()
+        self.ports = [broker.port for broker in self.cluster.brokers.values()]
+
+    def hold(self):
+        time.sleep(self.chance.uniform(*FAULT_SECONDS))
+
+    def disk_fault(self, victim, name):
+        self.disks[victim.id].begin(name)
+        self.hold()
+        self.disks[victim.id].end(name)
+
+    def full_disk(self, victim):
+        self.disk_fault(victim, "over-quota")
+
+    def hung_disk(self, victim):
+        self.disk_fault(victim, "syncs-wait")
+
+    def old_directory(self, victim):
+        """The broker returns from a copy that has missed tombstones and markers, which the others have removed since."""
+        copy = victim.directory.with_suffix(".copy")
+        self.assertEqual(victim.stop(), 0)
+        shutil.copytree(victim.directory, copy)
+        victim.start()
+        self.await_health()
+        self.hold()
+        self.assertEqual(victim.stop(), 0)
+        victim.wipe()
+        copy.rename(victim.directory)
+
+    def faults(self):
+        """The faults of disks come first, so that a short run has them all."""
+        def process_fault(fault):
+            return fault.name, lambda victim: (fault.inject(self.cluster, victim), self.hold())
+
+        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk)]
+        processes = [process_fault(fault) for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
+        yield from disks
+        while True:
+            yield self.chance.choice(processes + disks)
+
+    def await_health(self):
+        def is_in_sync(port):
+            time.sleep(0.05)
+            return all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for topic in Admin(port).metadata(None)["topics"] for each in topic["partitions"])
+
+        eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
+
+    def write_expiring_records(self):
+        """Large records that keep the log's files turning over."""
+        with contextlib.closing(Session(*self.ports)) as session:
+            session.create(EXPIRING, 3, {"replication.mode": "async", "retention.ms": 1000, "segment.ms": 500}, 3)
+            batch = record_batch(value=b"x" * 60_000)
+            for index in itertools.cycle(range(3)):
+                if self.stopped.wait(0.1):
+                    break
+                data = [{"name": EXPIRING, "partition_data": [{"index": index, "records": batch}]}]
+                session.call((EXPIRING, index), "produce", 9, acks=1, timeout_ms=5000, topic_data=data)
+
+    def inject_faults(self, workload, table, writers):
+        end = time.monotonic() + SECONDS
+        for number, (name, inject) in enumerate(self.faults()):
+            commits = table.commits
+            workload.await_commits("writer-1", "writer-2")
+            eventually(lambda before=commits: table.commits > before or any(each.done() for each in writers), "a commit to the table")
+            for writer in filter(concurrent.futures.Future.done, writers):
+                writer.result()
+            if number >= 3 and time.monotonic() > end:
+                return number
+            victim = self.chance.choice(list(self.cluster.brokers.values()))
+            print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
+            inject(victim)
+            repair(self.cluster)
+            self.await_health()
+            table.check_replicas()
+
+    def soak(self):
+        table = CompactedTable(self.ports, SEED)
+        with Workload(self.ports, SEED) as workload, concurrent.futures.ThreadPoolExecutor(2) as pool:
+            writers = [pool.submit(table.run), pool.submit(self.write_expiring_records)]
+            try:
+                count = self.inject_faults(workload, table, writers)
+            finally:
+                table.stop()
+                self.stopped.set()
+            for writer in writers:
+                writer.result()
+        self.assertEqual(findings(workload.history)[:20], [])
+        table.check_replicas()
+        eventually(lambda: table.stored_records() < table.committed_records, "every replica to be compacted")
+        for port in self.ports:
+            eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
+        print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table")
+
+    def test_every_replica_serves_exactly_what_was_committed(self):
+        print(f"BRAID_SEED={SEED}", flush=True)
+        with Cluster(0, SETTINGS, partitionable=True) as self.cluster:
+            self.start_brokers()
+            self.soak()
+            for broker in self.cluster.brokers.values():
+                self.assertEqual(broker.stop(), 0)
+                verified = run("inspect", "verify", broker.directory)
+                self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
