@@ -55,6 +55,7 @@ REFUSED = (
     ({JWKS_URL: file_with('{"kty": "oct", "k": "hush"}').as_uri()}, "not a JWKS"),
     ({"sasl.oauthbearer.expected.audience": None}, "allow.unverified.audience"),
     ({JWKS_URL: "ftp://127.0.0.1/keys"}, "needs an https://"),
+    ({JWKS_URL: "https://user:hush@127.0.0.1/keys"}, "password in the URL is not supported"),
     ({"http.ssl.key.location": SERVER.key_file}, "http.ssl.keystore.location is not set"),
     ({"http.ssl.keystore.location": SERVER.certificate_file}, "contains no private key"),
     ({"http.metrics.login.enable": "true", "sasl.enabled.mechanisms": "OAUTHBEARER"}, "needs a listener with PLAIN or SCRAM"),

@@ -34,6 +34,10 @@ OrProblem<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::
     endpoint.path_ = text.substr(text.find(':') + (text.starts_with("file:///") ? 3 : 1));
     return endpoint;
   }
+  const std::size_t scheme_end = text.find("://");
+  const std::string_view rest = scheme_end == std::string_view::npos ? text : text.substr(scheme_end + 3);
+  if (rest.find('@') < rest.find_first_of("/?"))  // config.problem() would print the password
+    return SecurityProblem{std::string(key).append(": a user name or password in the URL is not supported")};
   endpoint.url_ = parse_http_url(text);
   if (!endpoint.url_) return config.problem(key, "OAUTHBEARER needs an https://, http:// or file: URL here");
   for (const auto& [name, value] : options)
