@@ -69,7 +69,8 @@ DecideMetadata decide_decoy_secret(const MetadataLog& metadata, const std::strin
 std::string Broker::Wiring::open_authentication() {
   if (std::string problem = create_bootstrap_users(); !problem.empty()) return problem;
   warn_of_missing_scram_users(authentication, *parts->metadata.image()->security);
-  const std::string secret = random_nonce();
+  // OpenSSL's random generator costs 2 MiB of resident memory, which a broker without SCRAM does not need.
+  const std::string secret = offers_scram(authentication) ? random_nonce() : std::string();
   if (offers_scram(authentication) && !stored_decoy_secret(*parts->metadata.image()) && !stopping) {
     if (const auto error = commit_at_startup(parts->metadata, loops.front()->context(), stopping,
                                              decide_decoy_secret(parts->metadata, secret)))

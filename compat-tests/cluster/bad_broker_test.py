@@ -64,6 +64,14 @@ def write(broker, topic, batch=ONE_RECORD):
     wait_until(lambda: calls.produce(broker.port, {topic: batch})[0].error == 0, f"broker {broker.id} to accept a write to {topic}")
 
 
+def write_to_leader(cluster, topic):
+    """The leader may still change: in `async`, it moves back once the last writable leader is in sync."""
+    def accepted():
+        leader = cluster.brokers.get(calls.leadership(cluster.brokers[2].port, topic).leader)
+        return leader and calls.produce(leader.port, {topic: ONE_RECORD})[0].error == 0
+    wait_until(accepted, f"the leader of {topic} to accept a write")
+
+
 def gauge(broker, name):
     return scrape(broker).sum(name)
 
@@ -73,8 +81,7 @@ def await_return(cluster):
     for mode in MODES:
         for topic in (f"led-{mode}", f"followed-{mode}"):
             await_isr(cluster.brokers[2], topic, [1, 2, 3])
-            leader = cluster.brokers[calls.leadership(cluster.brokers[2].port, topic).leader]
-            write(leader, topic)
+            write_to_leader(cluster, topic)
             wait_until(lambda: calls.fetch(cluster.brokers[1].port, topic, 0).high_watermark >= 2, f"broker 1 to copy {topic}")  # noqa: B023
 
 
@@ -207,7 +214,7 @@ class Isolation(unittest.TestCase):
             cluster.partition([1], [2, 3])
             for topic in ("led-sync", "led-majority", *(f"followed-{mode}" for mode in MODES)):
                 await_isr(good, topic, [2, 3])
-                write(cluster.brokers[calls.leadership(good.port, topic).leader], topic)
+                write_to_leader(cluster, topic)
             for topic in ("led-async", "alone"):
                 write(isolated, topic)
             self.assertIn("no other broker is reachable", isolated.readiness())

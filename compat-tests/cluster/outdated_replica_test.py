@@ -70,6 +70,7 @@ class OutdatedReplicas(unittest.TestCase):
             admin.elect(PREFERRED, topic)
             return first_partition(broker, topic)["leader_id"] == node
         wait_until(leads, f"broker {node} to lead {topic}")
+        self.session.offset_at(topic)  # fails with OFFSET_NOT_AVAILABLE, and is retried, until the new leader knows the high watermark
 
     def take_snapshot(self, node):
         broker = self.brokers[node]

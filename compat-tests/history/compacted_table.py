@@ -21,7 +21,10 @@ def read_replica(port, topic):
     records, offset = [], 0
     while True:
         wanted = {"topic": topic, "partitions": [{"partition": 0, "fetch_offset": offset, "partition_max_bytes": 1 << 24}]}
-        response = call(port, "fetch", 11, {"replica_id": -1, "isolation_level": 1, "topics": [wanted]})["responses"][0]["partitions"][0]
+        try:
+            response = call(port, "fetch", 11, {"replica_id": -1, "isolation_level": 1, "topics": [wanted]})["responses"][0]["partitions"][0]
+        except (OSError, AssertionError):
+            return None  # a broker with a bad disk closes its connections
         if response["error_code"]:
             return None
         fetched = Fetched(offset, response)

@@ -40,11 +40,11 @@ SETTINGS = TLS | SASL | AUTHORIZER | {
     "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
     "commitlog.file.bytes": 1 << 20, "commitlog.relocate.after.ms": 2000,
     "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200,
-    "disk.stall.timeout.ms": 2000,
+    "disk.stall.timeout.ms": 3000,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog"}, 3: {"storage.layout": "partition"}}
 EXPIRING = "expiring"
-FAULT_SECONDS = (1, 5)
+FAULT_SECONDS = (1, 6)
 
 
 class Soak(unittest.TestCase):
@@ -100,7 +100,11 @@ class Soak(unittest.TestCase):
     def await_health(self):
         def is_in_sync(port):
             time.sleep(0.05)
-            return all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for topic in Admin(port).metadata(None)["topics"] for each in topic["partitions"])
+            try:
+                topics = Admin(port).metadata(None)["topics"]
+            except (OSError, AssertionError):
+                return False  # a broker with a bad disk closes its connections
+            return all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for topic in topics for each in topic["partitions"])
 
         eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
 
