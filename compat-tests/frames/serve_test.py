@@ -239,17 +239,18 @@ class Limits(unittest.TestCase):
             warm = [Client(broker.port) for _ in range(20)]
             for client in warm:
                 client.exchange(api_versions(3))
-            before = broker.resident_bytes()
+            before, allocated = broker.resident_bytes(), broker.resident_bytes("RssAnon")
             clients = [Client(broker.port) for _ in range(count)]
             self.addCleanup(lambda: [client.close() for client in warm + clients])
             for client in clients:
                 client.exchange(api_versions(3))
             each = (broker.resident_bytes() - before) / count
             print(f"\nan idle connection: {each:.0f} bytes; ready after {broker.ready_after_seconds * 1000:.0f} ms; "
-                  f"empty: {before / MIB:.1f} MiB", flush=True)
+                  f"empty: {before / MIB:.1f} MiB, of which {allocated / MIB:.1f} are allocated", flush=True)
             if not SANITIZED:
                 self.assertLess(each, 4096)
-                self.assertLess(before, 16 * MIB)
+                self.assertLess(allocated, 6 * MIB)
+                self.assertLess(before, 20 * MIB)  # mostly mapped code, of which the page cache decides how much is resident
 
 
 class Logging(unittest.TestCase):
