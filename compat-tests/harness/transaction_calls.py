@@ -13,6 +13,7 @@ from harness.wire import Client
 
 GROUP, TRANSACTION = 0, 1
 OUT_OF_ORDER, OLD_EPOCH, INVALID_STATE, UNKNOWN_MAPPING, CONCURRENT, UNSTABLE, FENCED, ABORTABLE = 45, 47, 48, 49, 51, 88, 90, 120
+EMPTY_FETCHES_MAX = 25
 RETRIABLE = {3, 5, 6, 7, 14, 15, 16, 19, 20, 56, 74, 75, 78, CONCURRENT, UNSTABLE}
 
 # `records` are (offset, key, value). `marker` is "commit", "abort" or None.
@@ -145,10 +146,18 @@ class Session:
         return Fetched(offset, response["responses"][0]["partitions"][0])
 
     def fetch_all(self, topic, partition=0, **options):
-        offset = self.offset_at(topic, partition, -2)
-        while (fetched := self.fetch(topic, partition, offset, **options)).batches:
-            yield fetched
-            offset = fetched.end
+        """A fetch that overlaps with compaction may return nothing before the end. It is repeated, as a consumer would."""
+        offset, empty = self.offset_at(topic, partition, -2), 0
+        while empty < EMPTY_FETCHES_MAX:
+            fetched = self.fetch(topic, partition, offset, **options)
+            if fetched.batches:
+                yield fetched
+                offset, empty = fetched.end, 0
+            elif offset >= (fetched.stable if options.get("committed", True) else fetched.high):
+                return
+            else:
+                empty += 1
+                time.sleep(0.02)
 
     def values(self, topic, partition=0, **options):
         return [value for fetched in self.fetch_all(topic, partition, **options) for _, _, value in fetched.records]
