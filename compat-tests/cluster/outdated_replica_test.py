@@ -54,6 +54,12 @@ class OutdatedReplicas(unittest.TestCase):
     def records(self, topic):
         return [(key, value) for fetched in self.session.fetch_all(topic) for _, key, value in fetched.records]
 
+    def live_records(self, topic):
+        """Each replica compacts on its own, so a key that ends with a tombstone on this one counts as deleted."""
+        records = [each for each in self.records(topic) if each[0] != "filler"]
+        latest = dict(records)
+        return [(key, value) for key, value in records if latest[key] is not None]
+
     def compact_until(self, topic, condition, what):
         """Compaction keeps the last batch, so this keeps appending."""
         wait_until(lambda: condition() or self.put(topic, "filler", "x"), what, poll_seconds=0.1)
@@ -97,7 +103,7 @@ class OutdatedReplicas(unittest.TestCase):
 
     def assert_repaired(self, topic, node):
         self.make_leader(topic, node)
-        self.assertEqual([each for each in self.records(topic) if each[0] != "filler"], [("kept", f"the value in {topic}")])
+        self.assertEqual(self.live_records(topic), [("kept", f"the value in {topic}")])
 
     def test_the_cleaner_of_a_follower_starts_a_repair(self):
         with self.running():
@@ -171,7 +177,7 @@ class OutdatedReplicas(unittest.TestCase):
                 self.restore_snapshot(node)
                 self.brokers[node].start()
                 self.make_leader(topic, node)
-                self.assertEqual([each for each in self.records(topic) if each[0] != "filler"], [("c", "committed")], topic)
+                self.assertEqual(self.live_records(topic), [("c", "committed")], topic)
 
     def fill_around_a_snapshot(self, leader, modes):
         """Returns the records of each topic, of which the snapshot has half."""
