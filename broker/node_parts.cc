@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "broker/coordinator/group_kinds.h"
+
 namespace braid::broker {
 namespace {
 
@@ -33,7 +35,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       fetch_sessions(session_limits(of.config)),
       workers(of.worker_threads),
       indexer(shard, metadata, workers),
-      groups(shard, metadata, topics, workers, of.config),
+      groups(shard, metadata, topics, workers, of.config, kGroupKinds),
       transactions({shard, metadata, topics, producer_ids, workers, peers, of.config},
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);

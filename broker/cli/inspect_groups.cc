@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "broker/cli/partition_scan.h"
+#include "broker/coordinator/group_kinds.h"
 #include "broker/coordinator/groups/durable_groups.h"
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/groups/group_value.h"
@@ -45,10 +46,10 @@ class GroupReport {
   GroupReport(std::string_view id, storage::InspectOutput& out) : id_(id), out_(out) {}
 
   void print(const DurableGroups::DurableGroup& group) {
-    if (group.consumer_records.empty()) {
+    if (group.kind() == nullptr) {
       print_classic(group.metadata);
     } else {
-      print_consumer(group.load_consumer_group(id_));
+      print_consumer(read_consumer_group(id_, group.stored_records()));
     }
     for (const auto& [topic, partitions] : group.offsets)
       for (const auto& [partition, committed] : partitions)
@@ -126,7 +127,7 @@ storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::st
   }
   protocol::RecordScanner scanner;
   for (const storage::ReadablePartition& partition : *partitions) {
-    DurableGroups groups;
+    DurableGroups groups(kGroupKinds);
     scan_stored_partition(kOffsetsTopic, partition, out, [&](const protocol::RecordBatch& batch) {
       return replay_group_batch(batch, scanner, groups);
     });

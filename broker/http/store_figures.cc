@@ -101,7 +101,7 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
   Turn turn;
   for (auto group = groups.groups().begin(); group != groups.groups().end();) {
     const std::string name = group->first;
-    snapshot->groups.push_back({name, machine.summarize(name).member_count});
+    snapshot->groups.push_back({name, machine.groups().summarize(name).member_count});
     std::string last_topic;
     for (const DurableGroups::DurableGroup* of = &group->second; of != nullptr; of = groups.find(name)) {
       const auto topic = of->offsets.upper_bound(last_topic);
@@ -124,7 +124,8 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
     ++(log->is_loaded() ? snapshot->active_group_partitions : snapshot->loading_group_partitions);
     if (!log->is_loaded()) continue;  // offsets of long ago would look like a lag
     const DurableGroups& groups = log->machine().durable();
-    for (const ListedGroup& group : log->machine().list()) ++snapshot->groups_by_state[{group.type, group.state}];
+    for (const ListedGroup& group : log->machine().groups().list())
+      ++snapshot->groups_by_state[{group.type, group.state}];
     if (turn.is_over(groups.groups().size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
     snapshot->group_count += groups.groups().size();
     snapshot->committed_offsets += groups.offset_count();

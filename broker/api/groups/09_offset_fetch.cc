@@ -212,7 +212,7 @@ boost::asio::awaitable<void> fetch(Node& node, std::unique_ptr<KeptRequest<Offse
       told[i].topics =
           asked[i].topics ? offsets.asked(*asked[i].topics, asked[i].id, known) : offsets.all(asked[i].id, known);
       const ErrorCode fenced =
-          access.log->machine().check_fetch(asked[i].id, asked[i].member_id, asked[i].member_epoch);
+          access.log->machine().offsets().check_fetch(asked[i].id, asked[i].member_id, asked[i].member_epoch);
       error = co_await access.log->committed_by(deadline);
       if (error == ErrorCode::kNone) error = fenced;
     }

@@ -76,7 +76,7 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     told.error_code = access.error;
     if (access.log == nullptr) continue;
     const DescribedGroup& group = groups.emplace_back(access.log->machine().describe(id));
-    const bool is_consumer_group = access.log->machine().find_consumer_group(id) != nullptr;
+    const bool exists = access.log->machine().groups().exists(id);
     memory_bytes += memory_bytes_of(group);
     if (memory_bytes > kAdminResponseMemoryBytesMax) co_return request->refuse_as_too_large();
     told.error_code = co_await access.log->committed_by(deadline);
@@ -84,8 +84,8 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     tell(group, members.emplace_back(), told);
     if (group.state == GroupState::kDead && request->head.version >= kNotFoundFrom) {
       told.error_code = ErrorCode::kGroupIdNotFound;
-      told.error_message = request->arena.copy("Group " + excerpt(id) +
-                                               (is_consumer_group ? " is not a classic group." : " not found."));
+      told.error_message =
+          request->arena.copy("Group " + excerpt(id) + (exists ? " is not a classic group." : " not found."));
     }
     if (asked.include_authorized_operations && told.error_code == ErrorCode::kNone)
       told.authorized_operations = request->client.permissions.operations(group_resource(id));

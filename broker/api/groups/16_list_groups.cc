@@ -50,7 +50,7 @@ boost::asio::awaitable<void> list(Node& node, std::unique_ptr<KeptRequest<ListGr
       response.error_code = ErrorCode::kCoordinatorLoadInProgress;
       continue;
     }
-    std::vector<ListedGroup> some = log.machine().list();
+    std::vector<ListedGroup> some = log.machine().groups().list();
     const ErrorCode error = co_await log.committed_by(deadline);
     if (error != ErrorCode::kNone) {
       // Clients do not retry this request after NOT_COORDINATOR.

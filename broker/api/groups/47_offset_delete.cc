@@ -27,7 +27,7 @@ using ToldPartition = OffsetDeleteResponse::Partition;
 
 /// The answer, and which of its partitions the coordinator has to judge.
 struct Sorted {
-  std::vector<GroupMachine::PartitionOfTopic> partitions;
+  std::vector<OffsetStore::PartitionOfTopic> partitions;
   std::vector<ToldPartition*> places;
   bool refused = false;  // a partition that it is not asked about
 };
@@ -73,8 +73,8 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Offs
   const auto topics = request->arena.array<ToldTopic>(asked.topics.size());
   const Sorted sorted = sort(asked, *image, request->client.permissions, request->arena, topics);
   GroupOutcome outcome;
-  const GroupMachine::DeletedOffsets deleted =
-      access.log->machine().delete_offsets(asked.group_id, sorted.partitions, outcome);
+  const OffsetStore::DeletedOffsets deleted =
+      access.log->machine().offsets().delete_offsets(asked.group_id, sorted.partitions, outcome);
   access.log->write(std::move(outcome));
   response.error_code = co_await access.log->committed_by(deadline);
   if (response.error_code != ErrorCode::kNone) co_return request->reply(response);

@@ -151,7 +151,7 @@ boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeart
   }
 
   GroupOutcome outcome;
-  ConsumerHeartbeatResult result = machine.consumer_heartbeat(heartbeat, node.groups.time(), outcome);
+  ConsumerHeartbeatResult result = machine.consumers().heartbeat(heartbeat, node.groups.time(), outcome);
   access.log->write(std::move(outcome));
   failure.error = co_await access.log->committed_by(deadline);
   if (failure.error != ErrorCode::kNone) co_return failure;

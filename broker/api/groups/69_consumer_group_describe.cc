@@ -104,7 +104,8 @@ boost::asio::awaitable<Description> describe(Node& node, Request& request, std::
   if (const ConsumerGroup* const group = access.log->machine().find_consumer_group(id)) {
     description = Describer(node.groups.environment(), permissions, request.arena).describe(*group);
   } else {
-    description.error_message = request.arena.copy(access.log->machine().why_no_consumer_group(id));
+    description.error_message =
+        request.arena.copy(access.log->machine().groups().why_not_found(id, GroupType::kConsumer));
   }
   if (request.message.include_authorized_operations && description.error_code == ErrorCode::kNone)
     description.authorized_operations = permissions.operations(group_resource(id));

@@ -96,7 +96,8 @@ TEST(GroupRequests, AGroupIsInThePartitionWhereKafkaHasIt) {
     ASSERT_EQ(commit(node, 1, {.group = given.group}), ErrorCode::kNone);
     const auto logs = node.node().groups.logs();
     for (std::size_t partition = 0; partition < logs.size(); ++partition)
-      EXPECT_EQ(logs[partition]->machine().group_count(), partition == given.partition ? 1U : 0U) << given.group;
+      EXPECT_EQ(logs[partition]->machine().groups().list().size(), partition == given.partition ? 1U : 0U)
+          << given.group;
   }
 }
 
@@ -241,7 +242,7 @@ TEST(GroupRequests, AStopTellsMembersThatWait) {
   GroupNode node({{"group.initial.rebalance.delay.ms", "600000"}, {"offsets.topic.num.partitions", "3"}});
   node.find_coordinator();
   with_join({.version = 3}, [&](const JoinGroupRequest& request) { node.send(frame_of(request, 3)); });
-  node.run_until([&] { return !node.log_of_g().machine().list().empty(); });
+  node.run_until([&] { return !node.log_of_g().machine().groups().list().empty(); });
   EXPECT_FALSE(node.answer_if_ready());
   node.node().groups.end_waiting();
   EXPECT_TRUE(std::holds_alternative<Reply>(node.answer()));

@@ -8,14 +8,12 @@
 
 namespace braid::broker {
 
-using protocol::ErrorCode;
-
 ConsumerGroup::ConsumerGroup(StoredConsumerGroup stored, const ConsumerGroupSettings& settings,
                              const GroupEnvironment& environment, protocol::Instant now)
     : settings_(settings),
       environment_(environment),
       stored_(std::move(stored)),
-      timing_(environment.timing(stored_.id)) {
+      timing_(environment.timing(stored_.id, "consumer")) {
   for (auto& [id, member] : stored_.members) {
     index_profile(member, 1);
     index_partitions(member, 1);
@@ -24,30 +22,9 @@ ConsumerGroup::ConsumerGroup(StoredConsumerGroup stored, const ConsumerGroupSett
   }
 }
 
-ConsumerMember* ConsumerGroup::find(std::string_view member_id) {
-  const auto found = stored_.members.find(member_id);
-  return found == stored_.members.end() ? nullptr : &found->second;
-}
-
-ConsumerMember* ConsumerGroup::find_instance(std::string_view instance_id) {
-  const auto found = instances_.find(instance_id);
-  return found == instances_.end() ? nullptr : find(found->second);
-}
-
-bool ConsumerGroup::has_room_for(std::string_view member_id, std::optional<std::string_view> instance_id) const {
-  return size() < settings_.size_max || stored_.members.contains(member_id) ||
-         (instance_id && instances_.contains(*instance_id));
-}
-
-ErrorCode ConsumerGroup::check_member(std::string_view member_id, std::optional<std::string_view> instance_id) {
-  const ConsumerMember* const member = instance_id ? find_instance(*instance_id) : find(member_id);
-  if (member == nullptr) return ErrorCode::kUnknownMemberId;
-  return member->id == member_id ? ErrorCode::kNone : ErrorCode::kFencedInstanceId;
-}
-
 ConsumerMember& ConsumerGroup::admit(std::string_view member_id, std::optional<std::string_view> instance_id,
                                      const ConsumerStep& step) {
-  ConsumerMember* const predecessor = instance_id ? find_instance(*instance_id) : nullptr;
+  ConsumerMember* const predecessor = instance_id ? roster_.find_instance(*instance_id) : nullptr;
   const auto [entry, is_new] = stored_.members.try_emplace(std::string(member_id));
   ConsumerMember& member = entry->second;
   member.id = member_id;
@@ -58,7 +35,7 @@ ConsumerMember& ConsumerGroup::admit(std::string_view member_id, std::optional<s
     write_member_tombstones(predecessor->id, step.records);
     member = std::move(stored_.members.extract(predecessor->id).mapped());
     member.id = member_id;
-    instances_[std::string(*instance_id)] = member.id;
+    roster_.bind_instance(*instance_id, member);
   }
   member.current.epoch = kJoinEpoch;
   member.current.previous_epoch = kJoinEpoch;
@@ -102,8 +79,7 @@ void ConsumerGroup::remove(const std::set<std::string>& member_ids, const Consum
   raise_epoch(step);
   if (size() > 0) return;
   // An empty group needs no assignor, and its next member should not wait for the assignment interval.
-  stored_.target_epoch = stored_.epoch;
-  stored_.target_timestamp = 0;
+  stored_.mark_target_current(0);
   step.records.push_back(target_epoch_record(stored_));
 }
 
@@ -187,8 +163,8 @@ void ConsumerGroup::index_profile(const ConsumerMember& member, int change) {
   if (!profile.pattern.empty()) count(pattern_subscribers_, profile.pattern);
   if (profile.assignor) count(assignor_votes_, *profile.assignor);
   if (profile.classic) classic_member_count_ += static_cast<std::size_t>(change);
-  if (profile.instance_id && change > 0) instances_[*profile.instance_id] = member.id;
-  if (profile.instance_id && change < 0) instances_.erase(*profile.instance_id);
+  if (profile.instance_id && change > 0) roster_.bind_instance(*profile.instance_id, member);
+  if (profile.instance_id && change < 0) roster_.release_instance(*profile.instance_id);
 }
 
 void ConsumerGroup::index_partitions(const ConsumerMember& member, int change) {
@@ -207,29 +183,11 @@ void ConsumerGroup::index_partitions(const ConsumerMember& member, int change) {
 
 void ConsumerGroup::restart_session(ConsumerMember& member, protocol::Instant now) {
   const auto& classic = member.profile.classic;
-  member.session_due = now + (classic ? classic->session_timeout : timing_.session_timeout);
-  expect_by(member.session_due);
+  roster_.set_session_due(member, now + (classic ? classic->session_timeout : timing_.session_timeout));
 }
 
 void ConsumerGroup::start_rebalance_timeout(ConsumerMember& member, protocol::Instant now) {
-  member.rebalance_due = now + member.profile.rebalance_timeout;
-  expect_by(*member.rebalance_due);
-}
-
-void ConsumerGroup::expect_by(protocol::Instant due) { next_due_ = std::min(due, next_due_.value_or(due)); }
-
-std::set<std::string> ConsumerGroup::take_expired(protocol::Instant now) {
-  std::set<std::string> expired;
-  next_due_.reset();
-  for (const auto& [id, member] : stored_.members) {
-    const protocol::Instant due = std::min(member.session_due, member.rebalance_due.value_or(member.session_due));
-    if (due <= now) {
-      expired.insert(id);
-    } else {
-      expect_by(due);
-    }
-  }
-  return expired;
+  roster_.set_rebalance_due(member, now + member.profile.rebalance_timeout);
 }
 
 }  // namespace braid::broker

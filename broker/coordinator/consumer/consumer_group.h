@@ -13,9 +13,9 @@
 
 #include "broker/coordinator/consumer/assignor.h"
 #include "broker/coordinator/consumer/consumer_records.h"
-#include "broker/coordinator/consumer/group_environment.h"
 #include "broker/coordinator/consumer/reconciliation.h"
 #include "broker/coordinator/consumer/topic_pattern.h"
+#include "broker/coordinator/membership/group_environment.h"
 #include "protocol/messages/error_code.h"
 
 namespace braid::broker {
@@ -51,26 +51,28 @@ class ConsumerGroup {
   ConsumerGroup& operator=(const ConsumerGroup&) = delete;
 
   const StoredConsumerGroup& stored() const { return stored_; }
-  const ConsumerTiming& timing() const { return timing_; }
+  const GroupTiming& timing() const { return timing_; }
   std::size_t size() const { return stored_.members.size(); }
   std::size_t classic_member_count() const { return classic_member_count_; }
   /// The one that most members ask for, or the default.
   const Assignor& assignor() const;
   /// By name or by regular expression, whether or not they exist.
   SubscribedTopics subscribed_topics() const;
+  bool subscribes_to(std::string_view topic) const;
   /// The target is out of date, and the assignment interval has passed.
-  bool target_is_due(protocol::WallTime now) const;
+  bool target_is_due(protocol::WallTime now) const { return stored_.target_is_due(now, timing_.assignment_interval); }
   bool is_reconciled(const ConsumerMember& member) const;
   /// The member has something to revoke or to receive.
   bool can_progress(const ConsumerMember& member) const;
 
   // -- members
 
-  ConsumerMember* find(std::string_view member_id);
-  ConsumerMember* find_instance(std::string_view instance_id);
-  bool has_room_for(std::string_view member_id, std::optional<std::string_view> instance_id) const;
-  /// Checks that the ids belong to one member. Fails with UNKNOWN_MEMBER_ID or FENCED_INSTANCE_ID.
-  protocol::ErrorCode check_member(std::string_view member_id, std::optional<std::string_view> instance_id);
+  MemberRoster<ConsumerMember>& roster() { return roster_; }
+  const MemberRoster<ConsumerMember>& roster() const { return roster_; }
+  ConsumerMember* find(std::string_view member_id) { return roster_.find(member_id); }
+  bool has_room_for(std::string_view member_id, std::optional<std::string_view> instance_id) const {
+    return roster_.has_room_for(member_id, instance_id, settings_.size_max);
+  }
 
   /// Finds or adds a joining member. A known instance keeps its partitions under `member_id`, which must not belong to
   /// another member. update() must follow.
@@ -98,17 +100,12 @@ class ConsumerGroup {
 
   void restart_session(ConsumerMember& member, protocol::Instant now);
   void start_rebalance_timeout(ConsumerMember& member, protocol::Instant now);
-  /// No member expires before this time.
-  std::optional<protocol::Instant> next_due() const { return next_due_; }
-  /// The members that have timed out. The caller must remove them.
-  std::set<std::string> take_expired(protocol::Instant now);
 
  private:
   using Counts = std::map<std::string, std::size_t, std::less<>>;
 
   void index_profile(const ConsumerMember& member, int change);
   void index_partitions(const ConsumerMember& member, int change);
-  void expect_by(protocol::Instant due);
   void write_member(const ConsumerMember& member, std::vector<CoordinatorRecord>& records) const;
   void write_member_tombstones(std::string_view member_id, std::vector<CoordinatorRecord>& records) const;
   void set_profile(ConsumerMember& member, ConsumerProfile profile, const ConsumerStep& step);
@@ -117,7 +114,7 @@ class ConsumerGroup {
   void drop_unused_patterns(const ConsumerStep& step);
 
   // consumer_group_assignment.cc
-  std::int64_t metadata_hash() const;
+  std::int64_t metadata_hash() const { return topics_hash(subscribed_topics(), environment_); }
   std::set<protocol::Uuid> topic_ids_of(const ConsumerMember& member) const;
   bool holds_all_partitions() const;
   void raise_epoch(const ConsumerStep& step);
@@ -127,12 +124,11 @@ class ConsumerGroup {
   const ConsumerGroupSettings& settings_;
   const GroupEnvironment& environment_;
   StoredConsumerGroup stored_;
-  ConsumerTiming timing_;
+  GroupTiming timing_;
   std::int64_t environment_version_ = -1;
-  std::optional<protocol::Instant> next_due_;
 
   // Derived from the members.
-  std::map<std::string, std::string, std::less<>> instances_;  // to member ids
+  MemberRoster<ConsumerMember> roster_{stored_.members};
   Counts topic_subscribers_;
   Counts pattern_subscribers_;
   Counts assignor_votes_;

@@ -21,6 +21,12 @@ SubscribedTopics ConsumerGroup::subscribed_topics() const {
   return topics;
 }
 
+bool ConsumerGroup::subscribes_to(std::string_view topic) const {
+  return topic_subscribers_.contains(topic) || std::ranges::any_of(stored_.patterns, [&](const auto& pattern) {
+           return pattern.second.topics.contains(topic);
+         });
+}
+
 std::set<protocol::Uuid> ConsumerGroup::topic_ids_of(const ConsumerMember& member) const {
   std::set<protocol::Uuid> ids;
   const auto add = [&](const SubscribedTopics& names) {
@@ -31,19 +37,6 @@ std::set<protocol::Uuid> ConsumerGroup::topic_ids_of(const ConsumerMember& membe
   if (const auto found = stored_.patterns.find(member.profile.pattern); found != stored_.patterns.end())
     add(found->second.topics);
   return ids;
-}
-
-/// It is stored, so it must be the same in every build.
-std::int64_t ConsumerGroup::metadata_hash() const {
-  constexpr std::uint64_t kFnvPrime = 0x100000001B3;
-  std::uint64_t hash = 0;
-  for (const std::string& name : subscribed_topics()) {
-    const auto topic = environment_.find_topic(name);
-    if (!topic) continue;
-    for (const auto byte : topic->id.bytes) hash = (hash ^ static_cast<std::uint64_t>(byte)) * kFnvPrime;
-    hash = (hash ^ static_cast<std::uint64_t>(topic->partition_count)) * kFnvPrime;
-  }
-  return static_cast<std::int64_t>(hash);
 }
 
 bool ConsumerGroup::holds_all_partitions() const {
@@ -57,29 +50,22 @@ bool ConsumerGroup::holds_all_partitions() const {
 
 bool ConsumerGroup::follow_environment() {
   if (environment_version_ == environment_.version()) return false;
-  timing_ = environment_.timing(stored_.id);
+  timing_ = environment_.timing(stored_.id, "consumer");
   if (metadata_hash() != stored_.metadata_hash) return true;
   environment_version_ = environment_.version();
   return false;
 }
 
 void ConsumerGroup::raise_epoch(const ConsumerStep& step) {
-  stored_.epoch = stored_.epoch == std::numeric_limits<std::int32_t>::max() ? 1 : stored_.epoch + 1;
-  stored_.metadata_hash = metadata_hash();
+  stored_.raise_epoch(metadata_hash());
   step.records.push_back(group_epoch_record(stored_));
-}
-
-bool ConsumerGroup::target_is_due(protocol::WallTime now) const {
-  const bool clock_went_back = now.milliseconds < stored_.target_timestamp;  // or the last coordinator's was ahead
-  const bool interval_passed = now.milliseconds - timing_.assignment_interval.count() >= stored_.target_timestamp;
-  return stored_.target_epoch != stored_.epoch && (interval_passed || clock_went_back);
 }
 
 void ConsumerGroup::compute_target(const ConsumerStep& step) {
   // Static members are ordered by instance id, so that their ranges survive a change of member id.
   std::vector<ConsumerMember*> members;
   members.reserve(size());
-  for (const auto& [instance_id, member_id] : instances_) members.push_back(find(member_id));
+  for (const auto& [instance_id, member_id] : roster_.instances()) members.push_back(find(member_id));
   for (auto& [id, member] : stored_.members)
     if (!member.profile.instance_id) members.push_back(&member);
 
@@ -103,8 +89,7 @@ void ConsumerGroup::compute_target(const ConsumerStep& step) {
     members[i]->target = std::move(targets[i]);
     step.records.push_back(target_record(stored_.id, *members[i]));
   }
-  stored_.target_epoch = stored_.epoch;
-  stored_.target_timestamp = step.wall.milliseconds;
+  stored_.mark_target_current(step.wall.milliseconds);
   step.records.push_back(target_epoch_record(stored_));
 }
 

@@ -16,7 +16,8 @@ Rejection reject(ErrorCode error, std::string_view member_id, std::string_view r
 }
 
 Rejection check_instance_is_free(ConsumerGroup& group, const ConsumerHeartbeat& heartbeat) {
-  const ConsumerMember* const holder = heartbeat.instance_id ? group.find_instance(*heartbeat.instance_id) : nullptr;
+  const ConsumerMember* const holder =
+      heartbeat.instance_id ? group.roster().find_instance(*heartbeat.instance_id) : nullptr;
   // The holder itself joins again after it was fenced, or after the response to its join was lost.
   if (holder == nullptr || holder->id == heartbeat.member_id) return std::nullopt;
   if (holder->current.epoch != kStaticLeaveEpoch && !holder->profile.classic)
@@ -40,7 +41,7 @@ Rejection check_sender(ConsumerGroup& group, const ConsumerHeartbeat& heartbeat)
     return reject(ErrorCode::kGroupMaxSizeReached, id, " cannot join: the group has reached group.consumer.max.size.");
   if (heartbeat.epoch == kJoinEpoch) return check_instance_is_free(group, heartbeat);
 
-  const ErrorCode error = group.check_member(id, heartbeat.instance_id);
+  const ErrorCode error = group.roster().check_member(id, heartbeat.instance_id);
   if (error == ErrorCode::kUnknownMemberId) return reject(error, id, " is not a member of the group.");
   if (error != ErrorCode::kNone) return reject(error, id, " was replaced by a member with the same instance id.");
   if (leaves || has_valid_epoch(group.find(id)->current, heartbeat)) return std::nullopt;

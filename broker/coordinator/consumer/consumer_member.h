@@ -10,15 +10,12 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/partition_set.h"
+#include "broker/coordinator/membership/group_epochs.h"
+#include "broker/coordinator/membership/member_roster.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
-
-// Member epochs with a meaning of their own.
-inline constexpr std::int32_t kJoinEpoch = 0;
-inline constexpr std::int32_t kLeaveEpoch = -1;
-inline constexpr std::int32_t kStaticLeaveEpoch = -2;  // the instance will return, and keeps its partitions meanwhile
 
 using SubscribedTopics = std::set<std::string, std::less<>>;
 
@@ -66,15 +63,10 @@ struct CurrentAssignment {
   bool operator==(const CurrentAssignment&) const = default;
 };
 
-struct ConsumerMember {
-  std::string id;
+struct ConsumerMember : MemberSession {
   ConsumerProfile profile;
   ConsumedPartitions target;
   CurrentAssignment current;
-
-  // The member is removed at the earlier of these. They are not stored: a new coordinator starts them again.
-  protocol::Instant session_due{};
-  std::optional<protocol::Instant> rebalance_due;  // by when it must revoke or, with the classic protocol, join or sync
 };
 
 }  // namespace braid::broker

@@ -30,17 +30,13 @@ struct ConsumerRecordKey {
 };
 
 /// Everything that the records of one group store.
-struct StoredConsumerGroup {
+struct StoredConsumerGroup : GroupEpochs {
   struct Pattern {
     SubscribedTopics topics;
     std::int64_t version = -1;  // of the GroupEnvironment; -1 after a load
   };
 
   std::string id;
-  std::int32_t epoch = 1;          // rises when the members, their subscriptions or their topics change
-  std::int64_t metadata_hash = 0;  // of the subscribed topics in that epoch
-  std::int32_t target_epoch = 1;   // the epoch for which the members' targets were computed
-  std::int64_t target_timestamp = 0;
   std::map<std::string, ConsumerMember, std::less<>> members;
   std::map<std::string, Pattern, std::less<>> patterns;
 };

@@ -34,7 +34,8 @@ struct Consumer {
                                     .topics = std::span(kTopics).first(topic_count),
                                     .owned = owned};
     ConsumerHeartbeatResult result;
-    world.settle([&](GroupOutcome& out) { result = world.machine().consumer_heartbeat(request, world.time(), out); });
+    world.settle(
+        [&](GroupOutcome& out) { result = world.machine().consumers().heartbeat(request, world.time(), out); });
     return result;
   }
   /// Acts on the response. After an error or a leave, the next heartbeat joins.
@@ -59,7 +60,7 @@ TestMember classic_consumer(const std::string& id = "") {
 
 class ConsumerGroups : public testing::Test {
  protected:
-  GroupState state() { return world.machine().summarize("g").state; }
+  GroupState state() { return world.machine().groups().summarize("g").state; }
   void converge(std::span<Consumer> consumers) {
     for (int round = 0; round < 5; ++round)
       for (Consumer& consumer : consumers) consumer.beat(world);
@@ -191,8 +192,8 @@ TEST_F(ConsumerGroups, AClassicGroupIsUpgradedAndDowngradedWithoutSharingAPartit
   EXPECT_EQ(a.owned, (std::vector<ConsumedPartition>{{topic, 2}, {topic, 3}}));
 
   a.leave(world);
-  EXPECT_EQ(world.machine().summarize("g").type, GroupType::kClassic);
-  EXPECT_TRUE(world.machine().durable().find("g")->consumer_records.empty());
+  EXPECT_EQ(world.machine().groups().summarize("g").type, GroupType::kClassic);
+  EXPECT_TRUE(world.machine().durable().find("g")->records.empty());
   EXPECT_EQ(world.heartbeat(classic), ErrorCode::kRebalanceInProgress);
   world.restart();
   EXPECT_EQ(world.heartbeat(classic), ErrorCode::kRebalanceInProgress) << "half of the partitions have no owner";

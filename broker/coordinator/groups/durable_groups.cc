@@ -6,7 +6,6 @@
 
 #include "broker/coordinator/groups/group_value.h"
 #include "protocol/base/arena.h"
-#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -47,21 +46,17 @@ bool DurableGroups::DurableGroup::has_pending(std::string_view topic, std::int32
   return begin != end;
 }
 
-StoredConsumerGroup DurableGroups::DurableGroup::load_consumer_group(std::string_view id) const {
-  StoredConsumerGroup stored;
-  stored.id = id;
-  for (const auto& [encoded_key, record] : consumer_records) {
-    const auto key = parse_consumer_key(std::as_bytes(std::span(encoded_key)));
-    protocol::check(key.has_value() && load_consumer_record(**key, record.value, stored).has_value(),
-                    "a record that was replayed can be read");
-  }
+std::vector<StoredRecord> DurableGroups::DurableGroup::stored_records() const {
+  std::vector<StoredRecord> stored;
+  for (const auto& [encoded_key, record] : records)
+    if (record.kind == kind()) stored.push_back({std::as_bytes(std::span(encoded_key)), record.value});
   return stored;
 }
 
 Result<void> DurableGroups::replay(ByteView key, const std::optional<ByteView>& value, RecordPlace place,
                                    std::int64_t producer_id) {
   protocol::Arena arena;
-  TRY(const GroupRecordKey parsed, parse_key(key, arena));
+  TRY(const GroupRecordKey parsed, parse_key(key, arena, kinds_));
   if (std::holds_alternative<UnknownKey>(parsed)) return protocol::ok();
   if (value) {
     TRY(Entry* const entry, store(parsed, key, *value, producer_id));
@@ -79,13 +74,13 @@ Result<DurableGroups::Entry*> DurableGroups::store(const GroupRecordKey& key, By
     if (producer_id == protocol::kNoProducerId) return &store_offset(*offset, std::move(committed));
     return &store_pending(*offset, std::move(committed), producer_id);
   }
-  if (const auto* const consumer = std::get_if<ConsumerRecordKey>(&key)) {
-    StoredConsumerGroup validated;
-    TRY_DO(load_consumer_record(*consumer, value, validated));
-    const auto group = place_of(groups_, consumer->group);
-    const auto stored = place_of(group->second.consumer_records, key_text(encoded_key));
+  if (const auto* const other = std::get_if<GroupKindKey>(&key)) {
+    TRY_DO(other->kind->validate({encoded_key, value}));
+    const auto group = place_of(groups_, other->group);
+    const auto stored = place_of(group->second.records, key_text(encoded_key));
+    stored->second.kind = other->kind;
     stored->second.value.assign(value.begin(), value.end());
-    return &labelled(stored->second.record, Kind::kConsumerGroup, group->first, &stored->first);
+    return &labelled(stored->second.record, Kind::kGroupKind, group->first, &stored->first);
   }
   protocol::Arena arena;
   protocol::GroupMetadataValue validated;
@@ -140,15 +135,15 @@ void DurableGroups::end_transaction(std::int64_t producer_id, bool commits) {
 void DurableGroups::forget(const GroupRecordKey& key, ByteView encoded_key) {
   const auto group = groups_.find(group_of(key));
   if (group == groups_.end()) return;
-  auto& consumer_records = group->second.consumer_records;
+  auto& records = group->second.records;
   if (const auto* const offset = std::get_if<OffsetKey>(&key)) {
     forget_offset(group->second, *offset);
   } else if (std::holds_alternative<GroupKey>(key)) {
     live_.remove(group->second.metadata_record);
     group->second.metadata.reset();
-  } else if (const auto stored = consumer_records.find(key_text(encoded_key)); stored != consumer_records.end()) {
+  } else if (const auto stored = records.find(key_text(encoded_key)); stored != records.end()) {
     live_.remove(stored->second.record);
-    consumer_records.erase(stored);
+    records.erase(stored);
   }
   drop_if_empty(group);
 }
@@ -170,8 +165,7 @@ void DurableGroups::forget_offset(DurableGroup& group, const OffsetKey& key) {
 
 void DurableGroups::drop_if_empty(Groups::iterator group) {
   const DurableGroup& state = group->second;
-  if (!state.metadata && state.consumer_records.empty() && state.offsets.empty() && state.pending.empty())
-    groups_.erase(group);
+  if (!state.metadata && state.records.empty() && state.offsets.empty() && state.pending.empty()) groups_.erase(group);
 }
 
 const DurableGroups::DurableGroup* DurableGroups::find(std::string_view group) const {
@@ -212,9 +206,9 @@ std::optional<GroupRecord> DurableGroups::copy_of(const Entry& entry) const {
   switch (entry.kind) {
     case Kind::kClassicGroup:
       return GroupRecord{record_of_no_group(*entry.group).key, group.metadata};
-    case Kind::kConsumerGroup: {
+    case Kind::kGroupKind: {
       const ByteView key = std::as_bytes(std::span(*entry.name));
-      return GroupRecord{{key.begin(), key.end()}, group.consumer_records.at(*entry.name).value};
+      return GroupRecord{{key.begin(), key.end()}, group.records.at(*entry.name).value};
     }
     case Kind::kOffset:
       if (group.has_pending(*entry.name, entry.partition)) break;

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/groups/group_kind.h"
 #include "broker/coordinator/groups/group_record.h"
 #include "broker/coordinator/runtime/live_records.h"
 #include "protocol/base/bytes.h"
@@ -22,11 +23,11 @@ namespace braid::broker {
 /// of open transactions. Only records and markers change it, so a load reaches the same state. One thread.
 class DurableGroups {
  public:
-  enum class Kind : std::uint8_t { kClassicGroup, kConsumerGroup, kOffset, kPendingOffset };
+  enum class Kind : std::uint8_t { kClassicGroup, kGroupKind, kOffset, kPendingOffset };
   /// The names point at the keys of the maps that hold the entry.
   struct Entry : LiveRecord {
     const std::string* group = nullptr;
-    const std::string* name = nullptr;  // an offset's topic, or the encoded key of a consumer group's record
+    const std::string* name = nullptr;  // an offset's topic, or the encoded key of a GroupKind's record
     std::int32_t partition = 0;
     Kind kind = Kind::kOffset;
   };
@@ -34,6 +35,7 @@ class DurableGroups {
     Entry record;
   };
   struct LiveValue {
+    const GroupKind* kind = nullptr;
     protocol::Bytes value;
     Entry record;
   };
@@ -48,14 +50,20 @@ class DurableGroups {
   struct DurableGroup {
     std::optional<protocol::Bytes> metadata;  // a classic group's value, as written
     Entry metadata_record;
-    std::map<std::string, LiveValue, std::less<>> consumer_records;  // by encoded key
+    std::map<std::string, LiveValue, std::less<>> records;  // by encoded key
     Topics offsets;
     std::map<PendingKey, LiveOffset> pending;
 
     bool has_pending(std::string_view topic, std::int32_t partition) const;
-    StoredConsumerGroup load_consumer_group(std::string_view id) const;
+    /// Null for a classic group, and for one that has only offsets.
+    const GroupKind* kind() const { return records.empty() ? nullptr : records.begin()->second.kind; }
+    /// The records of kind().
+    std::vector<StoredRecord> stored_records() const;
   };
   using Groups = std::map<std::string, DurableGroup, std::less<>>;
+
+  /// The kinds must outlive this object.
+  explicit DurableGroups(GroupKinds kinds = {}) : kinds_(kinds) {}
 
   /// Records come in log order, and unknown types are ignored. An offset with a producer id is pending until its
   /// transaction ends. Fails with malformed or unsupported_version, without a change.
@@ -86,6 +94,7 @@ class DurableGroups {
   void drop_if_empty(Groups::iterator group);
   std::optional<GroupRecord> copy_of(const Entry& entry) const;
 
+  GroupKinds kinds_;
   Groups groups_;
   std::map<std::int64_t, std::set<std::string>> groups_by_producer_;  // of open transactions
   LiveRecords live_;

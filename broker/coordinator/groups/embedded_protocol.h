@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/consumer_member.h"
-#include "broker/coordinator/consumer/group_environment.h"
+#include "broker/coordinator/membership/group_environment.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
 

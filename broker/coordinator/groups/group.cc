@@ -290,4 +290,29 @@ GroupRecord Group::record(bool needs_rebalance) const {
   return record_of_group(id_, value);
 }
 
+ErrorCode Group::check_commit(const CommitQuestion& request) {
+  if (request.is_anonymous_transaction()) return ErrorCode::kNone;
+  const MemberClaim& claim = request.claim;
+  if (claim.generation < 0 && state_ == GroupState::kEmpty) return ErrorCode::kNone;
+  const bool claims_membership = claim.generation >= 0 || !claim.member_id.empty() || claim.instance_id.has_value();
+  if (!claims_membership) return ErrorCode::kUnknownMemberId;
+  if (const ErrorCode error = check_member(claim); error != ErrorCode::kNone) return error;
+  if (claim.generation != generation_) return ErrorCode::kIllegalGeneration;
+  if (request.transactional) return ErrorCode::kNone;
+  // The member may not have its assignment yet: what it commits may be another's by now.
+  return state_ == GroupState::kCompletingRebalance ? ErrorCode::kRebalanceInProgress : ErrorCode::kNone;
+}
+
+ErrorCode Group::check_offset_deletion() const {
+  return state_ == GroupState::kEmpty || uses_consumer_protocol() ? ErrorCode::kNone : ErrorCode::kNonEmptyGroup;
+}
+
+OffsetExpiry Group::offset_expiry() const {
+  const bool in_use = state_ != GroupState::kEmpty || pending_count() > 0;
+  if (!protocol_type_) return {.keeps_group = in_use};  // it never had a member
+  if (state_ == GroupState::kEmpty) return {.empty_since = state_since_, .keeps_group = in_use};
+  const bool knows_topics = state_ == GroupState::kStable && subscribed_topics_.has_value();
+  return {.enabled = knows_topics, .keeps_subscribed = true, .keeps_group = true};
+}
+
 }  // namespace braid::broker

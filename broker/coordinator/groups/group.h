@@ -16,16 +16,18 @@
 #include "broker/coordinator/groups/group_requests.h"
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/groups/group_timers.h"
+#include "broker/coordinator/groups/live_group.h"
 
 namespace braid::broker {
 
 /// One classic group as it lives: who is in it, who waits, what is agreed. It keeps its own counts right and knows the
-/// rules that need no more than itself; what follows from what is GroupMachine's. Each change costs the same however
+/// rules that need no more than itself; what follows from what is ClassicProtocol's. Each change costs the same however
 /// many members there are, but for what is said to look at all of them.
-class Group {
+class Group final : public LiveGroup {
  public:
   using Members = boost::intrusive::list<GroupMember, boost::intrusive::constant_time_size<false>>;
   using Topics = std::set<std::string, std::less<>>;
+  static constexpr GroupType kType = GroupType::kClassic;
 
   explicit Group(std::string id)
       : id_(std::move(id)), join_timer_(GroupTimerKind::kJoin, id_), sync_timer_(GroupTimerKind::kSync, id_) {}
@@ -98,7 +100,7 @@ class Group {
   /// say so in a way that is known, there was no generation yet, or it is no group of consumers.
   const std::optional<Topics>& subscribed_topics() const { return subscribed_topics_; }
   /// Consumers of whom it is not known subscribe to everything, as in Kafka.
-  bool is_subscribed(std::string_view topic) const;
+  bool is_subscribed(std::string_view topic) const override;
   bool uses_consumer_protocol() const { return protocol_type_ == "consumer"; }
 
   /// What the members of the current generation are told.
@@ -106,6 +108,17 @@ class Group {
   /// Members, assignments and generation.
   /// With `needs_rebalance` it names no leader, which makes the next load start one.
   GroupRecord record(bool needs_rebalance = false) const;
+
+  GroupType type() const override { return kType; }
+  ListedGroup summary() const override { return {id_, protocol_type_.value_or(""), state_, kType, size()}; }
+  /// GroupTable writes the tombstone, if there is a record.
+  void write_tombstones(std::vector<GroupRecord>& /*records*/) const override {}
+  protocol::ErrorCode check_commit(const CommitQuestion& request) override;
+  protocol::ErrorCode check_fetch(std::optional<std::string_view> /*member_id*/, std::int32_t /*epoch*/) override {
+    return protocol::ErrorCode::kNone;
+  }
+  protocol::ErrorCode check_offset_deletion() const override;
+  OffsetExpiry offset_expiry() const override;
 
   GroupTimer& join_timer() { return join_timer_; }
   GroupTimer& sync_timer() { return sync_timer_; }

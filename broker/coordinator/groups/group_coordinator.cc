@@ -76,7 +76,7 @@ NewTopic offsets_topic(const Config& config) {
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& topics, Workers& workers,
-                                   const Config& config)
+                                   const Config& config, GroupKinds kinds)
     : shard_(shard),
       metadata_(metadata),
       topics_(topics),
@@ -86,8 +86,8 @@ GroupCoordinator::GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& 
       environment_(shard.clock(),
                    std::chrono::milliseconds(config.integer("group.consumer.regex.refresh.interval.ms"))),
       runtime_(shard, metadata, topics, workers, offsets_topic(config), offsets_codec(config),
-               [this](CoordinatorContext& context, Partition& partition) {
-                 return std::make_shared<GroupLog>(context, partition, settings_, environment_);
+               [this, kinds](CoordinatorContext& context, Partition& partition) {
+                 return std::make_shared<GroupLog>(context, partition, settings_, environment_, kinds);
                }),
       expiry_timer_(shard.lane().loop()) {
   settings_.decision_bytes_max = runtime_.batch_bytes_max();
@@ -140,7 +140,7 @@ asio::awaitable<void> GroupCoordinator::expire_offsets(GroupLog& log) {
     error = co_await log.available_by(deadline());
     if (error != ErrorCode::kNone) break;
     GroupOutcome outcome;
-    after = log.machine().expire_offsets(after, time(), outcome);
+    after = log.machine().offsets().expire_offsets(after, time(), outcome);
     log.write(std::move(outcome));
     error = co_await log.committed_by(deadline());
   } while (after && error == ErrorCode::kNone);

@@ -18,10 +18,10 @@ namespace braid::broker {
 /// One partition of __consumer_offsets with the state machine of its groups, and the members that wait for a response.
 class GroupLog final : public CoordinatorLog {
  public:
-  /// The settings and the environment must outlive this object.
+  /// All arguments must outlive this object.
   GroupLog(CoordinatorContext& context, Partition& led, const GroupSettings& settings,
-           const GroupEnvironment& environment)
-      : CoordinatorLog(context, led), machine_(settings, environment) {}
+           const GroupEnvironment& environment, GroupKinds kinds)
+      : CoordinatorLog(context, led), machine_(settings, environment, kinds) {}
 
   GroupMachine& machine() { return machine_; }
   /// Carries out what the machine has just decided.

@@ -1,103 +1,103 @@
 #include "broker/coordinator/groups/group_machine.h"
 
-#include <algorithm>
-
-#include "protocol/base/check.h"
+#include <string>
 
 namespace braid::broker {
 
 using protocol::ErrorCode;
 
+GroupMachine::GroupMachine(const GroupSettings& settings, const GroupEnvironment& environment, GroupKinds kinds)
+    : settings_(settings),
+      environment_(environment),
+      durable_(kinds),
+      groups_(durable_),
+      offsets_(settings, environment, groups_),
+      rebalancer_(settings, groups_),
+      classic_(settings, groups_, rebalancer_),
+      consumers_(settings, environment, groups_, rebalancer_) {}
+
 void GroupMachine::finish_loading(GroupTime time, GroupOutcome& out) {
   for (const auto& [id, durable] : durable_.groups()) {
-    if (!durable.consumer_records.empty()) {
-      add_consumer_group(
-          std::make_unique<ConsumerGroup>(durable.load_consumer_group(id), settings_.consumer, environment_, time.now));
-      continue;
+    if (const GroupKind* const kind = durable.kind()) {
+      const std::vector<StoredRecord> records = durable.stored_records();
+      groups_.add(id, kind->load({id, records, settings_, environment_, time}));
+    } else if (durable.metadata) {
+      classic_.load(id, *durable.metadata, time, out);
     }
-    if (!durable.metadata) continue;
-    auto group = Group::from_record(id, *durable.metadata);
-    protocol::check(group.has_value(), "a record that was replayed can be read");
-    for (GroupMember& member : (*group)->members()) restart_session(member, time);
-    if ((*group)->loaded_without_leader) start_rebalance(**group, time, out);
-    live_[id] = *std::move(group);
   }
 }
 
-Group* GroupMachine::find(std::string_view group_id) {
-  const auto found = live_.find(group_id);
-  return found == live_.end() ? nullptr : found->second.get();
+void GroupMachine::join(const JoinQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
+  ConsumerGroup* const mixed = find_consumer_group(question.group_id);
+  if (mixed == nullptr || mixed->size() == 0) return classic_.join(question, ticket, time, out);
+  out.joins.emplace_back(ticket, consumers_.join_mixed(*mixed, question, time, out));
 }
 
-void GroupMachine::drop_if_unused(Group& group) {
-  if (group.state() != GroupState::kEmpty || group.size() > 0 || group.pending_count() > 0) return;
-  const DurableGroups::DurableGroup* const durable = durable_.find(group.id());
-  if (durable != nullptr && durable->metadata) return;
-  live_.erase(live_.find(group.id()));
+void GroupMachine::sync(const SyncQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
+  ConsumerGroup* const mixed = find_consumer_group(question.group_id);
+  if (mixed == nullptr) return classic_.sync(question, ticket, time, out);
+  out.syncs.emplace_back(ticket, consumers_.sync_mixed(*mixed, question, time));
 }
-
-std::size_t GroupMachine::group_count() const { return list().size(); }
 
 ErrorCode GroupMachine::heartbeat(std::string_view group_id, const MemberClaim& claim, GroupTime time) {
-  if (ConsumerGroup* const mixed = find_consumer_group(group_id)) return heartbeat_mixed(*mixed, claim, time);
-  Group* const group = find(group_id);
-  if (group == nullptr) return ErrorCode::kUnknownMemberId;
-  if (const ErrorCode error = group->check_member(claim); error != ErrorCode::kNone) return error;
-  if (claim.generation != group->generation()) return ErrorCode::kIllegalGeneration;
-  GroupMember& member = *group->find(claim.member_id);
-  // While it waits for an answer its session does not run.
-  if (!member.join && !member.sync) restart_session(member, time);
-  return group->state() == GroupState::kPreparingRebalance ? ErrorCode::kRebalanceInProgress : ErrorCode::kNone;
+  if (ConsumerGroup* const mixed = find_consumer_group(group_id))
+    return consumers_.heartbeat_mixed(*mixed, claim, time);
+  return classic_.heartbeat(group_id, claim, time);
 }
 
-void GroupMachine::restart_session(GroupMember& member, GroupTime time) {
-  timers_.set(member.timer, time.now + member.session_timeout);
+std::vector<ErrorCode> GroupMachine::leave(std::string_view group_id, const std::vector<Leaver>& leavers,
+                                           GroupTime time, GroupOutcome& out) {
+  if (ConsumerGroup* const mixed = find_consumer_group(group_id))
+    return consumers_.leave_mixed(*mixed, leavers, time, out);
+  return classic_.leave(group_id, leavers, time, out);
+}
+
+std::vector<ErrorCode> GroupMachine::commit(const CommitQuestion& question, GroupTime time, GroupOutcome& out) {
+  classic_.offsets_committed(question, time);
+  return offsets_.commit(question, time, out);
+}
+
+ErrorCode GroupMachine::remove_group(std::string_view group_id, GroupOutcome& out) {
+  if (!groups_.exists(group_id)) return ErrorCode::kGroupIdNotFound;
+  const LiveGroup* const group = groups_.find(group_id);
+  const ErrorCode error = group == nullptr ? ErrorCode::kNone : group->check_deletion();
+  if (error != ErrorCode::kNone) return error;
+  offsets_.delete_all(group_id, out);
+  groups_.remove(group_id, out.records);
+  return ErrorCode::kNone;
+}
+
+void GroupMachine::remove_topic(std::string_view topic, GroupOutcome& out) {
+  offsets_.remove_topic(topic, out);
+  groups_.for_each([&](LiveGroup& group) { group.forget_deleted_topics(out); });
+}
+
+void GroupMachine::remove_unknown_topics(GroupOutcome& out) {
+  offsets_.remove_unknown_topics(out);
+  groups_.for_each([&](LiveGroup& group) { group.forget_deleted_topics(out); });
 }
 
 void GroupMachine::tick(GroupTime time, GroupOutcome& out) {
   // One that is set meanwhile waits for the next tick, also when it is due at once: this one ends, whatever timeouts
   // members ask for.
-  GroupTimers due = timers_.take_due(time.now);
+  GroupTimers due = groups_.timers().take_due(time.now);
   while (const GroupTimer* const timer = due.pop(time.now)) timer_passed(*timer, time, out);
 }
 
 void GroupMachine::timer_passed(const GroupTimer& timer, GroupTime time, GroupOutcome& out) {
-  if (timer.kind() == GroupTimerKind::kConsumerGroup)
-    return expire_consumers(*find_consumer_group(timer.group_id()), time, out);
-  Group& group = *live_.find(timer.group_id())->second;
-  switch (timer.kind()) {
-    case GroupTimerKind::kMember: {
-      GroupMember& member = *group.find(timer.member_id());
-      // A client whose first JoinGroup took too long may still be there: it would join again.
-      remove_member(group, member, ErrorCode::kUnknownMemberId, out);
-      return after_removal(group, time, out);
-    }
-    case GroupTimerKind::kPending: {
-      group.remove_pending(timer.member_id());
-      const bool rests = group.state() == GroupState::kStable || group.state() == GroupState::kCompletingRebalance;
-      if (!rests) after_removal(group, time, out);  // nobody waits for it then
-      return;
-    }
-    case GroupTimerKind::kJoin:
-      return group.previous_state() == GroupState::kEmpty ? extend_or_complete_first_join(group, time, out)
-                                                          : complete_join(group, time, out);
-    case GroupTimerKind::kSync:
-      return remove_unsynced(group, time, out);
-    case GroupTimerKind::kConsumerGroup:
-      break;
-  }
+  if (timer.kind() != GroupTimerKind::kGroup) return rebalancer_.timer_passed(timer, time, out);
+  const std::string& id = timer.group_id();
+  if (ConsumerGroup* const group = find_consumer_group(id)) return consumers_.expire_consumers(*group, time, out);
+  groups_.find(id)->tick(time, out);
+  groups_.set_timer(id);
 }
 
 void GroupMachine::end_waiting(ErrorCode error, GroupOutcome& out) {
-  for (const auto& [id, group] : live_)
-    for (GroupMember& member : group->members()) end_waiting(*group, member, error, out);
-}
-
-void GroupMachine::end_waiting(Group& group, GroupMember& member, ErrorCode error, GroupOutcome& out) {
-  const bool keeps_id = error != ErrorCode::kUnknownMemberId;  // else it is to ask for a new one
-  if (const auto ticket = group.take_join(member))
-    refuse_join(*ticket, keeps_id ? std::string_view(member.id) : std::string_view(), error, out);
-  answer_sync(group, member, error, out);
+  groups_.for_each([&](LiveGroup& each) {
+    if (each.type() != GroupType::kClassic) return;
+    auto& group = static_cast<Group&>(each);
+    for (GroupMember& member : group.members()) ClassicRebalancer::end_waiting(group, member, error, out);
+  });
 }
 
 }  // namespace braid::broker

@@ -73,7 +73,7 @@ TEST(GroupMembers, ARejectedJoinLeavesNoGroupBehind) {
   EXPECT_EQ(error_of({.protocol_type = ""}), ErrorCode::kInconsistentGroupProtocol);
   EXPECT_EQ(error_of({.protocols = {}}), ErrorCode::kInconsistentGroupProtocol);
   EXPECT_EQ(world.state(), GroupState::kDead);
-  EXPECT_EQ(world.machine().group_count(), 0U);
+  EXPECT_EQ(world.machine().groups().list().size(), 0U);
   EXPECT_TRUE(world.log().empty());
 }
 

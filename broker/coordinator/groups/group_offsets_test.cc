@@ -202,13 +202,13 @@ TEST(GroupOffsets, ExpiryGoesThroughAllGroupsInSteps) {
   World world(short_retention());
   constexpr int kGroups = 2'500;
   for (int i = 0; i < kGroups; ++i) world.commit(1, {}, "t", "group-" + std::to_string(i));
-  EXPECT_EQ(world.machine().group_count(), std::size_t{kGroups});
+  EXPECT_EQ(world.machine().groups().list().size(), std::size_t{kGroups});
   world.advance(5'000ms);
   GroupOutcome out;
-  EXPECT_TRUE(world.machine().expire_offsets(std::nullopt, world.time(), out));
+  EXPECT_TRUE(world.machine().offsets().expire_offsets(std::nullopt, world.time(), out));
   EXPECT_LE(out.records.size(), kOffsetsExpiredAtOnceMax);
   world.expire();
-  EXPECT_EQ(world.machine().group_count(), 0U);
+  EXPECT_EQ(world.machine().groups().list().size(), 0U);
   EXPECT_EQ(world.machine().durable().live_records().bytes(), 0);
 }
 
@@ -217,9 +217,9 @@ TEST(GroupOffsets, OffsetsOfASubscribedTopicAreNotDeleted) {
   world.commit(1, {}, "subscribed");
   world.commit(1, {}, "other");
   world.settled_member(subscriber({"subscribed"}, 9));
-  GroupMachine::DeletedOffsets deleted;
+  OffsetStore::DeletedOffsets deleted;
   const auto delete_both = [&](GroupOutcome& out) {
-    deleted = world.machine().delete_offsets("g", {{"subscribed", 0}, {"other", 0}, {"other", 9}}, out);
+    deleted = world.machine().offsets().delete_offsets("g", {{"subscribed", 0}, {"other", 0}, {"other", 9}}, out);
   };
   world.settle(delete_both);
   EXPECT_EQ(deleted.error, ErrorCode::kNone);
@@ -231,7 +231,7 @@ TEST(GroupOffsets, OffsetsOfASubscribedTopicAreNotDeleted) {
 /// Of one partition of `topic`.
 ErrorCode error_of_deletion(World& world, std::string_view topic) {
   GroupOutcome out;
-  const auto deleted = world.machine().delete_offsets("g", {{topic, 0}}, out);
+  const auto deleted = world.machine().offsets().delete_offsets("g", {{topic, 0}}, out);
   const bool refused = deleted.error != ErrorCode::kNone;
   EXPECT_EQ(out.records.size(), refused || deleted.errors.at(0) != ErrorCode::kNone ? 0U : 1U);
   return refused ? deleted.error : deleted.errors.at(0);
@@ -277,12 +277,12 @@ TEST(GroupOffsets, ASubscriptionCountsFromOneGenerationToTheNext) {
 TEST(GroupOffsets, OffsetsOfOtherKindsOfGroupsAreDeletedOnlyWhenTheyAreEmpty) {
   World world;
   GroupOutcome out;
-  EXPECT_EQ(world.machine().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kGroupIdNotFound);
+  EXPECT_EQ(world.machine().offsets().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kGroupIdNotFound);
   const JoinAnswer member = world.settled_member({.protocol_type = "connect", .protocols = {{"p", "opaque"}}});
   world.commit(1, World::claim(member));
-  EXPECT_EQ(world.machine().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kNonEmptyGroup);
+  EXPECT_EQ(world.machine().offsets().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kNonEmptyGroup);
   world.leave({{member.member_id, std::nullopt}});
-  EXPECT_EQ(world.machine().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kNone);
+  EXPECT_EQ(world.machine().offsets().delete_offsets("g", {{"t", 0}}, out).error, ErrorCode::kNone);
 }
 
 TEST(GroupOffsets, OnlyAnEmptyGroupIsDeletedAndWithAllItHas) {
@@ -301,7 +301,7 @@ TEST(GroupOffsets, OnlyAnEmptyGroupIsDeletedAndWithAllItHas) {
   EXPECT_EQ(error, ErrorCode::kGroupIdNotFound);
   EXPECT_EQ(world.machine().durable().live_records().bytes(), 0);
   world.restart();
-  EXPECT_EQ(world.machine().group_count(), 0U);
+  EXPECT_EQ(world.machine().groups().list().size(), 0U);
 }
 
 TEST(GroupOffsets, ADeletedTopicTakesItsOffsetsOfAllGroupsAlong) {
@@ -319,7 +319,7 @@ TEST(GroupOffsets, ADeletedTopicTakesItsOffsetsOfAllGroupsAlong) {
 TEST(GroupOffsets, AGroupThatHasOnlyOffsetsIsListedAsEmpty) {
   World world;
   world.commit(1);
-  const auto listed = world.machine().list();
+  const auto listed = world.machine().groups().list();
   ASSERT_EQ(listed.size(), 1U);
   EXPECT_EQ(listed[0].group_id, "g");
   EXPECT_EQ(name_of(listed[0].state), "Empty");

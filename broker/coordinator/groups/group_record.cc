@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/coordinator/groups/group_kind.h"
 #include "broker/coordinator/groups/group_value.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/cg_01_offset_commit.h"
@@ -79,7 +80,7 @@ std::optional<GroupRecord> record_with_new_id(std::string_view group, ByteView v
 
 GroupRecord record_of_no_group(std::string_view group) { return {key_bytes(group), std::nullopt}; }
 
-Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena) {
+Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena, GroupKinds kinds) {
   Reader in(key);
   const std::int16_t number = in.i16();
   if (!in.ok()) return make_error_code(Errc::malformed);
@@ -88,19 +89,18 @@ Result<GroupRecordKey> parse_key(ByteView key, protocol::Arena& arena) {
     TRY_DO(protocol::decode(in, kBodyVersion, arena, offset));
     return GroupRecordKey(OffsetKey{offset.group, offset.topic, offset.partition});
   }
-  if (number == kGroupKey) {
-    protocol::GroupMetadataKey group;
-    TRY_DO(protocol::decode(in, kBodyVersion, arena, group));
-    return GroupRecordKey(GroupKey{group.group});
-  }
-  TRY(const std::optional<ConsumerRecordKey> consumer, parse_consumer_key(key));
-  return consumer ? GroupRecordKey(*consumer) : GroupRecordKey(UnknownKey{});
+  const auto kind = std::ranges::find_if(
+      kinds, [&](const GroupKind* each) { return std::ranges::count(each->record_types, number) > 0; });
+  if (number != kGroupKey && kind == kinds.end()) return GroupRecordKey(UnknownKey{});
+  protocol::GroupMetadataKey group;  // the keys of all kinds begin like this one
+  TRY_DO(protocol::decode(in, kBodyVersion, arena, group));
+  return number == kGroupKey ? GroupRecordKey(GroupKey{group.group}) : GroupRecordKey(GroupKindKey{*kind, group.group});
 }
 
 std::string_view group_of(const GroupRecordKey& key) {
   if (const auto* const offset = std::get_if<OffsetKey>(&key)) return offset->group;
   if (const auto* const classic = std::get_if<GroupKey>(&key)) return classic->group;
-  if (const auto* const consumer = std::get_if<ConsumerRecordKey>(&key)) return consumer->group;
+  if (const auto* const other = std::get_if<GroupKindKey>(&key)) return other->group;
   return {};
 }
 

@@ -2,15 +2,16 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
 
-#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/runtime/coordinator_record.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
+#include "protocol/base/uuid.h"
 
 namespace braid::broker {
 
@@ -38,8 +39,13 @@ struct OffsetKey {
 struct GroupKey {
   std::string_view group;
 };
-struct UnknownKey {};  // of another kind of group, or of a newer broker
-using GroupRecordKey = std::variant<OffsetKey, GroupKey, ConsumerRecordKey, UnknownKey>;
+struct GroupKind;
+struct GroupKindKey {
+  const GroupKind* kind = nullptr;
+  std::string_view group;
+};
+struct UnknownKey {};  // of a newer broker
+using GroupRecordKey = std::variant<OffsetKey, GroupKey, GroupKindKey, UnknownKey>;
 
 /// Empty for an UnknownKey.
 std::string_view group_of(const GroupRecordKey& key);
@@ -49,7 +55,8 @@ GroupRecord record_of_no_offset(const OffsetKey& key);
 GroupRecord record_of_no_group(std::string_view group);
 
 /// Errc::malformed: it begins like a key that is known and does not go on like one.
-protocol::Result<GroupRecordKey> parse_key(protocol::ByteView key, protocol::Arena& arena);
+protocol::Result<GroupRecordKey> parse_key(protocol::ByteView key, protocol::Arena& arena,
+                                           std::span<const GroupKind* const> kinds = {});
 /// Errc::malformed, Errc::unsupported_version.
 protocol::Result<CommittedOffset> parse_offset(protocol::ByteView value);
 

@@ -109,6 +109,11 @@ struct CommitQuestion {
   bool knows_member_epochs = false;  // and GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH; else they are ILLEGAL_GENERATION
   std::vector<OffsetToCommit> offsets;
   bool transactional = false;
+
+  /// Producers that are given only a group id (before KIP-447) commit without naming a member.
+  bool is_anonymous_transaction() const {
+    return transactional && claim.generation < 0 && claim.member_id.empty() && !claim.instance_id;
+  }
 };
 
 struct DescribedMember {

@@ -12,6 +12,7 @@ enum class GroupState : std::uint8_t {
   kCompletingRebalance,  // all have joined; the leader's assignment is awaited
   kAssigning,            // a consumer group's target assignment is out of date
   kReconciling,          // its members are moving toward the target
+  kNotReady,             // a streams group lacks topics or a usable topology
   kStable,
   kDead,  // only ever told: such a group is not there
 };
@@ -29,6 +30,8 @@ constexpr std::string_view name_of(GroupState state) {
       return "Assigning";
     case GroupState::kReconciling:
       return "Reconciling";
+    case GroupState::kNotReady:
+      return "NotReady";
     case GroupState::kStable:
       return "Stable";
     case GroupState::kDead:
@@ -37,9 +40,21 @@ constexpr std::string_view name_of(GroupState state) {
   return {};
 }
 
-/// A classic group's leader computes its assignment, a consumer group's coordinator does (KIP-848).
-enum class GroupType : std::uint8_t { kClassic, kConsumer };
+/// A classic group's leader computes its assignment, the coordinator does for the others (KIP-848, 932, 1071).
+enum class GroupType : std::uint8_t { kClassic, kConsumer, kShare, kStreams };
 
-constexpr std::string_view name_of(GroupType type) { return type == GroupType::kClassic ? "classic" : "consumer"; }
+constexpr std::string_view name_of(GroupType type) {
+  switch (type) {
+    case GroupType::kClassic:
+      return "classic";
+    case GroupType::kConsumer:
+      return "consumer";
+    case GroupType::kShare:
+      return "share";
+    case GroupType::kStreams:
+      return "streams";
+  }
+  return {};
+}
 
 }  // namespace braid::broker

@@ -10,11 +10,11 @@ namespace braid::broker {
 
 /// What is due when a timer of a group passes.
 enum class GroupTimerKind : std::uint8_t {
-  kMember,         // a member was silent for its session timeout
-  kPending,        // a member id that was handed out was not used
-  kJoin,           // the rebalance does not wait for more members
-  kSync,           // members that did not ask for their assignment are removed
-  kConsumerGroup,  // a member of a consumer group may have timed out
+  kMember,   // a member was silent for its session timeout
+  kPending,  // a member id that was handed out was not used
+  kJoin,     // the rebalance does not wait for more members
+  kSync,     // members that did not ask for their assignment are removed
+  kGroup,    // LiveGroup::next_due() has come
 };
 
 /// One timer, a part of what it belongs to: it ends with that. Set through GroupTimers.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/config/config_key.h"
 #include "broker/config/value.h"
 #include "broker/metadata/security_image.h"
 
@@ -13,17 +14,6 @@ namespace {
 std::optional<SubscribableTopic> subscribable(const TopicImage* topic) {
   if (topic == nullptr) return std::nullopt;
   return SubscribableTopic{topic->id, topic->name, topic->partition_count};
-}
-
-/// The group's own value was valid when it was set, but this broker may have narrower bounds.
-std::chrono::milliseconds group_duration(const OwnConfigs* own, const Config& broker, const std::string& name) {
-  std::int64_t value = broker.integer("group.consumer." + name);
-  if (own != nullptr && own->contains("consumer." + name)) {
-    value = parse_integer(trimmed(own->at("consumer." + name))).value_or(value);
-    value = std::max(value, broker.integer("group.consumer.min." + name));
-    value = std::min(value, broker.integer("group.consumer.max." + name));
-  }
-  return std::chrono::milliseconds(value);
 }
 
 /// A new version makes every group evaluate its regular expressions over all topics, so frequent changes that cannot
@@ -54,11 +44,28 @@ std::optional<SubscribableTopic> MetadataEnvironment::find_topic(const protocol:
   return subscribable(image_->find(id));
 }
 
-ConsumerTiming MetadataEnvironment::timing(std::string_view group_id) const {
+std::int64_t MetadataEnvironment::setting(std::string_view group_id, std::string_view key) const {
+  const Config& broker = *image_->broker;
+  const std::string name(key);
+  std::int64_t value = broker.integer("group." + name);
   const OwnConfigs* const own = image_->own_configs(ConfigResource::kGroup, group_id);
-  return {group_duration(own, *image_->broker, "session.timeout.ms"),
-          group_duration(own, *image_->broker, "heartbeat.interval.ms"),
-          group_duration(own, *image_->broker, "assignment.interval.ms")};
+  if (own == nullptr || !own->contains(name)) return value;
+  value = parse_integer(trimmed(own->at(name))).value_or(value);
+  // The group's own value was valid when it was set, but this broker may have narrower bounds.
+  const std::size_t dot = name.find('.');
+  const auto bound = [&](std::string_view which) {
+    const std::string bound_key = "group." + name.substr(0, dot).append(which).append(name, dot);
+    return find_config_key(bound_key) != nullptr ? broker.integer(bound_key) : value;
+  };
+  value = std::max(value, bound(".min"));
+  return std::min(value, bound(".max"));
+}
+
+GroupTiming MetadataEnvironment::timing(std::string_view group_id, std::string_view protocol) const {
+  const auto duration = [&](std::string_view name) {
+    return std::chrono::milliseconds(setting(group_id, std::string(protocol).append(name)));
+  };
+  return {duration(".session.timeout.ms"), duration(".heartbeat.interval.ms"), duration(".assignment.interval.ms")};
 }
 
 }  // namespace braid::broker

@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "broker/coordinator/consumer/group_environment.h"
+#include "broker/coordinator/membership/group_environment.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_change.h"
 #include "protocol/base/clock.h"
@@ -27,7 +27,8 @@ class MetadataEnvironment final : public GroupEnvironment {
 
   std::optional<SubscribableTopic> find_topic(std::string_view name) const override;
   std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const override;
-  ConsumerTiming timing(std::string_view group_id) const override;
+  std::int64_t setting(std::string_view group_id, std::string_view key) const override;
+  GroupTiming timing(std::string_view group_id, std::string_view protocol) const override;
   std::int64_t version() const override { return update_count_ + (clock_.now() - started_) / refresh_interval_; }
 
  private:

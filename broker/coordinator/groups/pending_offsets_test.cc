@@ -66,7 +66,8 @@ TEST_F(PendingOffsets, AreDeletedWithTheirTopicGroupOrOffset) {
       {"topic", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_topic("t", out); }},
       {"load", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_unknown_topics(out); }},
       {"group", [](GroupMachine& machine, GroupOutcome& out) { machine.remove_group("g", out); }},
-      {"offset", [](GroupMachine& machine, GroupOutcome& out) { machine.delete_offsets("g", {{"t", 0}}, out); }}};
+      {"offset",
+       [](GroupMachine& machine, GroupOutcome& out) { machine.offsets().delete_offsets("g", {{"t", 0}}, out); }}};
   for (const auto& deletion : deletions) {
     commit(20, kProducer);
     world.settle([&](GroupOutcome& out) { deletion.second(world.machine(), out); });

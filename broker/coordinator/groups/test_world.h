@@ -53,10 +53,16 @@ class TestEnvironment final : public GroupEnvironment {
       if (topic.id == id) return topic;
     return std::nullopt;
   }
-  ConsumerTiming timing(std::string_view /*group_id*/) const override { return group_timing; }
+  std::int64_t setting(std::string_view /*group_id*/, std::string_view key) const override {
+    return settings.at(std::string(key));
+  }
+  GroupTiming timing(std::string_view /*group_id*/, std::string_view /*protocol*/) const override {
+    return group_timing;
+  }
   std::int64_t version() const override { return version_; }
 
-  ConsumerTiming group_timing = {.assignment_interval = {}};
+  GroupTiming group_timing = {.assignment_interval = {}};
+  std::map<std::string, std::int64_t> settings;
 
  private:
   std::map<std::string, SubscribableTopic, std::less<>> topics_;
@@ -67,7 +73,10 @@ class TestEnvironment final : public GroupEnvironment {
 /// soon as they are decided, as their owner does.
 class GroupWorld {
  public:
-  explicit GroupWorld(GroupSettings settings = quick()) : settings_(std::move(settings)) { restart(); }
+  explicit GroupWorld(GroupSettings settings = quick(), const GroupKind& kind = kConsumerGroupKind)
+      : settings_(std::move(settings)), kinds_{&kConsumerGroupKind, &kind} {
+    restart();
+  }
 
   /// No delay before the first rebalance.
   static GroupSettings quick() {
@@ -82,7 +91,7 @@ class GroupWorld {
   GroupTime time() const { return time_; }
   const std::vector<GroupRecord>& log() const { return log_; }
   void restart() {
-    machine_ = std::make_unique<GroupMachine>(settings_, environment_);
+    machine_ = std::make_unique<GroupMachine>(settings_, environment_, kinds_);
     for (const GroupRecord& record : log_) replay(record);
     settle([&](GroupOutcome& out) { machine_->finish_loading(time_, out); });
   }
@@ -164,7 +173,7 @@ class GroupWorld {
   void expire() {
     std::optional<std::string> after;
     do {
-      settle([&](GroupOutcome& out) { after = machine_->expire_offsets(after, time_, out); });
+      settle([&](GroupOutcome& out) { after = machine_->offsets().expire_offsets(after, time_, out); });
     } while (after);
   }
   template <class Do>
@@ -224,6 +233,7 @@ class GroupWorld {
   }
 
   GroupSettings settings_;
+  std::vector<const GroupKind*> kinds_;
   TestEnvironment environment_;
   GroupTime time_{protocol::Instant{} + std::chrono::hours(1), {1'700'000'000'000}};
   std::unique_ptr<GroupMachine> machine_;

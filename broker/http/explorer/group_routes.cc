@@ -63,7 +63,7 @@ boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sour
     lag += topic_lag(sources, watermarks, topic, next->second, offsets);
     if (pacer.due(next->second.size())) co_await pacer.yield();
   }
-  co_return group_json(name, machine.summarize(name), topics, lag);
+  co_return group_json(name, machine.groups().summarize(name), topics, lag);
 }
 
 /// The epochs of a consumer group, and how far its first members are from their targets.
@@ -118,7 +118,7 @@ boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, Url
   const auto logs = sources.node.groups.logs();
   for (const auto& group_log : logs) {
     if (!group_log->is_loaded()) continue;
-    auto listed = group_log->machine().list();
+    auto listed = group_log->machine().groups().list();
     for (ListedGroup& group : listed)
       if (group.group_id.find(filter) != std::string::npos && sources.may_describe(group_resource(group.group_id)))
         groups.emplace(std::move(group.group_id), &group_log->machine());
@@ -142,7 +142,7 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
   co_await watermarks.load();
   const auto logs = sources.node.groups.logs();
   for (const auto& group_log : logs) {
-    if (!group_log->is_loaded() || group_log->machine().summarize(name).state == GroupState::kDead) continue;
+    if (!group_log->is_loaded() || group_log->machine().groups().summarize(name).state == GroupState::kDead) continue;
     Pacer pacer;
     json::object summary = co_await summarize_group(sources, watermarks, group_log->machine(), name, pacer, &page);
     json::object body;

@@ -2,8 +2,8 @@
 // delivers the result, and Heartbeat asks for another join when there is something to revoke or receive. Nobody leads.
 #include <algorithm>
 
+#include "broker/coordinator/groups/consumer_protocol.h"
 #include "broker/coordinator/groups/embedded_protocol.h"
-#include "broker/coordinator/groups/group_machine.h"
 
 namespace braid::broker {
 namespace {
@@ -33,7 +33,7 @@ ErrorCode check_mixed_join(ConsumerGroup& group, const JoinQuestion& request, co
   for (const JoinProtocol& each : request.protocols) bytes += each.name.size() + each.metadata.size();
   if (2 * bytes > settings.decision_bytes_max) return ErrorCode::kUnknownServerError;  // the record repeats the topics
   if (request.instance_id && !request.member_id.empty())
-    return group.check_member(request.member_id, request.instance_id);
+    return group.roster().check_member(request.member_id, request.instance_id);
   const bool needs_id = request.member_id.empty() && !request.instance_id && request.member_id_required_first;
   return needs_id ? ErrorCode::kMemberIdRequired : ErrorCode::kNone;
 }
@@ -55,7 +55,8 @@ ConsumerProfile joined_profile(ConsumerProfile profile, const JoinQuestion& requ
 }
 
 ErrorCode check_classic_claim(ConsumerGroup& group, const MemberClaim& claim) {
-  if (const ErrorCode error = group.check_member(claim.member_id, claim.instance_id); error != ErrorCode::kNone)
+  if (const ErrorCode error = group.roster().check_member(claim.member_id, claim.instance_id);
+      error != ErrorCode::kNone)
     return error;
   const ConsumerMember& member = *group.find(claim.member_id);
   if (!member.profile.classic) return ErrorCode::kUnknownMemberId;
@@ -64,8 +65,8 @@ ErrorCode check_classic_claim(ConsumerGroup& group, const MemberClaim& claim) {
 
 }  // namespace
 
-JoinAnswer GroupMachine::join_mixed(ConsumerGroup& group, const JoinQuestion& request, GroupTime time,
-                                    GroupOutcome& out) {
+JoinAnswer ConsumerProtocol::join_mixed(ConsumerGroup& group, const JoinQuestion& request, GroupTime time,
+                                        GroupOutcome& out) {
   const std::string id(request.member_id.empty() ? request.fresh_member_id : request.member_id);
   const ErrorCode error = check_mixed_join(group, request, settings_);
   if (error == ErrorCode::kMemberIdRequired) return {.error = error, .member_id = id};
@@ -84,11 +85,12 @@ JoinAnswer GroupMachine::join_mixed(ConsumerGroup& group, const JoinQuestion& re
                     .protocol_name = std::string(request.protocols.front().name),
                     .member_id = id};
   if (replaces) downgrade_if_classic(group, group.stored().epoch, time, out);
-  if (const Group* const downgraded = find(request.group_id)) answer.protocol_name = downgraded->protocol_name();
+  if (const Group* const downgraded = groups_.find_as<Group>(request.group_id))
+    answer.protocol_name = downgraded->protocol_name();
   return answer;
 }
 
-SyncAnswer GroupMachine::sync_mixed(ConsumerGroup& group, const SyncQuestion& request, GroupTime time) {
+SyncAnswer ConsumerProtocol::sync_mixed(ConsumerGroup& group, const SyncQuestion& request, GroupTime time) {
   if (const ErrorCode error = check_classic_claim(group, request.claim); error != ErrorCode::kNone) return {error};
   ConsumerMember& member = *group.find(request.claim.member_id);
   const std::string& protocol_name = member.profile.classic->protocols.front().first;
@@ -104,7 +106,7 @@ SyncAnswer GroupMachine::sync_mixed(ConsumerGroup& group, const SyncQuestion& re
           encode_assignment(group_by_topic(member.current.assigned), *member.profile.classic, environment_)};
 }
 
-ErrorCode GroupMachine::heartbeat_mixed(ConsumerGroup& group, const MemberClaim& claim, GroupTime time) {
+ErrorCode ConsumerProtocol::heartbeat_mixed(ConsumerGroup& group, const MemberClaim& claim, GroupTime time) {
   if (const ErrorCode error = check_classic_claim(group, claim); error != ErrorCode::kNone) return error;
   ConsumerMember& member = *group.find(claim.member_id);
   group.restart_session(member, time.now);
@@ -114,22 +116,22 @@ ErrorCode GroupMachine::heartbeat_mixed(ConsumerGroup& group, const MemberClaim&
   return must_compute || group.can_progress(member) ? ask_to_rejoin(group, member, time) : ErrorCode::kNone;
 }
 
-ErrorCode GroupMachine::ask_to_rejoin(ConsumerGroup& group, ConsumerMember& member, GroupTime time) {
+ErrorCode ConsumerProtocol::ask_to_rejoin(ConsumerGroup& group, ConsumerMember& member, GroupTime time) {
   if (!member.rebalance_due) group.start_rebalance_timeout(member, time.now);
   set_timer(group);
   return ErrorCode::kRebalanceInProgress;
 }
 
 /// Administrators remove members of either protocol this way.
-std::vector<ErrorCode> GroupMachine::leave_mixed(ConsumerGroup& group, const std::vector<Leaver>& leavers,
-                                                 GroupTime time, GroupOutcome& out) {
+std::vector<ErrorCode> ConsumerProtocol::leave_mixed(ConsumerGroup& group, const std::vector<Leaver>& leavers,
+                                                     GroupTime time, GroupOutcome& out) {
   std::vector<ErrorCode> errors;
   std::set<std::string> member_ids;
   for (const Leaver& leaver : leavers) {
     const bool by_instance = leaver.member_id.empty() && leaver.instance_id;
-    const ConsumerMember* const instance = by_instance ? group.find_instance(*leaver.instance_id) : nullptr;
+    const ConsumerMember* const instance = by_instance ? group.roster().find_instance(*leaver.instance_id) : nullptr;
     const std::string_view id = instance != nullptr ? instance->id : leaver.member_id;
-    errors.push_back(group.check_member(id, leaver.instance_id));
+    errors.push_back(group.roster().check_member(id, leaver.instance_id));
     if (errors.back() == ErrorCode::kNone) member_ids.emplace(id);
   }
   remove_consumers(group, member_ids, time, out);

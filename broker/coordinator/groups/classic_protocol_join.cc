@@ -1,5 +1,5 @@
 // JoinGroup: who may join, who is new, and who only comes back.
-#include "broker/coordinator/groups/group_machine.h"
+#include "broker/coordinator/groups/classic_protocol.h"
 #include "broker/coordinator/groups/group_value.h"
 #include "broker/coordinator/groups/limits.h"
 
@@ -19,41 +19,40 @@ void write_new_id(const DurableGroups& durable, const Group& group, const GroupM
 
 using protocol::ErrorCode;
 
-void GroupMachine::join(const JoinQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
-  ConsumerGroup* const mixed = find_consumer_group(question.group_id);
-  if (mixed != nullptr && mixed->size() > 0) {
-    out.joins.emplace_back(ticket, join_mixed(*mixed, question, time, out));
-    return;
-  }
+void ClassicProtocol::join(const JoinQuestion& question, Ticket ticket, GroupTime time, GroupOutcome& out) {
   Group* group = find(question.group_id);
+  const LiveGroup* const other = group == nullptr ? groups_.find(question.group_id) : nullptr;
+  if (other != nullptr && !other->is_replaceable())
+    return ClassicRebalancer::refuse_join(ticket, "", ErrorCode::kInconsistentGroupProtocol, out);
   if (const ErrorCode error = check_room(group, question); error != ErrorCode::kNone) {
     const bool full = error == ErrorCode::kGroupMaxSizeReached;
-    refuse_join(ticket, full ? "" : question.member_id, error, out);
+    ClassicRebalancer::refuse_join(ticket, full ? "" : question.member_id, error, out);
     GroupMember* const left_over = full ? group->find(question.member_id) : nullptr;
     if (left_over == nullptr) return;
-    remove_member(*group, *left_over, ErrorCode::kUnknownMemberId, out);  // others came first; they don't wait for it
-    return after_removal(*group, time, out);
+    ClassicRebalancer::remove_member(*group, *left_over, ErrorCode::kUnknownMemberId,
+                                     out);  // others came first; they don't wait for it
+    return rebalancer_.after_removal(*group, time, out);
   }
-  if (mixed != nullptr) delete_consumer_group(*mixed, out);
+  if (other != nullptr) groups_.remove(question.group_id, out.records);
   if (group == nullptr) {
-    const std::string id(question.group_id);
-    group = live_.emplace(id, std::make_unique<Group>(id)).first->second.get();
+    groups_.add(question.group_id, std::make_unique<Group>(std::string(question.group_id)));
+    group = find(question.group_id);
   }
   if (!group->supports(question.protocol_type, question.protocols)) {
-    refuse_join(ticket, question.member_id, ErrorCode::kInconsistentGroupProtocol, out);
+    ClassicRebalancer::refuse_join(ticket, question.member_id, ErrorCode::kInconsistentGroupProtocol, out);
   } else if (question.member_id.empty()) {
     join_new(*group, question, ticket, time, out);
   } else {
     join_again(*group, question, ticket, time, out);
   }
-  drop_if_unused(*group);
+  rebalancer_.drop_if_unused(*group);
 }
 
-ErrorCode GroupMachine::check_room(Group* group, const JoinQuestion& question) {
+ErrorCode ClassicProtocol::check_room(Group* group, const JoinQuestion& question) {
   if (!settings_.allows_session(question.session_timeout)) return ErrorCode::kInvalidSessionTimeout;
   if (group == nullptr) {
     if (!question.member_id.empty()) return ErrorCode::kUnknownMemberId;
-    const bool room = live_.size() < durable_.groups().size() + kUnwrittenGroupsMax;
+    const bool room = groups_.size() < groups_.durable().groups().size() + kUnwrittenGroupsMax;
     return room ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
   }
   if (question.member_id.empty() && group->pending_count() >= kPendingMembersMax)
@@ -64,6 +63,7 @@ ErrorCode GroupMachine::check_room(Group* group, const JoinQuestion& question) {
     case GroupState::kEmpty:
     case GroupState::kAssigning:
     case GroupState::kReconciling:
+    case GroupState::kNotReady:
     case GroupState::kDead:
       break;
     case GroupState::kPreparingRebalance:  // those who come first are in the next generation (KIP-389)
@@ -78,8 +78,8 @@ ErrorCode GroupMachine::check_room(Group* group, const JoinQuestion& question) {
   return room ? ErrorCode::kNone : ErrorCode::kGroupMaxSizeReached;
 }
 
-void GroupMachine::join_new(Group& group, const JoinQuestion& question, Ticket ticket, GroupTime time,
-                            GroupOutcome& out) {
+void ClassicProtocol::join_new(Group& group, const JoinQuestion& question, Ticket ticket, GroupTime time,
+                               GroupOutcome& out) {
   const std::string fresh_id(question.fresh_member_id);
   if (question.instance_id) {
     GroupMember* const known = group.find_instance(*question.instance_id);
@@ -87,17 +87,17 @@ void GroupMachine::join_new(Group& group, const JoinQuestion& question, Ticket t
     return add_and_rebalance(group, fresh_id, question, ticket, time, out);
   }
   if (!question.member_id_required_first) return add_and_rebalance(group, fresh_id, question, ticket, time, out);
-  timers_.set(group.add_pending(fresh_id), time.now + question.session_timeout);
-  refuse_join(ticket, fresh_id, ErrorCode::kMemberIdRequired, out);
+  groups_.timers().set(group.add_pending(fresh_id), time.now + question.session_timeout);
+  ClassicRebalancer::refuse_join(ticket, fresh_id, ErrorCode::kMemberIdRequired, out);
 }
 
-void GroupMachine::join_again(Group& group, const JoinQuestion& question, Ticket ticket, GroupTime time,
-                              GroupOutcome& out) {
+void ClassicProtocol::join_again(Group& group, const JoinQuestion& question, Ticket ticket, GroupTime time,
+                                 GroupOutcome& out) {
   if (!question.instance_id && group.is_pending(question.member_id))
     return add_and_rebalance(group, std::string(question.member_id), question, ticket, time, out);
   if (const ErrorCode error = group.check_member({question.member_id, question.instance_id, -1});
       error != ErrorCode::kNone)
-    return refuse_join(ticket, question.member_id, error, out);
+    return ClassicRebalancer::refuse_join(ticket, question.member_id, error, out);
   GroupMember& member = *group.find(question.member_id);
   const bool same = member.has_same(question.protocols);
   // It may have missed the answer, or a follower was told of a rebalance that is over: the generation stands.
@@ -106,23 +106,23 @@ void GroupMachine::join_again(Group& group, const JoinQuestion& question, Ticket
   if (!stands) return update_and_rebalance(group, member, question, ticket, time, out);
   group.update(member, question);
   park_join(group, member, ticket, out);
-  answer_join(group, member, joined_answer(group, member), time, out);
+  rebalancer_.answer_join(group, member, ClassicRebalancer::joined_answer(group, member), time, out);
 }
 
 /// A static member starts again: under a new id, as the instance that it was (KIP-345).
-void GroupMachine::replace_static(Group& group, GroupMember& member, const JoinQuestion& question, Ticket ticket,
-                                  GroupTime time, GroupOutcome& out) {
-  end_waiting(group, member, ErrorCode::kFencedInstanceId, out);
+void ClassicProtocol::replace_static(Group& group, GroupMember& member, const JoinQuestion& question, Ticket ticket,
+                                     GroupTime time, GroupOutcome& out) {
+  ClassicRebalancer::end_waiting(group, member, ErrorCode::kFencedInstanceId, out);
   const std::optional<std::string> leader_before = group.leader();
   group.rename(member, std::string(question.fresh_member_id));
   group.update(member, question);
   group.park_join(member, ticket);
   member.timer.cancel();
   if (group.state() != GroupState::kStable || group.voted_protocol() != group.protocol_name()) {
-    write_new_id(durable_, group, member, out);
-    return rebalance_or_complete(group, time, out);
+    write_new_id(groups_.durable(), group, member, out);
+    return rebalancer_.rebalance_or_complete(group, time, out);
   }
-  JoinAnswer answer = joined_answer(group, member);
+  JoinAnswer answer = ClassicRebalancer::joined_answer(group, member);
   if (question.can_skip_assignment) {
     answer.skip_assignment = group.is_leader(member.id);
   } else {
@@ -131,58 +131,35 @@ void GroupMachine::replace_static(Group& group, GroupMember& member, const JoinQ
     answer.leader = leader_before.value_or("");
     answer.members.clear();
   }
-  answer_join(group, member, std::move(answer), time, out);
+  rebalancer_.answer_join(group, member, std::move(answer), time, out);
   out.records.push_back(group.record());
 }
 
-void GroupMachine::add_and_rebalance(Group& group, std::string member_id, const JoinQuestion& question, Ticket ticket,
-                                     GroupTime time, GroupOutcome& out) {
+void ClassicProtocol::add_and_rebalance(Group& group, std::string member_id, const JoinQuestion& question,
+                                        Ticket ticket, GroupTime time, GroupOutcome& out) {
   if (group.state() == GroupState::kPreparingRebalance && group.previous_state() == GroupState::kEmpty)
     group.member_added_meanwhile = true;
   GroupMember& member = group.add(std::move(member_id), question);
   group.park_join(member, ticket);
-  timers_.set(member.timer, time.now + kNewMemberJoinMax);
-  if (member.is_static()) write_new_id(durable_, group, member, out);  // it may have left since that was written
-  rebalance_or_complete(group, time, out);
+  groups_.timers().set(member.timer, time.now + kNewMemberJoinMax);
+  if (member.is_static())
+    write_new_id(groups_.durable(), group, member, out);  // it may have left since that was written
+  rebalancer_.rebalance_or_complete(group, time, out);
 }
 
-void GroupMachine::update_and_rebalance(Group& group, GroupMember& member, const JoinQuestion& question, Ticket ticket,
-                                        GroupTime time, GroupOutcome& out) {
+void ClassicProtocol::update_and_rebalance(Group& group, GroupMember& member, const JoinQuestion& question,
+                                           Ticket ticket, GroupTime time, GroupOutcome& out) {
   group.update(member, question);
   park_join(group, member, ticket, out);
-  rebalance_or_complete(group, time, out);
+  rebalancer_.rebalance_or_complete(group, time, out);
 }
 
-void GroupMachine::park_join(Group& group, GroupMember& member, Ticket ticket, GroupOutcome& out) {
+void ClassicProtocol::park_join(Group& group, GroupMember& member, Ticket ticket, GroupOutcome& out) {
   // The same member on another connection: the first request was given up, or is a mistake.
   if (const auto before = group.take_join(member))
-    refuse_join(*before, member.id, ErrorCode::kRebalanceInProgress, out);
+    ClassicRebalancer::refuse_join(*before, member.id, ErrorCode::kRebalanceInProgress, out);
   group.park_join(member, ticket);
   member.timer.cancel();
-}
-
-JoinAnswer GroupMachine::joined_answer(const Group& group, const GroupMember& member) {
-  JoinAnswer answer;
-  answer.generation = group.generation();
-  answer.protocol_type = group.protocol_type();
-  answer.protocol_name = group.protocol_name();
-  answer.leader = group.leader().value_or("");
-  answer.member_id = member.id;
-  if (group.is_leader(member.id)) answer.members = group.joined_members();
-  return answer;
-}
-
-void GroupMachine::answer_join(Group& group, GroupMember& member, JoinAnswer answer, GroupTime time,
-                               GroupOutcome& out) {
-  if (const auto ticket = group.take_join(member)) out.joins.emplace_back(*ticket, std::move(answer));
-  restart_session(member, time);
-}
-
-void GroupMachine::refuse_join(Ticket ticket, std::string_view member_id, ErrorCode error, GroupOutcome& out) {
-  JoinAnswer answer;
-  answer.error = error;
-  answer.member_id = member_id;
-  out.joins.emplace_back(ticket, std::move(answer));
 }
 
 }  // namespace braid::broker

@@ -17,20 +17,24 @@ struct SubscribableTopic {
 };
 
 /// A group's configuration, with the broker's values as defaults.
-struct ConsumerTiming {
+struct GroupTiming {
   std::chrono::milliseconds session_timeout{45'000};
   std::chrono::milliseconds heartbeat_interval{5'000};
   std::chrono::milliseconds assignment_interval{1'000};
 };
 
-/// The cluster metadata that consumer groups depend on.
+/// The cluster metadata that groups depend on.
 class GroupEnvironment {
  public:
   virtual ~GroupEnvironment() = default;
 
   virtual std::optional<SubscribableTopic> find_topic(std::string_view name) const = 0;
   virtual std::optional<SubscribableTopic> find_topic(const protocol::Uuid& id) const = 0;
-  virtual ConsumerTiming timing(std::string_view group_id) const = 0;
+  /// The group's own value of a key such as "share.delivery.count.limit", within this broker's bounds for it. Without
+  /// one, the broker's value of "group." and the key, which must exist.
+  virtual std::int64_t setting(std::string_view group_id, std::string_view key) const = 0;
+  /// `protocol` is "consumer", "share" or "streams".
+  virtual GroupTiming timing(std::string_view group_id, std::string_view protocol) const = 0;
   /// Not negative. It rises whenever topics, configurations or ACLs may have changed, and restarts with the process.
   virtual std::int64_t version() const = 0;
 };

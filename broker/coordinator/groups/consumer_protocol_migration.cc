@@ -2,8 +2,8 @@
 // last one is gone. Members keep their partitions, and generations continue as epochs.
 #include <algorithm>
 
+#include "broker/coordinator/groups/consumer_protocol.h"
 #include "broker/coordinator/groups/embedded_protocol.h"
-#include "broker/coordinator/groups/group_machine.h"
 
 namespace braid::broker {
 namespace {
@@ -22,7 +22,8 @@ JoinQuestion as_classic_join(const ConsumerProfile& profile) {
 
 }  // namespace
 
-std::optional<std::string_view> GroupMachine::convert_members(const Group& classic, StoredConsumerGroup& stored) const {
+std::optional<std::string_view> ConsumerProtocol::convert_members(const Group& classic,
+                                                                  StoredConsumerGroup& stored) const {
   if (!settings_.consumer.allows_upgrade) return "group.consumer.migration.policy does not allow it.";
   if (!classic.uses_consumer_protocol()) return "its members are not consumers.";
   if (classic.size() > settings_.consumer.size_max) return "it is larger than group.consumer.max.size.";
@@ -55,8 +56,8 @@ std::optional<std::string_view> GroupMachine::convert_members(const Group& class
   return std::nullopt;
 }
 
-void GroupMachine::downgrade_if_classic(const ConsumerGroup& group, std::int32_t generation, GroupTime time,
-                                        GroupOutcome& out) {
+void ConsumerProtocol::downgrade_if_classic(const ConsumerGroup& group, std::int32_t generation, GroupTime time,
+                                            GroupOutcome& out) {
   if (group.size() == 0 || group.classic_member_count() < group.size()) return;
   if (!settings_.consumer.allows_downgrade || group.size() > settings_.size_max) return;
 
@@ -67,7 +68,7 @@ void GroupMachine::downgrade_if_classic(const ConsumerGroup& group, std::int32_t
     if (!classic.supports(join_request.protocol_type, join_request.protocols)) return;
     GroupMember& member = classic.add(id, join_request);
     member.assignment = encode_assignment(group_by_topic(from.current.assigned), *from.profile.classic, environment_);
-    restart_session(member, time);
+    rebalancer_.restart_session(member, time);
   }
   classic.resume_generation(generation, time.wall);
   const bool is_stable = state_of(group) == GroupState::kStable;
@@ -75,10 +76,10 @@ void GroupMachine::downgrade_if_classic(const ConsumerGroup& group, std::int32_t
   if (record.size_bytes() > settings_.decision_bytes_max) return;
 
   out.events.push_back(event_of("downgraded to the classic protocol", group));
-  delete_consumer_group(group, out);
+  groups_.remove(classic.id(), out.records);
   out.records.push_back(std::move(record));
-  live_[classic.id()] = std::move(converted);
-  if (!is_stable) start_rebalance(classic, time, out);
+  groups_.add(classic.id(), std::move(converted));
+  if (!is_stable) rebalancer_.start_rebalance(classic, time, out);
 }
 
 }  // namespace braid::broker

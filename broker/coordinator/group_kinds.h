@@ -1,0 +1,14 @@
+#pragma once
+
+#include <array>
+
+#include "broker/coordinator/groups/live_consumer_group.h"
+
+namespace braid::broker {
+
+/// The kinds of group that this broker coordinates, besides classic groups.
+inline constexpr std::array kGroupKinds = {
+    &kConsumerGroupKind,
+};
+
+}  // namespace braid::broker
