@@ -17,6 +17,7 @@
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/descriptors.h"
@@ -35,7 +36,6 @@ BrokerFacts facts_from(const BrokerSettings& settings) {
   facts.node_id = settings.node_id;
   facts.features = served_features();
   facts.rack = settings.rack;
-  facts.log_dir = settings.storage.log_dir;
   return facts;
 }
 
@@ -82,25 +82,29 @@ std::string Broker::Wiring::run_startup_step(asio::awaitable<std::string> step) 
 
 /// On the thread that will run the first loop: it acts as the lane until the broker serves.
 std::string Broker::Wiring::open_storage() {
-  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dir}});
-  auto opened = open_data_directory(settings.storage, clock, !config.list("cluster.etcd.endpoints").empty());
+  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dirs.front()}});
+  auto opened = open_data_directory(settings.storage.log_dirs.front(), settings.storage, clock,
+                                    !config.list("cluster.etcd.endpoints").empty());
   if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
   data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
   for (const std::string& finding : data->findings()) log(LogLevel::kWarning, "storage", finding);
   if (std::string failure = open_relocated(); !failure.empty()) return failure;
-  parts =
-      std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops.front()->context(),
-                                                          .store = relocating != nullptr ? *relocating : data->store(),
-                                                          .config = config,
-                                                          .clock = clock,
-                                                          .authentication = authentication,
-                                                          .facts = facts,
-                                                          .request_bytes = request_bytes,
-                                                          .fetch_bytes = fetch_bytes,
-                                                          .worker_threads = kWorkerThreads},
-                                  [this] { storage_failed(); });
-  parts->shard.start();
-  disk = std::make_unique<DiskMonitor>(parts->shard, data->activity(),
+  parts = std::make_unique<NodeParts>(
+      NodeParts::Surroundings{
+          .loop = loops.front()->context(),
+          .store = {relocating != nullptr ? *relocating : data->store(), data.get(), relocating.get()},
+          .config = config,
+          .clock = clock,
+          .authentication = authentication,
+          .facts = facts,
+          .request_bytes = request_bytes,
+          .fetch_bytes = fetch_bytes,
+          .worker_threads = kWorkerThreads},
+      [this] { storage_failed(); });
+  HostedStore& store = parts->stores.metadata_store();
+  parts->stores.directories().front().path = settings.storage.log_dirs.front();
+  parts->stores.start();
+  disk = std::make_unique<DiskMonitor>(parts->stores, store, data->activity(),
                                        std::chrono::milliseconds(config.integer("disk.stall.timeout.ms")));
 
   const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
@@ -116,9 +120,9 @@ std::string Broker::Wiring::open_storage() {
   parts->groups.start();
   parts->transactions.runtime().start();
   parts->producer_expiry.start();
-  parts->renew_in_each_file();
+  parts->renew_in_each_file(store);
   if (relocating != nullptr)
-    cleaner = std::make_unique<LogCleaner>(parts->shard, parts->metadata, *relocating, [this] { parts->renew(); });
+    cleaner = std::make_unique<LogCleaner>(parts->registry, parts->metadata, store, [this] { parts->renew(); });
   return {};
 }
 
@@ -133,7 +137,7 @@ void Broker::Wiring::take_altered(const Config& altered) {
         admission.set_limits(std::move(limits));
         for (const auto& listener : listeners) listener->resume();
       });
-  parts->shard.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
+  parts->stores.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
 }
 
 std::string Broker::Wiring::open_relocated() {
@@ -141,7 +145,7 @@ std::string Broker::Wiring::open_relocated() {
   if (space == nullptr) return {};
   auto opened = storage::RelocatingStore::open(std::move(space), clock);
   if (opened.has_error())
-    return "cannot load the catalog of relocated segments in " + settings.storage.log_dir + ": " +
+    return "cannot load the catalog of relocated segments in " + settings.storage.log_dirs.front() + ": " +
            opened.error().message() + "; run `braid inspect verify` on the directory";
   relocating = *std::move(opened);
   return {};

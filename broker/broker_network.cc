@@ -12,6 +12,7 @@
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/applied_metadata.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
 #include "broker/security/sasl/authentication.h"
@@ -103,12 +104,12 @@ std::vector<std::string_view> Broker::Wiring::unready_reasons() const {
   std::vector<std::string_view> reasons;
   if (cluster != nullptr) reasons = cluster->unready_reasons();
   if (disk->state() == DiskState::kHung) reasons.emplace_back("the disk is hung");
-  if (parts->shard.failed()) reasons.emplace_back("the storage has failed");
+  if (parts->lane.failed()) reasons.emplace_back("the storage has failed");
   if (stopping) reasons.emplace_back("the broker is stopping");
   return reasons;
 }
 
-bool Broker::Wiring::alive() const { return !parts->shard.failed(); }
+bool Broker::Wiring::alive() const { return !parts->lane.failed(); }
 
 void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   const auto snapshot = std::make_shared<MetricsSnapshot>();

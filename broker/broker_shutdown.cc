@@ -4,6 +4,7 @@
 #include "broker/broker_wiring.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
+#include "broker/partition/store_set.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/service_state.h"
 
@@ -81,8 +82,8 @@ void Broker::Wiring::close_storage() {
   parts->workers.stop();
   if (replication != nullptr) replication->close();
   parts->indexer.stop();
-  parts->shard.stop();
-  if (parts->shard.failed()) return;
+  parts->stores.stop();
+  if (parts->lane.failed()) return;
   if (const std::string problem = data->close(); !problem.empty()) {
     log(LogLevel::kError, "storage", "the data directory could not be closed: " + problem);
     exit_code = 1;

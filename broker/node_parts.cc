@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/coordinator/group_kinds.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 namespace {
@@ -25,22 +26,24 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                    return view == nullptr ? std::string() : view->settings->view->source;
                  }),
       quotas(of.config),
-      lane(of.loop),
+      lane(of.loop, of.clock),
       peers(of.loop, of.authentication, of.clock),
-      shard(lane, of.store, of.clock, of.config.integer("producer.id.expiration.ms"), std::move(storage_failed)),
-      metadata(shard, of.config),
-      topics(shard, metadata),
+      stores(lane, of.store, of.config.integer("producer.id.expiration.ms"), std::move(storage_failed)),
+      registry(stores),
+      metadata(registry, of.config),
+      topics(registry, metadata),
       configs(metadata),
       producer_ids(metadata),
       fetch_sessions(session_limits(of.config)),
       workers(of.worker_threads),
-      indexer(shard, metadata, workers),
-      groups(shard, metadata, topics, workers, of.config, kGroupKinds),
-      transactions({shard, metadata, topics, producer_ids, workers, peers, of.config},
+      indexer(registry, metadata, workers),
+      groups(registry, metadata, topics, workers, of.config, kGroupKinds),
+      transactions({registry, metadata, topics, producer_ids, workers, peers, of.config},
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);
                    }),
-      producer_expiry(shard, std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
+      producer_expiry(registry,
+                      std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
@@ -48,7 +51,9 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .peers = peers,
            .authorizer = authorizer,
            .quotas = quotas,
-           .shard = shard,
+           .lane = lane,
+           .stores = stores,
+           .registry = registry,
            .metadata = metadata,
            .topics = topics,
            .configs = configs,
@@ -61,10 +66,10 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {}
 
-void NodeParts::renew_in_each_file() {
-  shard.watch_growth(next_renewal(), [this] {
-    if (!renew()) return shard.store().progress().written;  // tried again at the next turn
-    return next_renewal();
+void NodeParts::renew_in_each_file(HostedStore& store) {
+  store.watch_growth(next_renewal(store), [this, &store] {
+    if (!renew()) return store.log().progress().written;  // tried again at the next turn
+    return next_renewal(store);
   });
 }
 
@@ -75,11 +80,11 @@ bool NodeParts::renew() {
   return true;
 }
 
-storage::LogPosition NodeParts::next_renewal() {
+storage::LogPosition NodeParts::next_renewal(const HostedStore& store) {
   constexpr std::int64_t kOthersBytesMin = 8;  // for each byte that is said again
-  const std::int64_t file_bytes = shard.store().file_bytes();
+  const std::int64_t file_bytes = store.log().file_bytes();
   const std::int64_t position =
-      shard.store().progress().written.value +
+      store.log().progress().written.value +
       kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes() + transactions.runtime().live_bytes());
   return storage::LogPosition{(position / file_bytes + 1) * file_bytes};
 }

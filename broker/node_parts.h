@@ -9,8 +9,8 @@
 #include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/partition/producer_expiry.h"
+#include "broker/partition/store_set.h"
 #include "broker/peer/peers.h"
-#include "broker/runtime/lane.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/security/quota/client_quotas.h"
 
@@ -22,7 +22,7 @@ struct NodeParts {
   /// All outlive it.
   struct Surroundings {
     boost::asio::io_context& loop;  // the lane's
-    storage::LogStore& store;
+    StoreParts store;               // holds the metadata
     const Config& config;
     const protocol::Clock& clock;
     const Authentication& authentication;
@@ -31,20 +31,21 @@ struct NodeParts {
     ByteBudget& fetch_bytes;
     std::size_t worker_threads = 1;
   };
-  /// `storage_failed`: as Shard's.
+  /// `storage_failed`: see StoreSet.
   NodeParts(const Surroundings& of, std::function<void()> storage_failed);
 
   /// Topics and groups are kept for long, and the log's oldest files with them: from now on what is alive is said again
   /// once a file, unless it fills such a file itself.
-  void renew_in_each_file();
+  void renew_in_each_file(HostedStore& store);
   /// Appends the live records of the internal topics again, now. False if the log has no space for that yet.
   bool renew();
 
   Authorizer authorizer;
   ClientQuotas quotas;
-  Lane lane;
+  LaneServices lane;
   Peers peers;
-  Shard shard;
+  StoreSet stores;
+  PartitionRegistry registry;
   MetadataLog metadata;
   Topics topics;
   Configs configs;
@@ -58,7 +59,7 @@ struct NodeParts {
   Node node;
 
  private:
-  storage::LogPosition next_renewal();
+  storage::LogPosition next_renewal(const HostedStore& store);
 };
 
 }  // namespace braid::broker

@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "protocol/base/clock.h"
-#include "storage/log_store.h"
+#include "storage/background_work.h"
 
 namespace braid::storage {
 
@@ -22,7 +22,8 @@ class ConcurrentWork {
   /// Sync thread. Makes everything written so far durable. An error is fatal.
   virtual Result<void> background_sync() = 0;
 
-  /// Lane. Like LogStore::next_chore(), and may run at the same time as its task. LogStore::finish() completes it.
+  /// Lane. Like BackgroundWork::next_chore(), and may run at the same time as its task. BackgroundWork::finish()
+  /// completes it.
   virtual std::unique_ptr<Chore> next_allocation(protocol::Instant now) = 0;
 };
 

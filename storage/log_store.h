@@ -26,6 +26,9 @@ using protocol::Bytes;
 using protocol::ByteView;
 using protocol::Result;
 
+class BackgroundWork;
+class LogStore;
+
 /// Who a partition is. The id, never the name, decides: a topic made again under an old name is another one.
 struct PartitionSpec {
   TopicId topic;
@@ -102,6 +105,7 @@ struct ReadPlan {
   std::uint64_t generation = 0;             // of the partition: a cut in between makes the read stale
   bool from_memory = false;                 // as it looks now, the read does not wait for the disk
   std::shared_ptr<const void> source = {};  // the implementation's
+  LogStore* store = nullptr;                // set by a caller that mixes the plans of several stores
 };
 
 /// Whole batches in offset order; the first may begin before the requested offset. They point into `memory`.
@@ -116,22 +120,9 @@ using ReadResults = protocol::RecycledVector<Result<ReadBatches>>;
 /// Drops the batches that the budget does not admit, and charges it for the rest.
 void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget& budget);
 
-/// What a step of the writer found to do.
-enum class Step : std::uint8_t { kIdle, kWorked };
-
-/// Something that maintenance should do; made and finished on the lane, done elsewhere.
-class Chore {
- public:
-  virtual ~Chore() = default;
-  /// Maintenance thread; may wait for the disk.
-  virtual void run() = 0;
-};
-
 /// The epoch that begins at the new end of a truncated or reset log, in the same atomic change. It is ignored unless it
 /// is above the last remaining epoch, and the log ends exactly where it was asked to.
 using NextEpoch = std::optional<LeaderEpoch>;
-
-class ConcurrentWork;
 
 /// One shard's log and its partitions.
 ///
@@ -211,21 +202,9 @@ class LogStore {
   virtual Progress progress() const = 0;
   /// Any thread: everything appended so far is synced soon, whatever its durability asked.
   virtual void request_sync() = 0;
-  /// Writer thread: writes what has gathered as one group, syncs when due. kIdle: nothing to do until the next
-  /// append, request_sync, or the interval of async mode. An error is final: see Progress::failed.
-  virtual Result<Step> write_out(protocol::Instant now) = 0;
-  /// Writer thread, after kIdle: when there is something to do though nobody asks, a sync of async mode.
-  virtual std::optional<protocol::Instant> next_write_out() const = 0;
-  /// Any thread: something is not written yet, or a sync is asked for; write_out() should come soon.
-  virtual bool wants_write_out() const = 0;
 
-  /// Lane, often: takes note of progress, and says what maintenance should do next. One chore at a time: null while one
-  /// is out.
-  virtual std::unique_ptr<Chore> next_chore(protocol::Instant now) = 0;
-  /// An error is fatal like a failed write; a full disk is not an error here.
-  virtual Result<void> finish(std::unique_ptr<Chore> chore) = 0;
-  /// Work that should run beside the writer and maintenance, or null if the store has none.
-  virtual ConcurrentWork* concurrent_work() { return nullptr; }
+  /// Any thread. What the writer and maintenance must do for this store.
+  virtual BackgroundWork& background() = 0;
 };
 
 }  // namespace braid::storage

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/background_work.h"
 #include "storage/epoch_history.h"
 #include "storage/log_store.h"
 #include "storage/start_offset.h"
@@ -17,7 +18,7 @@ namespace braid::storage {
 
 /// A LogStore that keeps nothing: batches in memory, a log that is only counted. For development servers that may
 /// forget, and as the second subject of the contract suite. write_out() "syncs" whatever there is.
-class MemoryStore : public LogStore {
+class MemoryStore : public LogStore, public BackgroundWork {
  public:
   Result<Created> create(const PartitionSpec& spec) override;
   Result<LogPosition> remove(PartitionId partition) override;
@@ -38,6 +39,7 @@ class MemoryStore : public LogStore {
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override;
   void request_sync() override {}
+  BackgroundWork& background() override { return *this; }
   Result<Step> write_out(protocol::Instant now) override;
   std::optional<protocol::Instant> next_write_out() const override { return std::nullopt; }
   bool wants_write_out() const override { return synced_.load() != end_.load(); }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/background_work.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 
@@ -18,7 +19,10 @@ void name_this_thread(const char* name) { static_cast<void>(::pthread_setname_np
 }  // namespace
 
 StoreThreads::StoreThreads(LogStore& store, const protocol::Clock& clock, std::function<void()> tell_lane)
-    : store_(store), concurrent_(store.concurrent_work()), clock_(clock), tell_lane_(std::move(tell_lane)) {
+    : store_(store),
+      concurrent_(store.background().concurrent_work()),
+      clock_(clock),
+      tell_lane_(std::move(tell_lane)) {
   if (concurrent_ != nullptr) {
     concurrent_->set_concurrent(true);
     syncer_ = std::thread([this] { sync(); });
@@ -42,10 +46,10 @@ Result<void> StoreThreads::turn() {
   if (stopping_.load()) return outcome();
   take_back(maintenance_);
   take_back(allocator_);
-  if (maintenance_.hand.load() == Hand::kEmpty) give(maintenance_, store_.next_chore(clock_.now()));
+  if (maintenance_.hand.load() == Hand::kEmpty) give(maintenance_, store_.background().next_chore(clock_.now()));
   if (concurrent_ != nullptr && allocator_.hand.load() == Hand::kEmpty)
     give(allocator_, concurrent_->next_allocation(clock_.now()));
-  if (store_.wants_write_out()) appended();
+  if (store_.background().wants_write_out()) appended();
   return outcome();
 }
 
@@ -92,14 +96,14 @@ void StoreThreads::write() {
       continue;
     }
     if (last) return;
-    writer_bell_.sleep(store_.next_write_out());
+    writer_bell_.sleep(store_.background().next_write_out());
   }
 }
 
 Result<Step> StoreThreads::write_and_count() {
   const Progress before = store_.progress();
   const protocol::Instant began = clock_.now();
-  auto step = store_.write_out(began);
+  auto step = store_.background().write_out(began);
   if (step.has_error() || *step != Step::kWorked) return step;
   const Progress after = store_.progress();
   const auto took = std::chrono::duration_cast<std::chrono::microseconds>(clock_.now() - began);
@@ -183,7 +187,7 @@ void StoreThreads::tell_lane() {
 void StoreThreads::take_back(Runner& runner) {
   if (runner.hand.load() != Hand::kDone) return;
   runner.hand.store(Hand::kEmpty);
-  const auto finished = store_.finish(std::move(runner.task));
+  const auto finished = store_.background().finish(std::move(runner.task));
   if (finished.has_error()) chore_error_ = finished.error();
 }
 

@@ -11,6 +11,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/result.h"
+#include "storage/background_work.h"
 #include "storage/concurrent_work.h"
 #include "storage/counted_histogram.h"
 #include "storage/doorbell.h"

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/api/data/produce_run.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/00_produce.h"
@@ -60,21 +61,22 @@ std::vector<ErrorCode> errors_in(const Completion& completion) {
   return errors;
 }
 
-/// A shard whose store has no threads until it is started: nothing becomes durable.
+/// A store that has no threads until it is started: nothing becomes durable.
 class HeldReplyTest : public testing::Test {
  protected:
-  HeldReplyTest() : lane_(loop_), shard_(lane_, store_, clock_, 1000, [] {}), answers_(std::make_shared<Answers>()) {}
+  HeldReplyTest()
+      : lane_(loop_, clock_), stores_(lane_, {store_}, 1000, [] {}), answers_(std::make_shared<Answers>()) {}
 
   LogPosition create(std::uint64_t id) {
     const storage::PartitionSpec spec{
         .topic = protocol::uuid_from_halves(1, id), .name = "t", .queue = {}, .start = {}};
-    return *shard_.create(spec, settings_);
+    return *registry_.create(stores_.metadata_store(), spec, settings_);
   }
   void wait_for(LogPosition position, std::int32_t timeout_ms) {
     HeldReply& held =
         HeldReply::hold(ReplyPromise({answers_, &loop_}, ReplySlot{0}), head(), answer_of_two(), kProduceInstead, 1);
-    shard_.deadlines().add(held, clock_.now() + std::chrono::milliseconds(timeout_ms));
-    shard_.await(storage::Durability::kSynced, position, held);
+    lane_.deadlines().add(held, clock_.now() + std::chrono::milliseconds(timeout_ms));
+    stores_.metadata_store().await(storage::Durability::kSynced, position, held);
   }
   template <class Done>
   void run_until(Done done) {
@@ -85,8 +87,9 @@ class HeldReplyTest : public testing::Test {
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> has_work_{loop_.get_executor()};
   SystemClock clock_;
   storage::MemoryStore store_;
-  Lane lane_;
-  Shard shard_;
+  LaneServices lane_;
+  StoreSet stores_;
+  PartitionRegistry registry_{stores_};
   std::shared_ptr<Answers> answers_;
   std::shared_ptr<TopicSettings> settings_ = std::make_shared<TopicSettings>();
 };
@@ -96,22 +99,22 @@ TEST_F(HeldReplyTest, TimesOutWhereThereWasNoErrorAndAnswersOnce) {
   EXPECT_TRUE(answers_->all.empty());
   run_until([&] { return !answers_->all.empty(); });
   EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kRequestTimedOut}));
-  shard_.start();
+  stores_.start();
   bool reached = false;
   const LogPosition later = create(2);
-  boost::asio::co_spawn(loop_, shard_.reached(storage::Durability::kSynced, later),
+  boost::asio::co_spawn(loop_, stores_.metadata_store().reached(storage::Durability::kSynced, later),
                         [&](const std::exception_ptr&, bool good) { reached = good; });
   run_until([&] { return reached; });
   EXPECT_EQ(answers_->all.size(), 1U);
-  shard_.stop();
+  stores_.stop();
 }
 
 TEST_F(HeldReplyTest, IsAnsweredInTimeWhenTheLogIsDurable) {
   wait_for(create(1), 600'000);
-  shard_.start();
+  stores_.start();
   run_until([&] { return !answers_->all.empty(); });
   EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kNone}));
-  shard_.stop();
+  stores_.stop();
 }
 
 TEST_F(HeldReplyTest, AnEarlierPlaceInTheLogIsAwaitedBehindALaterOne) {
@@ -119,14 +122,14 @@ TEST_F(HeldReplyTest, AnEarlierPlaceInTheLogIsAwaitedBehindALaterOne) {
   const LogPosition later = create(2);
   wait_for(later, 600'000);
   bool reached = false;
-  boost::asio::co_spawn(loop_, shard_.reached(storage::Durability::kSynced, earlier),
+  boost::asio::co_spawn(loop_, stores_.metadata_store().reached(storage::Durability::kSynced, earlier),
                         [&](const std::exception_ptr&, bool good) { reached = good; });
   loop_.run_one();
   EXPECT_FALSE(reached);
-  shard_.start();
+  stores_.start();
   run_until([&] { return reached; });
   EXPECT_EQ(answers_->all.size(), 1U);
-  shard_.stop();
+  stores_.stop();
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ protocol::Result<Answer> answer_later(RequestContext& context,
                                       boost::asio::awaitable<void> (*serve)(Node&,
                                                                             std::unique_ptr<KeptRequest<Message>>)) {
   TRY(std::unique_ptr<KeptRequest<Message>> kept, keep<Message>(context));
-  boost::asio::co_spawn(context.node.shard.lane().loop(), serve(context.node, std::move(kept)), boost::asio::detached);
+  boost::asio::co_spawn(context.node.lane.loop(), serve(context.node, std::move(kept)), boost::asio::detached);
   return Answer(Later{});
 }
 

@@ -6,7 +6,8 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/producer_ids.h"
 #include "broker/metadata/topics.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/lane_services.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/clock.h"
@@ -20,6 +21,7 @@ class FetchSessions;
 class GroupCoordinator;
 class Indexer;
 class Peers;
+class StoreSet;
 class TransactionCoordinator;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
@@ -31,7 +33,9 @@ struct Node {
   Peers& peers;
   Authorizer& authorizer;
   ClientQuotas& quotas;
-  Shard& shard;
+  LaneServices& lane;
+  StoreSet& stores;
+  PartitionRegistry& registry;
   MetadataLog& metadata;
   Topics& topics;
   Configs& configs;

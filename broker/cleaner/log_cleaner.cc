@@ -12,16 +12,17 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 
-LogCleaner::LogCleaner(Shard& shard, MetadataLog& metadata, storage::RelocatingStore& store,
+LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, HostedStore& store,
                        std::function<void()> rewrite_internal)
-    : shard_(shard),
+    : registry_(registry),
       metadata_(metadata),
       store_(store),
       rewrite_internal_(std::move(rewrite_internal)),
-      cleaner_(store, *this, shard.clock()),
+      cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
         cleaner_.run();
@@ -36,12 +37,17 @@ LogCleaner::~LogCleaner() {
   thread_.join();
 }
 
+Partition* LogCleaner::find(const storage::PartitionKey& key) const {
+  Partition* const partition = registry_.find(key.topic, key.queue.value);
+  return partition != nullptr && &partition->store() == &store_ ? partition : nullptr;
+}
+
 protocol::Result<void> LogCleaner::on_lane(const std::function<void()>& job) {
-  boost::asio::post(shard_.lane().loop(), [this, &job, signals = signals_] {
+  boost::asio::post(lane_.loop(), [this, &job, signals = signals_] {
     const std::lock_guard lock(signals->mutex);
     if (signals->stopping) return;
     job();
-    if (store_.wants_write_out()) shard_.tell_writer_soon();
+    if (store_.log().background().wants_write_out()) store_.tell_writer_soon();
     signals->job_done = true;
     signals->changed.notify_all();
   });
@@ -62,7 +68,7 @@ protocol::Result<void> LogCleaner::pause(std::int64_t duration_ms) {
 void LogCleaner::report(Severity severity, const std::string& message) {
   if (severity != Severity::kError) {
     log(severity == Severity::kInfo ? LogLevel::kInfo : LogLevel::kWarning, "cleaner", message);
-  } else if (const auto suppressed = error_rate_.admit(shard_.clock().now())) {
+  } else if (const auto suppressed = error_rate_.admit(lane_.clock().now())) {
     log(LogLevel::kError, "cleaner", message, {{"suppressed", std::to_string(*suppressed)}});
   }
 }
@@ -81,9 +87,9 @@ storage::CleanerSettings LogCleaner::settings() {
 }
 
 std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const storage::PartitionKey& key) {
-  const Partition* const partition = shard_.find(key.topic, key.queue.value);
+  const Partition* const partition = find(key);
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
-  const storage::Offset stable_end = std::max(partition->last_stable_offset(), shard_.view(*partition).start);
+  const storage::Offset stable_end = std::max(partition->last_stable_offset(), partition->view().start);
   if (!is_internal_topic(partition->topic().name))
     return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};
   // The live records of an internal partition are rewritten by its leader, unless an open transaction or a missing
@@ -96,9 +102,9 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
 
 storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,
                                                        storage::Offset end) {
-  Partition* const partition = shard_.find(key.topic, key.queue.value);
+  Partition* const partition = find(key);
   if (partition == nullptr) return {};
-  const ProducerTable& producers = shard_.producers(*partition);
+  const ProducerTable& producers = registry_.producers(*partition);
   storage::CompactionConstraints found{.aborted = producers.find_aborted(begin, end),
                                        .replicated_end = partition->replicated_end()};
   if (HostedReplica* const replica = partition->replica()) {
@@ -111,17 +117,16 @@ storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionK
 }
 
 void LogCleaner::keep_producers(const storage::PartitionKey& key, storage::Offset end) {
-  if (Partition* const partition = shard_.find(key.topic, key.queue.value))
-    shard_.producer_keeper().keep_below(*partition, end);
+  if (Partition* const partition = find(key)) store_.producer_keeper().keep_below(*partition, end);
 }
 
 void LogCleaner::compacted(const storage::PartitionKey& key, storage::Offset end) {
-  if (Partition* const partition = shard_.find(key.topic, key.queue.value))
-    shard_.producer_keeper().prune(*partition, std::min(end, shard_.view(*partition).compacted_end), shard_.age_now());
+  if (Partition* const partition = find(key))
+    store_.producer_keeper().prune(*partition, std::min(end, partition->view().compacted_end), lane_.age_now());
 }
 
 void LogCleaner::start_moved(const storage::PartitionKey& key) {
-  if (Partition* const partition = shard_.find(key.topic, key.queue.value)) shard_.start_moved(*partition);
+  if (Partition* const partition = find(key)) store_.start_moved(*partition);
 }
 
 }  // namespace braid::broker

@@ -11,17 +11,17 @@
 
 #include "broker/logging/log_rate.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "storage/cleaner/cleaner.h"
 
 namespace braid::broker {
 
-/// Runs the storage cleaner on a thread of its own and connects it to the broker's topics and configuration. Created,
-/// used and destroyed on the lane's thread; the destructor interrupts the current round.
+/// Runs the cleaner of one store on a thread of its own and connects it to the broker's topics and configuration.
+/// Created, used and destroyed on the lane's thread; the destructor interrupts the current round.
 class LogCleaner final : private storage::CleanerHost {
  public:
   /// The references must outlive this object. The metadata must have been loaded.
-  LogCleaner(Shard& shard, MetadataLog& metadata, storage::RelocatingStore& store,
+  LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, HostedStore& store,
              std::function<void()> rewrite_internal);
   ~LogCleaner() override;
 
@@ -36,6 +36,8 @@ class LogCleaner final : private storage::CleanerHost {
     bool stopping = false;
   };
 
+  /// Null unless the partition is served from this store.
+  Partition* find(const storage::PartitionKey& key) const;
   protocol::Result<void> on_lane(const std::function<void()>& job) override;
   protocol::Result<void> pause(std::int64_t duration_ms) override;
   void report(Severity severity, const std::string& message) override;
@@ -48,9 +50,10 @@ class LogCleaner final : private storage::CleanerHost {
   void start_moved(const storage::PartitionKey& key) override;
   void rewrite_internal_topics() override { rewrite_internal_(); }
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
-  storage::RelocatingStore& store_;
+  HostedStore& store_;
   const std::function<void()> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
   LogRate error_rate_;

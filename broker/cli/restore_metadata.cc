@@ -64,7 +64,7 @@ int publish_restored(const MetadataState& copy, HistoryPosition position, const 
 int restore_metadata(const BrokerSettings& settings, const Config& config, bool json) {
   if (cluster_settings(config).etcd_endpoints.empty())
     return restore_failed("cluster.etcd.endpoints is not set", kExitUsage);
-  const std::string& directory = settings.storage.log_dir;
+  const std::string& directory = settings.storage.log_dirs.front();
   const auto files = storage::open_posix_file_system(directory + "/shard-0");
   if (files.has_error() && !storage::is_missing(files.error()))
     return restore_failed(fmt::format("cannot open {}: {}", directory, files.error().message()));

@@ -157,7 +157,7 @@ int run_broker(BrokerSettings settings, const Config& config, Authentication& au
 
 void warn_of_dev_mode(const BrokerSettings& settings) {
   log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): every record is lost when this broker stops",
-      {{"log.dirs", settings.storage.log_dir}});
+      {{"log.dirs", settings.storage.log_dirs.front()}});
   if (settings.flush_mode == "async")
     log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are fsynced");
 }

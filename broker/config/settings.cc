@@ -106,7 +106,7 @@ std::string log_dir(const Config& config, ConfigProblems& problems) {
 StorageSettings storage_settings(const Config& config, ConfigProblems& problems) {
   constexpr std::int64_t kBlockBytes = 4096;
   StorageSettings storage;
-  storage.log_dir = log_dir(config, problems);
+  storage.log_dirs = {log_dir(config, problems)};
   storage.file_bytes = config.integer("commitlog.file.bytes");
   storage.tail_bytes = config.integer("commitlog.tail.bytes");
   storage.flush_interval = duration(config.integer("flush.interval.ms"));

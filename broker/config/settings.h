@@ -35,7 +35,7 @@ struct ConnectionSettings {
 /// Where and how records are kept. Immutable.
 struct StorageSettings {
   bool in_memory = false;
-  std::string log_dir;
+  std::vector<std::string> log_dirs;
   std::int64_t file_bytes = 0;  // of a new store's log files
   std::int64_t tail_bytes = 0;
   std::chrono::milliseconds flush_interval{};

@@ -41,12 +41,12 @@ boost::asio::awaitable<void> HighWatermarks::load() {
     const auto& [leader, wanted] = *std::next(requests.begin(), static_cast<std::ptrdiff_t>(i));
     return ask_leader(*image, leader, wanted);
   };
-  co_await together(node_.shard.lane().loop(), requests.size(), ask);
+  co_await together(node_.lane.loop(), requests.size(), ask);
 }
 
 std::optional<std::int64_t> HighWatermarks::find(const TopicImage& topic, std::int32_t index) const {
   if (const auto found = remote_.find({topic.id, index}); found != remote_.end()) return found->second;
-  const Partition* const partition = node_.shard.find(topic.id, index);
+  const Partition* const partition = node_.registry.find(topic.id, index);
   if (partition == nullptr) return std::nullopt;
   return partition->high_watermark().value;
 }
@@ -58,7 +58,7 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
     if (!group_log->is_loaded()) continue;
     for (const auto& group : group_log->machine().durable().groups())
       for (const auto& topic : group.second.offsets) names.insert(topic.first);
-    co_await boost::asio::post(node_.shard.lane().loop(), boost::asio::use_awaitable);
+    co_await boost::asio::post(node_.lane.loop(), boost::asio::use_awaitable);
   }
   co_return names;
 }

@@ -40,7 +40,7 @@ void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
 
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   constexpr double kMicrosecond = 1e-6;
-  const Shard::LogFigures& log = snapshot.log;
+  const LogFigures& log = snapshot.log;
   const storage::Progress& progress = log.progress;
   const MetricFamilies::Labels layout = {{"layout", snapshot.layout}};
   add_disk_state(snapshot, page);

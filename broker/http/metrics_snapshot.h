@@ -16,7 +16,7 @@
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
 #include "broker/partition/disk_health.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/log_figures.h"
 #include "broker/partition/topic_counters.h"
 #include "storage/cleaner/cleaner.h"
 #include "storage/log_footprint.h"
@@ -116,7 +116,7 @@ struct MetricsSnapshot {
   std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
   TransactionFigures transactions;
   QuorumFigures quorum;
-  Shard::LogFigures log;
+  LogFigures log;
   DiskState disk = DiskState::kHealthy;
   DiskHealth::Duration disk_stall{0};
   storage::LogFootprint footprint;

@@ -13,6 +13,8 @@
 #include "broker/http/limits.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/log_figures.h"
 
 namespace braid::broker {
 namespace {
@@ -33,9 +35,8 @@ class Turn {
   std::size_t looked_at_ = 0;
 };
 
-void add_partition(const Shard& shard, const Partition& partition, const PartitionHealth& health,
-                   MetricsSnapshot& snapshot) {
-  const storage::PartitionView view = shard.view(partition);
+void add_partition(const Partition& partition, const PartitionHealth& health, MetricsSnapshot& snapshot) {
+  const storage::PartitionView view = partition.view();
   ++snapshot.partition_count;
   if (const HostedReplica* const replica = partition.replica())
     snapshot.replication.follower_lag_max = std::max(snapshot.replication.follower_lag_max, replica->lag());
@@ -54,7 +55,7 @@ void add_partition(const Shard& shard, const Partition& partition, const Partiti
 }
 
 asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
-  Shard& shard = node.shard;
+  PartitionRegistry& registry = node.registry;
   const auto image = node.metadata.image();
   Turn turn;
   for (const auto& topic : image->by_name) {
@@ -62,17 +63,17 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
     if (topic->settings->view) continue;
     bool is_new = true;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (turn.is_over(1)) co_await asio::post(shard.lane().loop(), asio::use_awaitable);
+      if (turn.is_over(1)) co_await asio::post(registry.lane().loop(), asio::use_awaitable);
       const PartitionHealth health = partition_health(*image, *topic, index);
       snapshot->replication.cluster.add(health);
       if (health.leader == image->node_id) snapshot->replication.led.add(health);
-      Partition* const partition = shard.find(topic->id, index);
+      Partition* const partition = registry.find(topic->id, index);
       if (partition == nullptr) continue;  // on other brokers, or being created
       if (is_new && snapshot->detail != MetricsDetail::kBroker)
         snapshot->topics.push_back(
             {topic->name, static_cast<std::size_t>(topic->partition_count), partition->counters()});
       is_new = false;
-      add_partition(shard, *partition, health, *snapshot);
+      add_partition(*partition, health, *snapshot);
     }
   }
 }
@@ -108,9 +109,9 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
       if (topic == of->offsets.end()) break;
       last_topic = topic->first;
       add_group_topic(node, watermarks, last_topic, topic->second, *snapshot);
-      if (turn.is_over(topic->second.size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
+      if (turn.is_over(topic->second.size())) co_await asio::post(node.lane.loop(), asio::use_awaitable);
     }
-    if (turn.is_over(1)) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
+    if (turn.is_over(1)) co_await asio::post(node.lane.loop(), asio::use_awaitable);
     group = groups.groups().upper_bound(name);
   }
 }
@@ -126,7 +127,7 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
     const DurableGroups& groups = log->machine().durable();
     for (const ListedGroup& group : log->machine().groups().list())
       ++snapshot->groups_by_state[{group.type, group.state}];
-    if (turn.is_over(groups.groups().size())) co_await asio::post(node.shard.lane().loop(), asio::use_awaitable);
+    if (turn.is_over(groups.groups().size())) co_await asio::post(node.lane.loop(), asio::use_awaitable);
     snapshot->group_count += groups.groups().size();
     snapshot->committed_offsets += groups.offset_count();
     if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, watermarks, log->machine(), snapshot);
@@ -137,10 +138,10 @@ TransactionFigures transaction_figures(const Node& node) {
   TransactionFigures figures{.counters = node.transactions.counters()};
   for (const auto& each : node.transactions.runtime().logs())
     for (std::size_t i = 0; i < figures.ids.size() && each->is_loaded(); ++i) figures.ids[i] += each->state_counts()[i];
-  const std::int64_t late_before_ms = node.shard.age_now().milliseconds -
+  const std::int64_t late_before_ms = node.lane.age_now().milliseconds -
                                       node.config.integer("transaction.max.timeout.ms") -
                                       kLateTransactionMargin.count();
-  for (const Partition* const partition : node.shard.partitions()) {
+  for (const Partition* const partition : node.registry.partitions()) {
     const ProducerTable::TransactionCounts counts = partition->producers().transaction_counts();
     figures.producers += partition->producers().size();
     figures.open += counts.open;
@@ -157,7 +158,7 @@ MemoryFigures figures_of(const ByteBudget& budget) {
 
 void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
   const Partition& log = node.metadata.log();
-  const storage::PartitionView view = node.shard.view(log);
+  const storage::PartitionView view = log.view();
   snapshot.quorum = {log.leader_epoch().value, log.high_watermark().value, view.end.value};
   snapshot.partition_bytes += view.size_bytes;
   snapshot.queue_units += view.end.value - view.start.value;
@@ -167,15 +168,15 @@ void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
 }  // namespace
 
 asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
-  snapshot->log = node.shard.log_figures();
+  snapshot->log = node.stores.metadata_store().figures();
   snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);
   co_await add_topics(node, snapshot);
   co_await add_all_groups(node, snapshot);
   snapshot->transactions = transaction_figures(node);
-  snapshot->all_topics = node.shard.counters();
+  snapshot->all_topics = node.registry.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
-  snapshot->waiting_for_room = node.shard.room_waiter_count();
+  snapshot->waiting_for_room = node.stores.room_waiter_count();
   snapshot->request_memory = figures_of(node.request_bytes);
   snapshot->fetch_memory = figures_of(node.fetch_bytes);
   snapshot->replication.count_brokers(*node.metadata.image());

@@ -22,7 +22,7 @@ MetricsSnapshot gathered(TestNode& node, MetricsDetail detail, Turn turn) {
   const auto snapshot = std::make_shared<MetricsSnapshot>();
   snapshot->detail = detail;
   bool done = false;
-  boost::asio::co_spawn(node.node().shard.lane().loop(), add_store_figures(node.node(), snapshot),
+  boost::asio::co_spawn(node.node().lane.loop(), add_store_figures(node.node(), snapshot),
                         [&](const std::exception_ptr&) { done = true; });
   node.run_until([&] {
     turn(*snapshot);

@@ -16,15 +16,15 @@ using storage::Offset;
 namespace {
 
 /// The epoch of the last record that is indexed or may be indexed next.
-storage::LeaderEpoch indexed_epoch(const Shard& shard, const Partition& partition, Offset indexed_end) {
+storage::LeaderEpoch indexed_epoch(const Partition& partition, Offset indexed_end) {
   if (!partition.topic().replicated) return partition.leader_epoch();
-  return epoch_at(shard.view(partition), Offset{std::max(indexed_end, partition.high_watermark()).value - 1});
+  return epoch_at(partition.view(), Offset{std::max(indexed_end, partition.high_watermark()).value - 1});
 }
 
 }  // namespace
 
-bool is_truncated(const Shard& shard, const Partition& partition, const IndexedPartition& state) {
-  const storage::PartitionView view = shard.view(partition);
+bool is_truncated(const Partition& partition, const IndexedPartition& state) {
+  const storage::PartitionView view = partition.view();
   if (partition.topic().replicated) {
     // A follower's leader epoch says nothing about its records. The epoch of the last indexed one identifies them.
     const Offset indexed_end = state.ends().end;
@@ -37,8 +37,9 @@ bool is_truncated(const Shard& shard, const Partition& partition, const IndexedP
   return end.end_offset < state.ends().end.value;
 }
 
-IndexCatalog::IndexCatalog(Shard& shard, storage::QueueTags* tags, const storage::IndexCheckpoint& checkpoint)
-    : shard_(shard), tags_(tags), last_queue_id_(checkpoint.last_queue_id) {
+IndexCatalog::IndexCatalog(PartitionRegistry& registry, storage::QueueTags* tags,
+                           const storage::IndexCheckpoint& checkpoint)
+    : registry_(registry), tags_(tags), last_queue_id_(checkpoint.last_queue_id) {
   for (const auto& [id, state] : checkpoint.partitions) {
     Entry& entry = entries_[id] = {state};
     // Recovery loses the hashes at the end of a ConsumeQueue, and a rebuild those from its beginning.
@@ -49,7 +50,7 @@ IndexCatalog::IndexCatalog(Shard& shard, storage::QueueTags* tags, const storage
 
 IndexCatalog::Entry* IndexCatalog::find(const Partition& partition) {
   const auto found = entries_.find({partition.topic().id, storage::QueueId{partition.place().index}});
-  return found == entries_.end() || is_truncated(shard_, partition, *found->second.state) ? nullptr : &found->second;
+  return found == entries_.end() || is_truncated(partition, *found->second.state) ? nullptr : &found->second;
 }
 
 void IndexCatalog::configure(const MetadataImage& image) {
@@ -78,7 +79,7 @@ void IndexCatalog::configure(const MetadataImage& image) {
 }
 
 const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
-  const Partition* const partition = shard_.find(id.topic, id.queue.value);
+  const Partition* const partition = registry_.find(id.topic, id.queue.value);
   if (partition == nullptr) {
     if (entry.state->ends().end.value > 0) {  // the replica has moved to another broker
       update(entry, {});
@@ -87,11 +88,11 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
     return nullptr;
   }
   const IndexedPartition& old = *entry.state;
-  const Offset start = shard_.view(*partition).start;
+  const Offset start = partition->view().start;
   const Offset hashes_start = tags_ == nullptr ? start : tags_->offsets(id.topic, id.queue).begin;
-  const bool truncated = is_truncated(shard_, *partition, old) || start < old.start;
+  const bool truncated = is_truncated(*partition, old) || start < old.start;
   const bool moved = start != old.start || (old.checksums && old.checksums->covered.begin < hashes_start);
-  const storage::LeaderEpoch epoch = indexed_epoch(shard_, *partition, truncated ? start : old.ends().end);
+  const storage::LeaderEpoch epoch = indexed_epoch(*partition, truncated ? start : old.ends().end);
   if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == epoch) return partition;
 
   IndexedPartition state = truncated ? IndexedPartition{} : old;
@@ -141,7 +142,7 @@ storage::IndexCheckpoint IndexCatalog::take_checkpoint() {
 std::size_t IndexCatalog::backlog() const {
   std::size_t offsets = 0;
   for (const auto& [id, entry] : entries_) {
-    if (const Partition* const partition = shard_.find(id.topic, id.queue.value))
+    if (const Partition* const partition = registry_.find(id.topic, id.queue.value))
       offsets += storage::OffsetSpan{entry.state->ends().begin, partition->high_watermark()}.size();
   }
   return offsets;

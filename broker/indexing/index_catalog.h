@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/metadata/image.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "storage/index/index_checkpoint.h"
 #include "storage/index/queue_tags.h"
 
@@ -27,8 +27,8 @@ class IndexCatalog {
     protocol::Instant retry_at = {};
   };
 
-  /// The shard and `tags`, which may be null, must outlive this object.
-  IndexCatalog(Shard& shard, storage::QueueTags* tags, const storage::IndexCheckpoint& checkpoint);
+  /// The registry and `tags`, which may be null, must outlive this object.
+  IndexCatalog(PartitionRegistry& registry, storage::QueueTags* tags, const storage::IndexCheckpoint& checkpoint);
 
   std::map<storage::IndexedId, Entry>& entries() { return entries_; }
   /// Null unless the partition has indexes that agree with its log.
@@ -59,7 +59,7 @@ class IndexCatalog {
 
   void apply(const Wanted& wanted, storage::IndexedPartition& state);
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
   storage::QueueTags* const tags_;
   std::map<storage::TopicId, Wanted> wanted_;
   std::map<storage::IndexedId, Entry> entries_;
@@ -68,6 +68,6 @@ class IndexCatalog {
 };
 
 /// Whether records that `state` covers were removed from the end of the partition.
-bool is_truncated(const Shard& shard, const Partition& partition, const storage::IndexedPartition& state);
+bool is_truncated(const Partition& partition, const storage::IndexedPartition& state);
 
 }  // namespace braid::broker

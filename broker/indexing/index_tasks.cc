@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "broker/indexing/limits.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
 
 namespace braid::broker {
 namespace {
@@ -30,7 +32,7 @@ class IndexRecords final : public IndexTask {
   }
 
   Result<void> run() override {
-    TRY(const storage::ReadBatches read, context_.shard.read(plan_));
+    TRY(const storage::ReadBatches read, read_planned(plan_));
     if (!read.batches.empty())
       span_.end = std::min(span_.end, Offset{protocol::RecordBatch(read.batches.back()).next_offset()});
     TRY(const auto hashes, context_.writer.add({context_.id, topic_name_, span_, read.batches}, state_));
@@ -101,11 +103,11 @@ std::unique_ptr<IndexTask> next_index_task(const IndexTaskContext& context, cons
 
   OffsetSpan span{state.ends().begin, partition.high_watermark()};
   if (span.empty() || (state.checksums && context.tags->backlog() >= kTagBacklogMax)) return nullptr;
-  const storage::PartitionView view = context.shard.view(partition);
+  const storage::PartitionView view = partition.view();
   const std::int64_t record_bytes = 1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value);
   span.end.value =
       std::min(span.end.value, span.begin.value + std::min(1 + kIndexStepBytes / record_bytes, kIndexStepOffsetsMax));
-  auto plan = context.shard.plan_read(partition, {span.begin, span.end, 2 * kIndexStepBytes});
+  auto plan = partition.store().plan_read(partition, {span.begin, span.end, 2 * kIndexStepBytes});
   if (plan.has_error()) return nullptr;  // the log start is moving, which a later refresh sees
   return std::make_unique<IndexRecords>(context, partition.topic().name, *std::move(plan), span);
 }

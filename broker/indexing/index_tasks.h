@@ -19,7 +19,6 @@ class IndexTask {
 
 /// What a task for one partition uses. All of it outlives the task.
 struct IndexTaskContext {
-  Shard& shard;
   storage::QueueTags* tags;  // null: the layout has no ConsumeQueues
   storage::IndexWriter& writer;
   IndexCatalog& catalog;

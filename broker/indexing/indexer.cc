@@ -7,6 +7,7 @@
 
 #include "broker/indexing/limits.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
 #include "storage/errors.h"
 #include "storage/index/key_lookup.h"
 
@@ -37,11 +38,11 @@ void Indexer::start(storage::FileSystem& directory, storage::QueueTags* tags) {
     loaded = storage::IndexCheckpoint{};
   }
   committed_ = std::make_shared<const storage::IndexCheckpoint>(*std::move(loaded));
-  catalog_.emplace(shard_, tags, *committed_);
+  catalog_.emplace(registry_, tags, *committed_);
   if (is_lost) catalog_->mark_changed();
-  writer_.emplace(directory, shard_.clock(), committed_->files);
+  writer_.emplace(directory, lane_.clock(), committed_->files);
   if (storage::check_index_files(directory, *committed_).has_error()) corrupt_ = committed_;
-  committed_at_ = shard_.clock().now();
+  committed_at_ = lane_.clock().now();
   step();
 }
 
@@ -53,12 +54,12 @@ void Indexer::stop() {
     follow_changes();
     task_ = next_partition_task();
   }
-  const protocol::Instant deadline = shard_.clock().now() + kIndexShutdownMax;
+  const protocol::Instant deadline = lane_.clock().now() + kIndexShutdownMax;
   while (task_ != nullptr) {
     if (!outcome_) outcome_ = task_->run();
     finish_task();
     follow_changes();
-    if (shard_.clock().now() < deadline) task_ = next_partition_task();
+    if (lane_.clock().now() < deadline) task_ = next_partition_task();
   }
 }
 
@@ -70,11 +71,11 @@ void Indexer::close() {
 }
 
 void Indexer::step() {
-  if (shard_.failed()) return;
+  if (lane_.failed()) return;
   follow_changes();
   task_ = commit_is_due() ? next_commit() : next_partition_task();
   if (task_ == nullptr) {
-    const bool is_busy = awaited_sync_ || shard_.clock().now() - worked_at_ < kIndexIdlePause;
+    const bool is_busy = awaited_sync_ || lane_.clock().now() - worked_at_ < kIndexIdlePause;
     timer_.expires_after(is_busy ? kIndexBusyPause : kIndexIdlePause);
     timer_.async_wait([this](const boost::system::error_code& cancelled) {
       if (!cancelled) step();
@@ -84,7 +85,7 @@ void Indexer::step() {
   if (!thread_) thread_.emplace(1);
   thread_->run([this] {
     outcome_ = task_->run();
-    boost::asio::post(shard_.lane().loop(), [this] {
+    boost::asio::post(lane_.loop(), [this] {
       finish_task();
       step();
     });
@@ -95,7 +96,7 @@ void Indexer::finish_task() {
   const std::unique_ptr<IndexTask> task = std::move(task_);
   const protocol::Result<void> outcome = *std::exchange(outcome_, std::nullopt);
   IndexCatalog::Entry* const entry = std::exchange(task_entry_, nullptr);
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   (entry == nullptr ? committed_at_ : worked_at_) = now;
   if (outcome.has_value()) return task->finish();
 
@@ -125,23 +126,23 @@ void Indexer::follow_changes() {
     log(LogLevel::kWarning, "index", "an IndexFile is missing or corrupt; rebuilding the key index");
     committed_ = nullptr;
     catalog_->forget_keys();
-    writer_.emplace(*files_, shard_.clock(), std::vector<storage::IndexFileInfo>{});
+    writer_.emplace(*files_, lane_.clock(), std::vector<storage::IndexFileInfo>{});
   }
 }
 
 bool Indexer::commit_is_due() const {
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   const bool is_idle = now - worked_at_ >= kIndexIdlePause;
   return catalog_->changed() && now - committed_at_ >= (is_idle ? kIndexIdleCommitInterval : kIndexBusyCommitInterval);
 }
 
 // With flush.mode=async a power loss can give indexed offsets to other records, so the log is synced first.
 std::unique_ptr<IndexTask> Indexer::next_commit() {
-  const storage::Progress progress = shard_.store().progress();
+  const storage::Progress progress = registry_.stores().metadata_store().log().progress();
   if (!awaited_sync_) awaited_sync_ = progress.written;
   if (progress.synced < *awaited_sync_) {
-    shard_.store().request_sync();
-    shard_.tell_writer_soon();
+    registry_.stores().metadata_store().log().request_sync();
+    registry_.stores().metadata_store().tell_writer_soon();
     return nullptr;
   }
   awaited_sync_.reset();
@@ -152,14 +153,14 @@ std::unique_ptr<IndexTask> Indexer::next_commit() {
 
 std::unique_ptr<IndexTask> Indexer::next_partition_task() {
   auto& entries = catalog_->entries();
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   auto next = entries.upper_bound(cursor_);
   for (std::size_t left = entries.size(); left > 0; --left, ++next) {
     if (next == entries.end()) next = entries.begin();
     auto& [id, entry] = *next;
     const Partition* const partition = catalog_->refresh(id, entry);
     if (partition == nullptr || now < entry.retry_at) continue;
-    if (auto task = next_index_task({shard_, tags_, *writer_, *catalog_, id, entry}, *partition)) {
+    if (auto task = next_index_task({tags_, *writer_, *catalog_, id, entry}, *partition)) {
       cursor_ = id;
       task_entry_ = &entry;
       return task;

@@ -19,10 +19,10 @@ namespace braid::broker {
 class Indexer {
  public:
   /// All arguments must outlive this object.
-  Indexer(Shard& shard, MetadataLog& metadata, Workers& workers)
-      : shard_(shard), metadata_(metadata), workers_(workers), timer_(shard.lane().loop()) {}
+  Indexer(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers)
+      : registry_(registry), metadata_(metadata), workers_(workers), timer_(registry.lane().loop()) {}
 
-  /// Loads the checkpoint from the shard's directory and starts indexing. `tags` is null without ConsumeQueues.
+  /// Loads the checkpoint from the directory and starts indexing. `tags` is null without ConsumeQueues.
   void start(storage::FileSystem& directory, storage::QueueTags* tags);
   /// Indexes what is left, for at most kIndexShutdownMax. The loops have stopped, and the store is still open.
   void stop();
@@ -31,7 +31,8 @@ class Indexer {
 
   // -- for readers
 
-  Shard& shard() { return shard_; }
+  PartitionRegistry& registry() { return registry_; }
+  LaneServices& lane() { return lane_; }
   MetadataLog& metadata() { return metadata_; }
   Workers& workers() { return workers_; }
   /// Null before start().
@@ -54,7 +55,8 @@ class Indexer {
   std::unique_ptr<IndexTask> next_commit();
   std::unique_ptr<IndexTask> next_partition_task();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   Workers& workers_;
   boost::asio::steady_timer timer_;

@@ -6,6 +6,8 @@
 
 #include "broker/indexing/limits.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 
@@ -16,29 +18,28 @@ using storage::Offset;
 using storage::OffsetSpan;
 
 boost::asio::awaitable<Result<void>> PartitionScan::run() {
-  Shard& shard = indexer_.shard();
   Result<void> outcome = protocol::ok();
   const auto read = [&] { outcome = read_round(); };
   while (next_ < options_.span.end && !stopped_ && outcome.has_value()) {
     const Result<Query> query = plan_query();
     if (query.has_error()) co_return query.error();
-    if (*query) co_await indexer_.workers().finish(shard.lane().loop(), *query);
+    if (*query) co_await indexer_.workers().finish(indexer_.lane().loop(), *query);
     outcome = plan_reads();
     if (outcome.has_error()) break;
     if (plans_.empty()) {
       next_ = candidates_.end;
     } else {
-      co_await indexer_.workers().finish(shard.lane().loop(), read);
+      co_await indexer_.workers().finish(indexer_.lane().loop(), read);
     }
-    if (shard.clock().now() >= options_.deadline) break;
+    if (indexer_.lane().clock().now() >= options_.deadline) break;
   }
   co_return outcome;
 }
 
 Result<const Partition*> PartitionScan::partition() const {
-  const Partition* const found = indexer_.shard().find(options_.id.topic, options_.id.queue.value);
+  const Partition* const found = indexer_.registry().find(options_.id.topic, options_.id.queue.value);
   if (found == nullptr) return make_error_code(storage::StorageErrc::unknown_partition);
-  if (next_ < indexer_.shard().view(*found).start) return make_error_code(storage::StorageErrc::offset_out_of_range);
+  if (next_ < found->view().start) return make_error_code(storage::StorageErrc::offset_out_of_range);
   return found;
 }
 
@@ -116,7 +117,7 @@ Result<void> PartitionScan::plan_reads() {
   report_corruption(*scanned);
   plans_.clear();
   for (const OffsetSpan& range : candidates_.ranges) {
-    TRY(storage::ReadPlan plan, indexer_.shard().plan_read(*scanned, {range.begin, range.end, kScanReadBytes}));
+    TRY(storage::ReadPlan plan, scanned->store().plan_read(*scanned, {range.begin, range.end, kScanReadBytes}));
     plans_.push_back(std::move(plan));
   }
   return protocol::ok();
@@ -124,7 +125,7 @@ Result<void> PartitionScan::plan_reads() {
 
 Result<void> PartitionScan::read_round() {
   const std::size_t bytes_end = read_bytes_ + kScanRoundBytesMax;
-  const auto read = [&](std::size_t index) { return indexer_.shard().read(plans_[index]); };
+  const auto read = [&](std::size_t index) { return read_planned(plans_[index]); };
   const auto visit = [&](const protocol::RecordBatch& batch) -> Result<storage::Visit> {
     if (read_bytes_ >= bytes_end) return storage::Visit::kStop;
     read_bytes_ += batch.bytes().size();

@@ -30,10 +30,10 @@ class SearchRun {
   boost::asio::awaitable<Result<SearchPage>> run() {
     if (tags_ && (tags_->header.empty() || tags_->tags.empty())) co_return page_;
     if (search_.key) co_await look_up();
-    const protocol::Instant deadline = indexer_.shard().clock().now() + kScanTimeMax;
+    const protocol::Instant deadline = indexer_.lane().clock().now() + kScanTimeMax;
     const std::int32_t last = std::min(search_.partition_last, stored_.partition_count - 1);
     for (cursor_ = search_.from; cursor_.partition <= last; cursor_ = {cursor_.partition + 1, 0}) {
-      if (full_ || (cursor_.partition > search_.from.partition && indexer_.shard().clock().now() >= deadline)) break;
+      if (full_ || (cursor_.partition > search_.from.partition && indexer_.lane().clock().now() >= deadline)) break;
       const Result<Visit> verdict = co_await scan_partition(deadline);
       if (verdict.has_error()) co_return verdict.error();
       if (*verdict == Visit::kStop) break;
@@ -51,15 +51,14 @@ class SearchRun {
       found = storage::look_up_key(*indexer_.files(), *checkpoint,
                                    {stored_.id, stored_.name, *search_.key, search_.since, search_.until});
     };
-    co_await indexer_.workers().finish(indexer_.shard().lane().loop(), work);
+    co_await indexer_.workers().finish(indexer_.lane().loop(), work);
     if (found.has_value())
       keys_ = *std::move(found);
     else if (found.error() != make_error_code(StorageErrc::too_large))
       indexer_.report_corrupt_keys(checkpoint);
     std::erase_if(keys_.indexed_ends, [&](const auto& end) {
-      const Partition* const partition = indexer_.shard().find(stored_.id, end.first.value);
-      return partition == nullptr ||
-             is_truncated(indexer_.shard(), *partition, *checkpoint->partitions.at({stored_.id, end.first}));
+      const Partition* const partition = indexer_.registry().find(stored_.id, end.first.value);
+      return partition == nullptr || is_truncated(*partition, *checkpoint->partitions.at({stored_.id, end.first}));
     });
   }
 
@@ -67,9 +66,9 @@ class SearchRun {
   boost::asio::awaitable<Result<Visit>> scan_partition(protocol::Instant deadline) {
     const auto image = indexer_.metadata().image();
     if (!image->hosts(stored_, cursor_.partition, image->node_id)) co_return Visit::kContinue;
-    const Partition* const partition = indexer_.shard().find(stored_.id, cursor_.partition);
+    const Partition* const partition = indexer_.registry().find(stored_.id, cursor_.partition);
     if (partition == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
-    cursor_.offset = std::max(cursor_.offset, indexer_.shard().view(*partition).start.value);
+    cursor_.offset = std::max(cursor_.offset, partition->view().start.value);
     const storage::OffsetSpan span{Offset{cursor_.offset}, partition->high_watermark()};
     PartitionScan scan(
         indexer_,

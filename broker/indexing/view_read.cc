@@ -23,7 +23,7 @@ struct ViewQuery {
 boost::asio::awaitable<FetchReader::Outcome> read_view(Indexer& indexer, ViewQuery query, storage::ReadRequest request,
                                                        storage::ReadBudget budget) {
   FetchReader::Outcome outcome;
-  const bool is_late = !budget.first_batch_exempt && indexer.shard().clock().now() >= query.deadline;
+  const bool is_late = !budget.first_batch_exempt && indexer.lane().clock().now() >= query.deadline;
   if (is_late || budget.exhausted()) co_return outcome;
 
   ViewBatches batches(query.filter, request, budget);
@@ -46,10 +46,10 @@ FetchReader::FilteredRead view_read(Indexer& indexer, const ViewSettings& view, 
                      {source.settings().tag_header, view.tags},
                      view.uses_queues,
                      read_committed,
-                     indexer.shard().clock().now() + kScanTimeMax};
+                     indexer.lane().clock().now() + kScanTimeMax};
   return [&indexer, query = std::move(prepared)](const storage::ReadRequest& request, storage::ReadBudget budget,
                                                  std::function<void(FetchReader::Outcome)> done) {
-    boost::asio::co_spawn(indexer.shard().lane().loop(), read_view(indexer, query, request, budget),
+    boost::asio::co_spawn(indexer.lane().loop(), read_view(indexer, query, request, budget),
                           [finish = std::move(done)](const std::exception_ptr& thrown, FetchReader::Outcome outcome) {
                             if (thrown) std::rethrow_exception(thrown);
                             finish(std::move(outcome));

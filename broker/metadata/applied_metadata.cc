@@ -1,5 +1,6 @@
 #include "broker/metadata/applied_metadata.h"
 
+#include "broker/metadata/local_replicas.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -24,13 +25,16 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
 
 }  // namespace
 
-AppliedMetadata::AppliedMetadata(Shard& shard, const Config& broker)
-    : shard_(shard),
+AppliedMetadata::AppliedMetadata(PartitionRegistry& registry, const Config& broker)
+    : registry_(registry),
       empty_(broker),
       state_(empty_),
       image_(state_.image()),
-      partition_(shard),
-      replicas_(shard, state_, [this](const std::set<protocol::Uuid>& ids) { announce_late_replicas(ids); }) {}
+      partition_(registry),
+      replicas_(std::make_unique<LocalReplicas>(
+          registry, state_, [this](const std::set<protocol::Uuid>& ids) { announce_late_replicas(ids); })) {}
+
+AppliedMetadata::~AppliedMetadata() = default;
 
 asio::awaitable<Result<void>> AppliedMetadata::load() {
   StoredMetadata found(empty_);
@@ -43,11 +47,11 @@ asio::awaitable<Result<void>> AppliedMetadata::load() {
 }
 
 asio::awaitable<std::string> AppliedMetadata::open_replicas() {
-  const auto opened = co_await replicas_.open();
+  const auto opened = co_await replicas_->open();
   if (opened.has_error())
     co_return "cannot create the partitions listed in the metadata log: " + opened.error().message();
-  co_await shard_.restore_producers();
-  if (shard_.failed()) co_return "the storage failed during startup";
+  co_await registry_.restore_producers();
+  if (lane_.failed()) co_return "the storage failed during startup";
   started_ = true;
   co_return std::string{};
 }
@@ -96,7 +100,7 @@ void AppliedMetadata::publish(MetadataExtent extent) {
   }
   const std::vector<TopicChange> topics = topic_changes(*before, *after, ids);
   const MetadataChange change{*before, *after, topics};
-  replicas_.update(change);
+  replicas_->update(change);
   for (const MetadataListener& listener : listeners_) listener(change);
 }
 

@@ -8,19 +8,22 @@
 #include <utility>
 #include <vector>
 
-#include "broker/metadata/local_replicas.h"
 #include "broker/metadata/metadata_change.h"
 #include "broker/metadata/metadata_partition.h"
+#include "broker/metadata/state.h"
 #include "broker/runtime/published.h"
 
 namespace braid::broker {
+
+class LocalReplicas;
 
 /// The metadata that this broker has applied: its state, its published image, its records on the local disk and the
 /// replicas that follow from it. A back end feeds it. Everything but image() runs on the lane.
 class AppliedMetadata {
  public:
-  /// The shard must outlive this object.
-  AppliedMetadata(Shard& shard, const Config& broker);
+  /// The registry must outlive this object.
+  AppliedMetadata(PartitionRegistry& registry, const Config& broker);
+  ~AppliedMetadata();
 
   /// The first step of startup: reads the local metadata partition.
   boost::asio::awaitable<protocol::Result<void>> load();
@@ -36,10 +39,10 @@ class AppliedMetadata {
   /// False while the back end fails to read or append, so that the metadata may be outdated and a commit would wait.
   bool backend_available() const { return backend_available_; }
   void set_backend_available(bool available) { backend_available_ = available; }
-  LocalReplicas& replicas() { return replicas_; }
+  LocalReplicas& replicas() { return *replicas_; }
   void listen(MetadataListener listener) { listeners_.push_back(std::move(listener)); }
 
-  /// On a single broker: appends a decision as one batch and applies it. Fails like Shard::reserve().
+  /// On a single broker: appends a decision as one batch and applies it. Fails like HostedStore::reserve().
   protocol::Result<storage::LogPosition> append(const MetadataDecision& decision);
 
   /// In a cluster: runs `decide` with `tentative` as the state, and replays its records into `tentative`.
@@ -57,14 +60,15 @@ class AppliedMetadata {
   void announce_late_replicas(const std::set<protocol::Uuid>& ids);
   void compact();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   const MetadataState empty_;
   MetadataState state_;
   const MetadataState* tentative_ = nullptr;  // during decide_on()
   Published<MetadataImage> image_;
   std::optional<ClusterMembership> membership_;
   MetadataPartition partition_;
-  LocalReplicas replicas_;
+  const std::unique_ptr<LocalReplicas> replicas_;
   std::vector<MetadataListener> listeners_;
   bool started_ = false;
   bool copying_ = false;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/metadata/local_replicas.h"
+#include "broker/partition/hosted_store.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -29,11 +31,12 @@ asio::awaitable<protocol::Result<void>> LocalBackend::commit(DecideMetadata deci
       break;
     }
     if (appended.error() != make_error_code(storage::StorageErrc::not_yet)) co_return appended.error();
-    co_await shard_.moved();
+    co_await lane_.moved();
   }
   const auto reconciled = co_await applied_.replicas().reconciled();
   if (reconciled.has_error()) co_return reconciled.error();
-  const bool synced = co_await shard_.reached(storage::Durability::kSynced, std::max(end, *reconciled));
+  const bool synced =
+      co_await registry_.stores().metadata_store().reached(storage::Durability::kSynced, std::max(end, *reconciled));
   if (!synced) co_return make_error_code(storage::StorageErrc::failed);
   co_return protocol::ok();
 }

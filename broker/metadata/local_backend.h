@@ -12,13 +12,14 @@ namespace braid::broker {
 class LocalBackend final : public MetadataBackend {
  public:
   /// Both must outlive this object.
-  LocalBackend(Shard& shard, AppliedMetadata& applied) : shard_(shard), applied_(applied) {}
+  LocalBackend(PartitionRegistry& registry, AppliedMetadata& applied) : registry_(registry), applied_(applied) {}
 
   boost::asio::awaitable<std::string> open(std::string cluster_id_if_new) override;
   boost::asio::awaitable<protocol::Result<void>> commit(DecideMetadata decide) override;
 
  private:
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   AppliedMetadata& applied_;
 };
 

@@ -6,6 +6,8 @@
 
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/limits.h"
+#include "broker/partition/store_set.h"
+#include "broker/partition/stored_partitions.h"
 #include "broker/runtime/delay.h"
 #include "storage/errors.h"
 
@@ -23,19 +25,20 @@ bool is_assigned_here(const MetadataImage& image, const TopicImage* topic, std::
 }  // namespace
 
 asio::awaitable<Result<void>> LocalReplicas::open() {
+  HostedStore& store = registry_.stores().metadata_store();
   const auto image = state_.image();
   for (const auto& topic : image->by_id) {
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (!is_assigned_here(*image, topic.get(), index)) continue;
-      if (const auto stored = shard_.find_stored(topic->id, storage::QueueId{index})) {
-        const std::int32_t epoch = shard_.open(*stored, topic->name, topic->settings).leader_epoch().value;
+      if (const auto stored = find_stored(store, topic->id, index)) {
+        const std::int32_t epoch = registry_.open(store, *stored, topic->name, topic->settings).leader_epoch().value;
         if (epoch > 0) epochs_at_startup_.emplace(Key{topic->id, index}, epoch);
       } else {
         pending_.emplace_back(topic->id, index);
       }
     }
   }
-  const auto removed = co_await shard_.remove_unopened();
+  const auto removed = co_await remove_unopened(registry_, store);
   if (removed.has_error()) co_return removed.error();
   const auto created = co_await reconciled();
   if (created.has_error()) co_return created.error();
@@ -47,7 +50,7 @@ void LocalReplicas::update(const MetadataChange& change) {
     const protocol::Uuid& id = (after != nullptr ? after : before)->id;
     const std::int32_t count_before = before != nullptr ? before->partition_count : 0;
     const std::int32_t count_after = after != nullptr ? after->partition_count : 0;
-    if (after != nullptr) shard_.set_settings(id, after->settings);
+    if (after != nullptr) registry_.set_settings(id, after->settings);
     for (auto index = std::min(count_before, count_after); index < std::max(count_before, count_after); ++index)
       enqueue(change.after, {id, index});
     if (before == nullptr || after == nullptr) continue;
@@ -58,12 +61,12 @@ void LocalReplicas::update(const MetadataChange& change) {
   std::set<protocol::Uuid> announced_by_caller;
   if (reconcile_pending(announced_by_caller).has_value()) return;
   retrying_ = true;
-  asio::co_spawn(shard_.lane().loop(), retry(), asio::detached);
+  asio::co_spawn(lane_.loop(), retry(), asio::detached);
 }
 
 void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {
   const bool assigned = is_assigned_here(image, image.find(key.first), key.second);
-  const bool exists = shard_.find(key.first, key.second) != nullptr;
+  const bool exists = registry_.find(key.first, key.second) != nullptr;
   if (assigned && !exists) pending_.push_back(key);
   if (!assigned && exists) pending_.push_front(key);
 }
@@ -75,7 +78,7 @@ asio::awaitable<Result<LogPosition>> LocalReplicas::reconciled() {
     if (!topics.empty()) created_late_(topics);
     if (done.has_value()) break;
     if (done.error() != make_error_code(storage::StorageErrc::not_yet)) co_return done.error();
-    co_await shard_.moved();
+    co_await lane_.moved();
   }
   co_return end_position_;
 }
@@ -95,16 +98,17 @@ Result<void> LocalReplicas::reconcile_pending(std::set<protocol::Uuid>& topics) 
 Result<LogPosition> LocalReplicas::reconcile(const MetadataImage& image, const Key& key) {
   const auto& [id, index] = key;
   const TopicImage* const topic = image.find(id);
-  Partition* const partition = shard_.find(id, index);
+  Partition* const partition = registry_.find(id, index);
   if (is_assigned_here(image, topic, index) == (partition != nullptr)) return end_position_;
-  if (partition != nullptr) return shard_.remove(*partition);
-  return shard_.create({.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = {}},
-                       topic->settings);
+  if (partition != nullptr) return registry_.remove(*partition);
+  return registry_.create(registry_.stores().metadata_store(),
+                          {.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = {}},
+                          topic->settings);
 }
 
 asio::awaitable<void> LocalReplicas::retry() {
-  co_await shard_.moved();
-  while (!pending_.empty() && !shard_.failed()) {
+  co_await lane_.moved();
+  while (!pending_.empty() && !lane_.failed()) {
     const auto done = co_await reconciled();
     if (done.has_value()) continue;
     warn_once("metadata", "cannot create or remove a partition; retrying", {{"cause", done.error().message()}});

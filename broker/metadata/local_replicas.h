@@ -10,19 +10,20 @@
 
 #include "broker/metadata/metadata_change.h"
 #include "broker/metadata/state.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 
 namespace braid::broker {
 
-/// Keeps the shard's partitions equal to the replicas that the metadata assigns to this broker. Runs on the lane.
+/// Keeps the open partitions equal to the replicas that the metadata assigns to this broker. Runs on the lane.
 class LocalReplicas {
  public:
   using Key = std::pair<protocol::Uuid, std::int32_t>;
   using CreatedLate = std::function<void(const std::set<protocol::Uuid>& topics)>;
 
-  /// The shard and the state must outlive this object. `created_late` reports replicas that had to wait for log space.
-  LocalReplicas(Shard& shard, const MetadataState& state, CreatedLate created_late)
-      : shard_(shard), state_(state), created_late_(std::move(created_late)) {}
+  /// The registry and the state must outlive this object. `created_late` reports replicas that had to wait for log
+  /// space.
+  LocalReplicas(PartitionRegistry& registry, const MetadataState& state, CreatedLate created_late)
+      : registry_(registry), state_(state), created_late_(std::move(created_late)) {}
 
   /// At startup: opens or creates the assigned replicas, and removes all others. Fails with disk_full or failed.
   boost::asio::awaitable<protocol::Result<void>> open();
@@ -40,7 +41,8 @@ class LocalReplicas {
   protocol::Result<storage::LogPosition> reconcile(const MetadataImage& image, const Key& key);
   boost::asio::awaitable<void> retry();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   const MetadataState& state_;
   const CreatedLate created_late_;
   std::map<Key, std::int32_t> epochs_at_startup_;

@@ -4,15 +4,16 @@
 
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/local_backend.h"
+#include "broker/metadata/local_replicas.h"
 
 namespace braid::broker {
 
 namespace asio = boost::asio;
 
-MetadataLog::MetadataLog(Shard& shard, const Config& broker)
+MetadataLog::MetadataLog(PartitionRegistry& registry, const Config& broker)
     : clustered_(!broker.list("cluster.etcd.endpoints").empty()),
-      applied_(std::make_unique<AppliedMetadata>(shard, broker)),
-      local_backend_(std::make_unique<LocalBackend>(shard, *applied_)),
+      applied_(std::make_unique<AppliedMetadata>(registry, broker)),
+      local_backend_(std::make_unique<LocalBackend>(registry, *applied_)),
       backend_(local_backend_.get()) {}
 
 MetadataLog::~MetadataLog() = default;

@@ -9,7 +9,7 @@
 #include "broker/metadata/metadata_change.h"
 #include "broker/metadata/metadata_errc.h"
 #include "broker/metadata/state.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -21,8 +21,8 @@ class MetadataBackend;
 /// partitions follow them. Everything runs on the lane unless it says otherwise.
 class MetadataLog {
  public:
-  /// The shard and the config must outlive this object.
-  MetadataLog(Shard& shard, const Config& broker);
+  /// The registry and the config must outlive this object.
+  MetadataLog(PartitionRegistry& registry, const Config& broker);
   ~MetadataLog();
 
   /// Replaces the single broker's back end, before start(). It must stay alive while the lane runs.
@@ -30,7 +30,7 @@ class MetadataLog {
   /// For back ends.
   AppliedMetadata& applied() { return *applied_; }
 
-  /// Loads or creates the metadata and reconciles the store's partitions with it. The shard's threads must be running.
+  /// Loads or creates the metadata and reconciles the store's partitions with it. The stores' threads must be running.
   /// Returns why the broker cannot start, or nothing.
   boost::asio::awaitable<std::string> start(std::string_view cluster_id_if_new);
 

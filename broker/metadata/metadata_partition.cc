@@ -8,6 +8,9 @@
 
 #include "broker/limits.h"
 #include "broker/metadata/metadata_topic.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
+#include "broker/partition/stored_partitions.h"
 #include "protocol/records/record_batch_builder.h"
 #include "storage/errors.h"
 
@@ -32,27 +35,30 @@ std::shared_ptr<const TopicSettings> log_settings() {
 
 }  // namespace
 
+MetadataPartition::MetadataPartition(PartitionRegistry& registry)
+    : registry_(registry), store_(registry.stores().metadata_store()) {}
+
 asio::awaitable<Result<void>> MetadataPartition::open(StoredMetadata& stored) {
-  if (const auto found = shard_.find_stored(log_id(), storage::QueueId{0})) {
-    partition_ = &shard_.open(*found, std::string(kMetadataTopic), log_settings());
+  if (const auto found = find_stored(store_, log_id(), 0)) {
+    partition_ = &registry_.open(store_, *found, std::string(kMetadataTopic), log_settings());
     co_return replay(stored);
   }
   const storage::PartitionSpec spec{.topic = log_id(), .name = std::string(kMetadataTopic), .queue = {}, .start = {}};
   while (true) {
-    const auto created = shard_.create(spec, log_settings());
+    const auto created = registry_.create(store_, spec, log_settings());
     if (created.has_value()) break;
     if (created.error() != make_error_code(StorageErrc::not_yet)) co_return created.error();
-    co_await shard_.moved();
+    co_await lane_.moved();
   }
-  partition_ = shard_.find(log_id(), 0);
+  partition_ = registry_.find(log_id(), 0);
   co_return protocol::ok();
 }
 
 Result<void> MetadataPartition::replay(StoredMetadata& stored) {
-  const storage::PartitionView view = shard_.view(*partition_);
+  const storage::PartitionView view = partition_->view();
   for (Offset next = view.start; next < view.end;) {
-    TRY(const storage::ReadPlan plan, shard_.plan_read(*partition_, {next, view.end, kMetadataReadBytes}));
-    TRY(const storage::ReadBatches read, shard_.read(plan));
+    TRY(const storage::ReadPlan plan, store_.plan_read(*partition_, {next, view.end, kMetadataReadBytes}));
+    TRY(const storage::ReadBatches read, read_planned(plan));
     if (read.batches.empty()) return make_error_code(StorageErrc::corrupt);
     for (const protocol::ByteView bytes : read.batches) {
       const protocol::RecordBatch batch(bytes);
@@ -67,14 +73,14 @@ Result<void> MetadataPartition::replay(StoredMetadata& stored) {
 Result<LogPosition> MetadataPartition::append(Records records) {
   std::vector<protocol::NewRecord> values;
   values.reserve(records.size());
-  const protocol::WallTime now = shard_.clock().wall_now();
+  const protocol::WallTime now = lane_.clock().wall_now();
   for (const StoredMetadataRecord& record : records) {
     values.push_back(
         {.timestamp = now.milliseconds, .key = {}, .value = protocol::ByteView(record.value), .headers = {}});
     if (!record.key.empty()) values.back().key = protocol::as_bytes(record.key);
   }
   TRY(const protocol::Bytes batch, protocol::build_batch({}, values, compressor_, kMetadataBatchBytesMax));
-  TRY(const storage::Appended appended, shard_.append_internal(*partition_, batch, now, storage::Purpose::kEssential));
+  TRY(const storage::Appended appended, store_.append_internal(*partition_, batch, now, storage::Purpose::kEssential));
   bytes_since_compaction_ += std::ssize(batch);
   return appended.end_position;
 }
@@ -88,12 +94,12 @@ asio::awaitable<Result<void>> MetadataPartition::write(Records records) {
       end = *appended;
       records = records.subspan(batch.size());
     } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
-      co_await shard_.moved();
+      co_await lane_.moved();
     } else {
       co_return appended.error();
     }
   }
-  const bool synced = co_await shard_.reached(storage::Durability::kSynced, end);
+  const bool synced = co_await store_.reached(storage::Durability::kSynced, end);
   if (!synced) co_return make_error_code(StorageErrc::failed);
   co_return protocol::ok();
 }
@@ -104,12 +110,12 @@ bool MetadataPartition::needs_compaction() const {
 
 bool MetadataPartition::has_space_to_compact() {
   // Twice, for the headers of batches and entries. What does not fit into one file is tried batch by batch.
-  const auto space = shard_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
+  const auto space = store_.reserve(static_cast<std::size_t>(2 * live_bytes()), storage::Purpose::kEssential);
   return space.has_value() || space.error() == make_error_code(StorageErrc::too_large);
 }
 
 void MetadataPartition::compact(Records live) {
-  const Offset start = shard_.view(*partition_).end;
+  const Offset start = partition_->view().end;
   bytes_since_compaction_ = 0;
   while (!live.empty()) {
     const Records batch = first_batch(live);
@@ -118,12 +124,12 @@ void MetadataPartition::compact(Records live) {
   }
   compacted_bytes_ = std::exchange(bytes_since_compaction_, 0);
   // The trim takes effect when it is synced, after the new records. If it finds no space, the next compaction trims.
-  if (live.empty()) static_cast<void>(shard_.trim(*partition_, start));
+  if (live.empty()) static_cast<void>(store_.trim(*partition_, start));
 }
 
 /// At least one record, and few enough to fit easily into one log file.
 MetadataPartition::Records MetadataPartition::first_batch(Records records) const {
-  const std::size_t bytes_max = std::min(static_cast<std::size_t>(shard_.file_bytes()), kMetadataBatchBytesMax) / 4;
+  const std::size_t bytes_max = std::min(static_cast<std::size_t>(log_file_bytes(store_)), kMetadataBatchBytesMax) / 4;
   std::size_t bytes = 0;
   std::size_t count = 0;
   while (count < std::min(kMetadataRecordsAtOnceMax, records.size())) {

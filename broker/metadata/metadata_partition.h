@@ -5,7 +5,7 @@
 #include <span>
 
 #include "broker/metadata/stored_metadata.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "protocol/records/compression.h"
 
 namespace braid::broker {
@@ -15,14 +15,14 @@ class MetadataPartition {
  public:
   using Records = std::span<const StoredMetadataRecord>;
 
-  /// The shard must outlive this object.
-  explicit MetadataPartition(Shard& shard) : shard_(shard) {}
+  /// The registry must outlive this object.
+  explicit MetadataPartition(PartitionRegistry& registry);
 
   /// Replays the partition into `stored`, or creates it.
   boost::asio::awaitable<protocol::Result<void>> open(StoredMetadata& stored);
   const Partition& partition() const { return *partition_; }
 
-  /// Appends one batch. Fails like Shard::reserve().
+  /// Appends one batch. Fails like HostedStore::reserve().
   protocol::Result<storage::LogPosition> append(Records records);
   /// Appends as many batches as needed and waits for the fsync. Fails with disk_full or failed.
   boost::asio::awaitable<protocol::Result<void>> write(Records records);
@@ -37,7 +37,9 @@ class MetadataPartition {
   protocol::Result<void> replay(StoredMetadata& stored);
   Records first_batch(Records records) const;
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
+  HostedStore& store_;
   Partition* partition_ = nullptr;
   protocol::Compressor compressor_;
   std::int64_t bytes_since_compaction_ = 0;

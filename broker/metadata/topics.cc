@@ -57,9 +57,9 @@ std::optional<TopicOutcome> placement_error(const MetadataImage& image, std::int
 }
 
 /// Fetch sessions of a view follow the partitions of its source.
-void wake_view_consumers(Shard& shard, const TopicImage& source) {
+void wake_view_consumers(PartitionRegistry& registry, const TopicImage& source) {
   for (std::int32_t index = 0; index < source.partition_count; ++index)
-    if (Partition* const partition = shard.find(source.id, index)) partition->changed();
+    if (Partition* const partition = registry.find(source.id, index)) partition->changed();
 }
 
 TopicOutcome unknown_topic() {
@@ -81,7 +81,7 @@ void log_topic(std::string_view message, const TopicImage& topic) {
 
 }  // namespace
 
-Topics::Topics(Shard& shard, MetadataLog& metadata) : shard_(shard), metadata_(metadata) {
+Topics::Topics(PartitionRegistry& registry, MetadataLog& metadata) : registry_(registry), metadata_(metadata) {
   metadata_.listen([this](const MetadataChange& change) { metadata_changed(change); });
 }
 
@@ -93,7 +93,7 @@ void Topics::metadata_changed(const MetadataChange& change) {
     } else if (after == nullptr) {
       log_topic("deleted topic", *before);
       if (follower_ != nullptr) follower_->removed(*before);
-      if (before->settings->view) wake_view_consumers(shard_, change.after.stored_topic(*before));
+      if (before->settings->view) wake_view_consumers(registry_, change.after.stored_topic(*before));
     } else if (after->partition_count > before->partition_count && !after->settings->view) {
       log_topic("added partitions to topic", *after);
     }

@@ -50,11 +50,11 @@ class TopicFollower {
 };
 
 /// Makes, changes and removes topics: decides by what the metadata log says, writes what it decides, and follows up in
-/// the shard. Outcomes are durable. The lane's; rules as in Kafka's controller.
+/// the stores. Outcomes are durable. The lane's; rules as in Kafka's controller.
 class Topics {
  public:
   /// Both outlive it.
-  Topics(Shard& shard, MetadataLog& metadata);
+  Topics(PartitionRegistry& registry, MetadataLog& metadata);
 
   /// Why no topic can be made by this name; none: one can.
   std::optional<TopicOutcome> name_objection(const std::string& name) const;
@@ -82,7 +82,7 @@ class Topics {
   TopicImage planned(const NewTopic& wanted) const;
   void metadata_changed(const MetadataChange& change);
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
   MetadataLog& metadata_;
   TopicFollower* follower_ = nullptr;
   PartitionEvents events_;

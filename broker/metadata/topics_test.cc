@@ -97,7 +97,7 @@ TEST(Topics, AreThereAfterARestartAndRemovedOnesAreNot) {
   ASSERT_NE(image->find("kept"), nullptr);
   EXPECT_EQ(image->find("kept")->id, kept);
   EXPECT_EQ(image->find("removed"), nullptr);
-  EXPECT_EQ(node.node().shard.partition_count(), 1U + 3U) << "the metadata log's own, and the topic's";
+  EXPECT_EQ(node.node().registry.partition_count(), 1U + 3U) << "the metadata log's own, and the topic's";
 }
 
 TEST(Topics, AreCompletedAtAStartAndStrangersAreRemoved) {
@@ -112,7 +112,7 @@ TEST(Topics, AreCompletedAtAStartAndStrangersAreRemoved) {
   const protocol::Uuid stranger = protocol::uuid_from_halves(9, 9);
   ASSERT_TRUE(store.create({.topic = stranger, .name = "stranger", .queue = {}, .start = {}}).has_value());
   TestNode node({}, &store);
-  for (std::int32_t index = 0; index < 3; ++index) EXPECT_NE(node.node().shard.find(id, index), nullptr) << index;
+  for (std::int32_t index = 0; index < 3; ++index) EXPECT_NE(node.node().registry.find(id, index), nullptr) << index;
   EXPECT_FALSE(store.find(stranger, {}).has_value());
 }
 

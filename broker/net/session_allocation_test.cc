@@ -46,7 +46,7 @@ Bytes framed(const Bytes& body) {
 class Client final : public ReplySink, public std::enable_shared_from_this<Client> {
  public:
   Client(TestNode& node, Bytes request)
-      : loop_(node.node().shard.lane().loop()),
+      : loop_(node.node().lane.loop()),
         dispatcher_(served_apis(), node.facts(), node.node()),
         session_(settings_, dispatcher_, {}),
         request_(std::move(request)),

@@ -104,18 +104,18 @@ storage::StoreOptions store_options(const StorageSettings& settings, const proto
   return options;
 }
 
-std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const StorageSettings& settings,
+std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const std::string& path,
+                                                                              const StorageSettings& settings,
                                                                               const protocol::Clock& clock,
                                                                               bool clustered) {
   if (settings.in_memory) return std::make_unique<MemoryDirectory>();
-  const std::string shard = settings.log_dir + "/shard-0";
+  const std::string shard = path + "/shard-0";
   std::error_code looked;
-  if (std::filesystem::exists(settings.log_dir + "/meta.properties", looked))
-    return "the data directory " + settings.log_dir +
+  if (std::filesystem::exists(path + "/meta.properties", looked))
+    return "the data directory " + path +
            " belongs to an Apache Kafka broker (it has a meta.properties); set log.dirs to another directory";
-  if (std::filesystem::exists(settings.log_dir + "/" + storage::kConvertingDirectory, looked))
-    return "the data directory " + settings.log_dir +
-           " holds an unfinished conversion; delete it and run `braid convert` again";
+  if (std::filesystem::exists(path + "/" + storage::kConvertingDirectory, looked))
+    return "the data directory " + path + " holds an unfinished conversion; delete it and run `braid convert` again";
   std::error_code made;
   std::filesystem::create_directories(shard, made);
   if (made) return "the data directory " + shard + " cannot be created: " + made.message();

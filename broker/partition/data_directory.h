@@ -47,9 +47,10 @@ std::int64_t segment_descriptors_max(const StorageSettings& settings);
 /// The options for opening a store, with fresh ids in case it is created. The clock must outlive the store.
 storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock);
 
-/// Opens what settings.log_dir holds, or makes it; waits for the disk. The text says why that can't be done.
+/// Opens what `path` holds, or makes it; waits for the disk. The text says why that can't be done.
 /// Recovery raises no leader epochs for a member of a cluster.
-std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const StorageSettings& settings,
+std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(const std::string& path,
+                                                                              const StorageSettings& settings,
                                                                               const protocol::Clock& clock,
                                                                               bool clustered = false);
 

@@ -34,12 +34,12 @@ class DataDirectoryTest : public testing::Test {
 
   Opened open() {
     StorageSettings settings;
-    settings.log_dir = root_ + "/data";
+    settings.log_dirs = {root_ + "/data"};
     settings.file_bytes = 4 << 20;
     settings.tail_bytes = 1 << 20;
     settings.flush_interval = std::chrono::milliseconds(500);
     settings.flush_bytes = 1 << 20;
-    return open_data_directory(settings, clock_);
+    return open_data_directory(root_ + "/data", settings, clock_);
   }
   static std::string problem(const Opened& opened) {
     const auto* text = std::get_if<std::string>(&opened);

@@ -7,23 +7,26 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/disk_limits.h"
+#include "broker/partition/log_figures.h"
 #include "broker/runtime/delay.h"
+#include "storage/background_work.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 
-DiskMonitor::DiskMonitor(Shard& shard, const storage::DiskActivity* activity, std::chrono::milliseconds stall_timeout)
-    : shard_(shard), activity_(activity), health_(stall_timeout) {
-  boost::asio::co_spawn(shard_.lane().loop(), run(), boost::asio::detached);
+DiskMonitor::DiskMonitor(StoreSet& stores, HostedStore& store, const storage::DiskActivity* activity,
+                         std::chrono::milliseconds stall_timeout)
+    : stores_(stores), store_(store), activity_(activity), health_(stall_timeout) {
+  boost::asio::co_spawn(lane_.loop(), run(), boost::asio::detached);
 }
 
 boost::asio::awaitable<void> DiskMonitor::run() {
-  protocol::Instant sampled_at = shard_.clock().now();
+  protocol::Instant sampled_at = lane_.clock().now();
   while (true) {
     co_await delay(kDiskSampleInterval);
-    if (shard_.failed()) co_return;
+    if (store_.failed()) co_return;
     const DiskState before = state();
-    const protocol::Instant now = shard_.clock().now();
+    const protocol::Instant now = lane_.clock().now();
     health_.observe(sample(), now - std::exchange(sampled_at, now));
     if (state() != before) log_state();
     if (listener_) listener_();
@@ -31,16 +34,16 @@ boost::asio::awaitable<void> DiskMonitor::run() {
 }
 
 DiskHealth::Sample DiskMonitor::sample() {
-  refused_bytes_ = std::max(refused_bytes_, shard_.take_refused_bytes());
+  refused_bytes_ = std::max(refused_bytes_, store_.take_refused_bytes());
   const bool is_full = state() == DiskState::kFull || state() == DiskState::kUnwritable;
-  const std::size_t probe_bytes =
-      std::min(is_full ? kDiskRecoveryProbeBytes : kDiskProbeBytes, static_cast<std::size_t>(shard_.file_bytes() / 4));
-  const Shard::LogFigures figures = shard_.log_figures();
+  const std::size_t probe_bytes = std::min(is_full ? kDiskRecoveryProbeBytes : kDiskProbeBytes,
+                                           static_cast<std::size_t>(store_.log().file_bytes() / 4));
+  const LogFigures figures = store_.figures();
   const DiskHealth::Sample taken{
       .appended = figures.appended,
       .progress = figures.progress,
       .activity = activity_ != nullptr ? activity_->sample() : storage::DiskActivity::Sample{},
-      .has_queued_work = shard_.store().wants_write_out() || shard_.room_is_awaited(),
+      .has_queued_work = store_.log().background().wants_write_out() || stores_.room_is_awaited(store_.mask()),
       .for_records = probe(std::max(probe_bytes, refused_bytes_), storage::Purpose::kProduce),
       .for_metadata = probe(kDiskProbeBytes, storage::Purpose::kEssential)};
   if (taken.for_records == DiskHealth::Space::kGranted) refused_bytes_ = 0;
@@ -48,7 +51,7 @@ DiskHealth::Sample DiskMonitor::sample() {
 }
 
 DiskHealth::Space DiskMonitor::probe(std::size_t bytes, storage::Purpose purpose) {
-  const auto reservation = shard_.store().reserve(bytes, purpose);
+  const auto reservation = store_.log().reserve(bytes, purpose);
   if (reservation.error() == make_error_code(storage::StorageErrc::disk_full)) return DiskHealth::Space::kRefused;
   if (reservation.error() == make_error_code(storage::StorageErrc::not_yet)) return DiskHealth::Space::kBusy;
   return DiskHealth::Space::kGranted;

@@ -7,16 +7,18 @@
 #include <utility>
 
 #include "broker/partition/disk_health.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/lane_services.h"
 
 namespace braid::broker {
 
-/// The watchdog of a shard's disk. It samples the store for DiskHealth and logs every change of state. Runs on the
+/// The watchdog of a store's disk. It samples the store for DiskHealth and logs every change of state. Runs on the
 /// lane, and must stay alive while the lane runs.
 class DiskMonitor {
  public:
-  /// The shard and `activity` must outlive this object. `activity` is null for a store in memory.
-  DiskMonitor(Shard& shard, const storage::DiskActivity* activity, std::chrono::milliseconds stall_timeout);
+  /// The arguments must outlive this object. `activity` is null for a store in memory.
+  DiskMonitor(StoreSet& stores, HostedStore& store, const storage::DiskActivity* activity,
+              std::chrono::milliseconds stall_timeout);
 
   /// `listener` is called after every sample.
   void on_sample(std::function<void()> listener) { listener_ = std::move(listener); }
@@ -29,7 +31,9 @@ class DiskMonitor {
   DiskHealth::Space probe(std::size_t bytes, storage::Purpose purpose);
   void log_state() const;
 
-  Shard& shard_;
+  StoreSet& stores_;
+  HostedStore& store_;
+  LaneServices& lane_ = stores_.lane();
   const storage::DiskActivity* const activity_;
   DiskHealth health_;
   std::function<void()> listener_;

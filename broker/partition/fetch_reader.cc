@@ -5,7 +5,9 @@
 #include <span>
 #include <utility>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/planned_reads.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 
@@ -41,7 +43,7 @@ std::size_t FetchReader::add(const Partition& partition, const storage::ReadRequ
   totals_.requested_bytes += request.bytes_max;
   totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
   if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
-    const std::size_t expected = estimate_bytes(shard_.view(partition), reads_.back().request);
+    const std::size_t expected = estimate_bytes(partition.view(), reads_.back().request);
     totals_.expected_bytes += expected;
     if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
   }
@@ -78,19 +80,19 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
   while (round_end_ < reads_.size() && !reads_[round_end_].filtered &&
          expected_bytes < budget_.bytes_left + kFetchRoundSlackBytes) {
     Read& next = reads_[round_end_++];
-    const Partition* const partition = shard_.find(next.topic, next.partition);
+    const Partition* const partition = registry_.find(next.topic, next.partition);
     if (partition == nullptr) {
       next.outcome.error = make_error_code(storage::StorageErrc::unknown_partition);
       continue;
     }
     storage::ReadRequest request = next.request;
     request.bytes_max = std::min({request.bytes_max, totals_.slice_bytes, budget_.bytes_left});
-    auto plan = shard_.plan_read(*partition, request);
+    auto plan = partition->store().plan_read(*partition, request);
     if (plan.has_error()) {
       next.outcome.error = plan.error();
       continue;
     }
-    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(shard_.view(*partition), next.request));
+    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(partition->view(), next.request));
     plans_.push_back(*std::move(plan));
   }
   const bool is_small = std::min(expected_bytes, budget_.bytes_left) <= kFetchOnLaneBytesMax;
@@ -98,7 +100,7 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
 }
 
 void FetchReader::read_round() {
-  storage::ReadResults results = shard_.read_many(plans_, budget_);
+  storage::ReadResults results = read_planned(plans_, budget_);
   auto result = results.begin();
   for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
     if (each.outcome.error) continue;
@@ -136,17 +138,17 @@ void FetchReader::handle_error(Read& failed) {
   // The offset was in range, so records are being deleted. Clients learn of that only once it is durable.
   if (outcome.stale || outcome.error == make_error_code(storage::StorageErrc::offset_out_of_range)) {
     outcome.error = {};
-  } else if (const Partition* const partition = shard_.find(failed.topic, failed.partition)) {
-    shard_.report_read_error(*partition, failed.request.from, outcome.error);
+  } else if (const Partition* const partition = registry_.find(failed.topic, failed.partition)) {
+    partition->store().report_read_error(*partition, failed.request.from, outcome.error);
   }
 }
 
 // Kafka never delays a fetch from a segment other than the active one.
 bool FetchReader::is_a_segment_behind(const Read& finished) const {
-  const Partition* const partition = shard_.find(finished.topic, finished.partition);
+  const Partition* const partition = registry_.find(finished.topic, finished.partition);
   if (partition == nullptr) return false;
   const std::size_t backlog_bytes_max = finished.outcome.has_more
-                                            ? static_cast<std::size_t>(shard_.view(*partition).size_bytes)
+                                            ? static_cast<std::size_t>(partition->view().size_bytes)
                                             : finished.outcome.records.size();
   return backlog_bytes_max > partition->settings().rules.segment_bytes_max;
 }

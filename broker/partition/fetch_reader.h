@@ -7,7 +7,7 @@
 #include <functional>
 #include <utility>
 
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/recycled_memory.h"
 
@@ -30,8 +30,8 @@ class FetchReader {
   using FilteredRead =
       std::function<void(const storage::ReadRequest&, storage::ReadBudget, std::function<void(Outcome)>)>;
 
-  /// The shard and the workers must outlive this object.
-  FetchReader(Shard& shard, Workers& workers) : shard_(shard), workers_(workers) {}
+  /// The registry and the workers must outlive this object.
+  FetchReader(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
 
   /// Adds a read of offsets within [log start, high watermark). Returns its index for outcome().
   std::size_t add(const Partition& partition, const storage::ReadRequest& request);
@@ -84,7 +84,8 @@ class FetchReader {
   void handle_error(Read& failed);
   bool is_a_segment_behind(const Read& finished) const;
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   Workers& workers_;
   protocol::RecycledVector<Read> reads_;
   Totals totals_;
@@ -115,7 +116,7 @@ void FetchReader::read(std::size_t bytes_max, Done done) {
   }
   workers_.run([this, bytes_max, on_worker = std::move(done)]() mutable {
     read_round();
-    boost::asio::post(shard_.lane().loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {
+    boost::asio::post(lane_.loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {
       finish_round(bytes_max);
       read(bytes_max, std::move(on_lane));
     });

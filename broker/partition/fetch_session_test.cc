@@ -38,7 +38,7 @@ TEST(FetchSession, HasNewsInTheOrderItCameAndAnsweredOnesLast) {
 
 TEST(FetchSession, IsToldOfWhatHappensToItsPartitions) {
   FetchSession session(1, false);
-  Partition partition(std::make_shared<PartitionedTopic>(), {}, storage::Offset{0}, storage::LeaderEpoch{0});
+  Partition partition(std::make_shared<PartitionedTopic>(), nullptr, {}, storage::Offset{0}, storage::LeaderEpoch{0});
   FetchedPartition& fetched = session.ask(key_of(0), {});
   fetched.attach(partition);
   session.no_news(fetched);

@@ -5,6 +5,7 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/epoch_end.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/replication/machine/replicator.h"
 #include "protocol/base/errc.h"
 #include "storage/consumequeue/consume_queue_format.h"
@@ -44,8 +45,8 @@ void log_dropped_records(LogLevel level, const char* message, const Partition& p
 
 }  // namespace
 
-HostedReplica::HostedReplica(Shard& shard, Partition& hosted, Replicator& replicator)
-    : shard_(shard), partition_(hosted), replicator_(replicator) {
+HostedReplica::HostedReplica(PartitionRegistry& registry, Partition& hosted, Replicator& replicator)
+    : registry_(registry), partition_(hosted), replicator_(replicator) {
   partition_.replica_ = this;
 }
 
@@ -71,20 +72,20 @@ void HostedReplica::set_duty(const ReplicaDuty& duty) {
 
 void HostedReplica::publish_status() {
   const ReplicaRole as_leader = duty_.writable ? ReplicaRole::kLeader : ReplicaRole::kReadOnlyLeader;
-  shard_.set_status(partition_, {.role = duty_.leads ? as_leader : ReplicaRole::kFollower,
-                                 .has_other_replicas = partition_.has_other_replicas(),
-                                 .has_enough_replicas = duty_.enough_replicas,
-                                 .high_watermark_is_known = partition_.high_watermark() >= duty_.epoch_start,
-                                 .replicates_synchronously = duty_.mode != ReplicationMode::kAsync,
-                                 .requires_fsync = duty_.fsync,
-                                 .epoch = std::max(duty_.leader_epoch, partition_.leader_epoch())});
+  registry_.set_status(partition_, {.role = duty_.leads ? as_leader : ReplicaRole::kFollower,
+                                    .has_other_replicas = partition_.has_other_replicas(),
+                                    .has_enough_replicas = duty_.enough_replicas,
+                                    .high_watermark_is_known = partition_.high_watermark() >= duty_.epoch_start,
+                                    .replicates_synchronously = duty_.mode != ReplicationMode::kAsync,
+                                    .requires_fsync = duty_.fsync,
+                                    .epoch = std::max(duty_.leader_epoch, partition_.leader_epoch())});
 }
 
 void HostedReplica::set_watermarks(const ReplicaWatermarks& changed) {
   watermarks_ = changed;
   const Offset before = partition_.high_watermark();
   if (changed.high_watermark <= before) return;  // it falls only with the log end
-  const Offset end = shard_.view(partition_).end;
+  const Offset end = partition_.view().end;
   std::size_t bytes = uncommitted_bytes_;
   if (changed.high_watermark < end)
     bytes = bytes / static_cast<std::size_t>(end.value - before.value) *
@@ -95,7 +96,7 @@ void HostedReplica::set_watermarks(const ReplicaWatermarks& changed) {
 }
 
 bool HostedReplica::may_continue_at(EpochStart next) const {
-  const storage::PartitionView view = shard_.view(partition_);
+  const storage::PartitionView view = partition_.view();
   return is_storable(next) && next.start >= view.end && next.epoch >= last_epoch_of(view);
 }
 
@@ -105,22 +106,20 @@ storage::Batch HostedReplica::to_stored(protocol::ByteView bytes, storage::Leade
           .epoch = epoch,
           .tag_hashes = {},
           .durability = fsync ? storage::Durability::kSynced : partition_.settings().durability,
-          .now = shard_.clock().wall_now(),
+          .now = lane_.clock().wall_now(),
           .segments = partition_.settings().segments};
 }
 
 HostedReplica::Change HostedReplica::append(const ReplicaBatch& batch, bool fsync) {
   if (!may_continue_at({batch.epoch, batch.base}) || !is_intact(batch))
     return make_error_code(protocol::Errc::malformed);
-  const protocol::Instant began = shard_.clock().now();
   // As on the leader, offset commits and markers may use the space that is kept back on a full disk.
   const std::string& topic = partition_.topic().name;
   const bool is_essential =
       topic == "__consumer_offsets" || topic == "__transaction_state" || protocol::RecordBatch(batch.bytes).control();
   TRY(const storage::Appended appended,
-      shard_.append_replicated(partition_, batch.base, to_stored(batch.bytes, batch.epoch, fsync),
-                               is_essential ? storage::Purpose::kEssential : storage::Purpose::kReplicate));
-  shard_.note_append(partition_, batch.bytes, appended, began);
+      partition_.store().append_replicated(partition_, batch.base, to_stored(batch.bytes, batch.epoch, fsync),
+                                           is_essential ? storage::Purpose::kEssential : storage::Purpose::kReplicate));
   add_uncommitted(batch.bytes.size());
   return appended.end_position;
 }
@@ -130,23 +129,24 @@ HostedReplica::Change HostedReplica::advance(EpochStart next) {
   const storage::PartitionId stored = partition_.place().stored;
   const storage::GapBatch expired = storage::make_gap_batch(1, 0);
   TRY(const LogPosition position,
-      shard_.store().skip_to(stored, next.start, to_stored(expired, next.epoch, true), storage::Purpose::kEssential));
-  if (next.epoch == last_epoch_of(shard_.view(partition_))) return position;
-  return shard_.store().start_epoch(stored, next.epoch);
+      partition_.store().log().skip_to(stored, next.start, to_stored(expired, next.epoch, true),
+                                       storage::Purpose::kEssential));
+  if (next.epoch == last_epoch_of(partition_.view())) return position;
+  return partition_.store().log().start_epoch(stored, next.epoch);
 }
 
 HostedReplica::Change HostedReplica::truncate(EpochStart next) {
   if (!is_storable(next)) return make_error_code(protocol::Errc::malformed);
-  const Offset before = shard_.view(partition_).end;
-  const Change truncated = shard_.store().truncate(partition_.place().stored, next.start, next.epoch);
+  const Offset before = partition_.view().end;
+  const Change truncated = partition_.store().log().truncate(partition_.place().stored, next.start, next.epoch);
   if (truncated.has_error() && truncated.error() == make_error_code(storage::StorageErrc::corrupt)) {
     // The store cannot tell where the batch begins, so the whole log is copied again as soon as that is safe.
-    const storage::PartitionView view = shard_.view(partition_);
+    const storage::PartitionView view = partition_.view();
     if (recovering_) return reset({std::min(epoch_at(view, view.start), next.epoch), view.start});
-    shard_.report_read_error(partition_, next.start, truncated.error());
+    partition_.store().report_read_error(partition_, next.start, truncated.error());
   }
   if (truncated.has_error()) return truncated;
-  const Offset end = shard_.view(partition_).end;
+  const Offset end = partition_.view().end;
   if (next.start < partition_.high_watermark()) {
     log_dropped_records(LogLevel::kWarning, "truncated the log below its high watermark", partition_, before,
                         next.start);
@@ -155,32 +155,32 @@ HostedReplica::Change HostedReplica::truncate(EpochStart next) {
                         next.start);
   }
   partition_.high_watermark_ = std::min(partition_.high_watermark_, end);
-  shard_.producer_keeper().truncated(partition_, shard_.age_now());
+  partition_.store().producer_keeper().truncated(partition_, lane_.age_now());
   partition_.changed();
   return truncated;
 }
 
 HostedReplica::Change HostedReplica::reset(EpochStart next) {
   if (!is_storable(next)) return make_error_code(protocol::Errc::malformed);
-  const Offset before = shard_.view(partition_).end;
-  TRY(const LogPosition position, shard_.store().reset(partition_.place().stored, next.start, next.epoch));
+  const Offset before = partition_.view().end;
+  TRY(const LogPosition position, partition_.store().log().reset(partition_.place().stored, next.start, next.epoch));
   if (before.value > 0)
     log_dropped_records(LogLevel::kInfo, "discarded the log to copy it from the leader's log start", partition_, before,
                         next.start);
   partition_.high_watermark_ = next.start;
   uncommitted_bytes_ = 0;
-  shard_.producer_keeper().reset(partition_, {});
+  partition_.store().producer_keeper().reset(partition_, {});
   partition_.changed();
   return position;
 }
 
 // A follower derives all other producers from the batches that it copies.
 protocol::Bytes HostedReplica::producer_snapshot() const {
-  return partition_.producers().encode_below(shard_.view(partition_).start);
+  return partition_.producers().encode_below(partition_.view().start);
 }
 
 HostedReplica::Change HostedReplica::install_producers(protocol::ByteView snapshot) {
-  shard_.producer_keeper().merge(partition_, snapshot);
+  partition_.store().producer_keeper().merge(partition_, snapshot);
   return LogPosition{0};
 }
 

@@ -4,20 +4,20 @@
 #include <cstdint>
 #include <optional>
 
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/replication/machine/ports.h"
 
 namespace braid::broker {
 
 class Replicator;
 
-/// Applies the Replicator's decisions to one partition of a Shard. Used on the lane.
+/// Applies the Replicator's decisions to one partition. Used on the lane.
 class HostedReplica {
  public:
   using Change = ReplicaLogs::Change;
 
   /// All arguments must outlive this object.
-  HostedReplica(Shard& shard, Partition& hosted, Replicator& replicator);
+  HostedReplica(PartitionRegistry& registry, Partition& hosted, Replicator& replicator);
   ~HostedReplica() { partition_.replica_ = nullptr; }
   HostedReplica(const HostedReplica&) = delete;
   HostedReplica& operator=(const HostedReplica&) = delete;
@@ -53,7 +53,8 @@ class HostedReplica {
   storage::Batch to_stored(protocol::ByteView bytes, storage::LeaderEpoch epoch, bool fsync) const;
   void publish_status();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   Partition& partition_;
   Replicator& replicator_;
   ReplicaDuty duty_;

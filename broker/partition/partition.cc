@@ -4,16 +4,21 @@
 #include <iterator>
 
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 
-Partition::Partition(std::shared_ptr<PartitionedTopic> topic, Place place, storage::Offset high_watermark,
-                     storage::LeaderEpoch epoch)
+Partition::Partition(std::shared_ptr<PartitionedTopic> topic, HostedStore* host, Place place,
+                     storage::Offset high_watermark, storage::LeaderEpoch epoch)
     : topic_(std::move(topic)),
+      store_(host),
       place_(place),
       status_{.role = topic_->replicated ? ReplicaRole::kFollower : ReplicaRole::kLeader, .epoch = epoch},
       high_watermark_(high_watermark) {}
+
+storage::PartitionView Partition::view() const { return store_->log().view(place_.stored); }
 
 void Partition::raise_high_watermark(storage::Offset end, std::size_t bytes) {
   // Where the topic has stopped waiting for syncs, what still waits for one became visible with what came behind it.
@@ -39,6 +44,7 @@ protocol::Result<void> Partition::check_writable(Acks acks) const {
 }
 
 void Partition::await_commit(storage::Offset end, CommitWaiter& waiter) {
+  if (store_->failed()) return waiter.committed(make_error_code(storage::StorageErrc::failed));
   if (!is_leader()) return waiter.committed(make_error_code(PartitionErrc::not_leader));
   if (end <= high_watermark_) return waiter.committed({});
   waiter.awaited_end_ = end;

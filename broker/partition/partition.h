@@ -13,12 +13,13 @@
 #include "broker/partition/topic_counters.h"
 #include "broker/partition/topic_settings.h"
 #include "protocol/base/result.h"
-#include "storage/types.h"
+#include "storage/log_store.h"
 
 namespace braid::broker {
 
 class Partition;
 class HostedReplica;
+class HostedStore;
 
 /// Wants to know when a partition has news: records became visible, its start moved, or it is gone. Ends its interest
 /// by being destroyed. The lane's.
@@ -56,11 +57,19 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
     storage::PartitionId stored;  // in the store
   };
 
-  Partition(std::shared_ptr<PartitionedTopic> topic, Place place, storage::Offset high_watermark,
+  /// `host` is null only in tests that use no store.
+  Partition(std::shared_ptr<PartitionedTopic> topic, HostedStore* host, Place place, storage::Offset high_watermark,
             storage::LeaderEpoch epoch);
 
   const PartitionedTopic& topic() const { return *topic_; }
   const Place& place() const { return place_; }
+  /// The store that holds it. It changes when the partition is moved to another directory.
+  HostedStore& store() const { return *store_; }
+  /// Valid until the next call to the store.
+  storage::PartitionView view() const;
+  /// While a move to another directory is being completed, changes to the log fail with not_yet.
+  bool is_paused() const { return paused_; }
+  void set_paused(bool paused) { paused_ = paused; }
   const ReplicaStatus& status() const { return status_; }
   /// On a single broker it is raised only when the store is opened.
   storage::LeaderEpoch leader_epoch() const { return status_.epoch; }
@@ -84,6 +93,9 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   storage::Offset high_watermark() const { return high_watermark_; }
   /// It never falls. `bytes`: of the records that become visible.
   void raise_high_watermark(storage::Offset end, std::size_t bytes);
+  /// Notifies the waiter, possibly at once, when the records below `end` are below the high watermark. They must
+  /// be in the log of the current leader epoch, so call it in the job that appended them, or check the epoch.
+  void await_commit(storage::Offset end, CommitWaiter& waiter);
   /// Every assigned replica holds the log below it. Never above the high watermark.
   storage::Offset replicated_end() const;
   /// Null on a single broker, and until replication has taken the partition over.
@@ -98,24 +110,25 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   ProducerTable& producers() { return producers_; }
   const ProducerTable& producers() const { return producers_; }
   storage::FlushCount& flush_count() { return flush_count_; }
-  /// Of flush.ms, the shard's; null: not needed yet.
+  /// The store's deadline for flush.ms; null: not needed yet.
   std::unique_ptr<Deadline>& sync_due() { return sync_due_; }
   void follow(Follower& follower) { followers_.push_back(follower); }
 
  private:
-  friend class Shard;
+  friend class PartitionRegistry;
   friend class HostedReplica;
   using CommitWaiters = boost::intrusive::list<CommitWaiter, boost::intrusive::base_hook<CommitWaiter::CommitHook>,
                                                boost::intrusive::constant_time_size<false>>;
   using Followers = boost::intrusive::list<Follower, boost::intrusive::constant_time_size<false>>;
 
-  void await_commit(storage::Offset end, CommitWaiter& waiter);
   void release_commit_waiters(storage::Offset end);
   void fail_commit_waiters(const boost::system::error_code& error);
 
   const std::shared_ptr<PartitionedTopic> topic_;
-  const Place place_;
+  HostedStore* store_;
+  Place place_;
   ReplicaStatus status_;
+  bool paused_ = false;
   HostedReplica* replica_ = nullptr;
   CommitWaiters commit_waiters_;  // by offset
   storage::Offset high_watermark_;

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "broker/limits.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -17,14 +19,14 @@ using storage::StorageErrc;
 
 /// The greatest time for which the store does not rule out that a record has it or a later one; negative: it does so
 /// for all. Never waits for the disk.
-std::int64_t greatest_possible_time(Shard& shard, const Partition& partition) {
+std::int64_t greatest_possible_time(const Partition& partition) {
   const storage::PartitionId stored = partition.place().stored;
-  const Offset end = shard.view(partition).end;
+  const Offset end = partition.view().end;
   std::int64_t low = -1;
   std::int64_t high = std::numeric_limits<std::int64_t>::max() - 1;  // no record has it; high - low fits
   while (high - low > 1) {
     const std::int64_t middle = low + (high - low) / 2;
-    (shard.store().find_time(stored, middle) < end ? low : high) = middle;
+    (partition.store().log().find_time(stored, middle) < end ? low : high) = middle;
   }
   return low;
 }
@@ -37,45 +39,46 @@ bool takes_long(const storage::ReadBatches& read) {
 
 }  // namespace
 
-asio::awaitable<Result<storage::ReadBatches>> read_batches(Shard& shard, Workers& workers, const Partition& partition,
-                                                           storage::ReadRequest request) {
-  const auto plan = shard.plan_read(partition, request);
+asio::awaitable<Result<storage::ReadBatches>> read_batches(PartitionRegistry& registry, Workers& workers,
+                                                           const Partition& partition, storage::ReadRequest request) {
+  const auto plan = partition.store().plan_read(partition, request);
   if (plan.has_error()) co_return plan.error();
-  if (plan->from_memory) co_return shard.read(*plan);
+  if (plan->from_memory) co_return read_planned(*plan);
   Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_it = [&] { read = shard.read(*plan); };
-  co_await workers.finish(shard.lane().loop(), read_it);
+  const auto read_it = [&] { read = read_planned(*plan); };
+  co_await workers.finish(registry.lane().loop(), read_it);
   co_return read;
 }
 
-asio::awaitable<Result<std::optional<TimedRecord>>> find_time(Shard& shard, Workers& workers, protocol::Uuid topic,
-                                                              std::int32_t partition, std::int64_t timestamp) {
+asio::awaitable<Result<std::optional<TimedRecord>>> find_time(PartitionRegistry& registry, Workers& workers,
+                                                              protocol::Uuid topic, std::int32_t partition,
+                                                              std::int64_t timestamp) {
   protocol::Decompressor decompressor;
   Offset next{0};
   bool begun = false;
   while (true) {
-    Partition* const of = shard.find(topic, partition);
+    Partition* const of = registry.find(topic, partition);
     if (of == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
-    const Offset start = shard.view(*of).start;
+    const Offset start = of->view().start;
     const Offset end = of->high_watermark();
-    if (!begun) next = shard.store().find_time(of->place().stored, timestamp);
+    if (!begun) next = of->store().log().find_time(of->place().stored, timestamp);
     begun = true;
     next = std::max(next, start);
     if (next >= end) co_return std::optional<TimedRecord>{};
     const storage::ReadRequest request{next, end, kTimeLookupReadBytes, timestamp};
-    const auto read = co_await read_batches(shard, workers, *of, request);
+    const auto read = co_await read_batches(registry, workers, *of, request);
     if (read.has_error() && read.error() == make_error_code(StorageErrc::stale_read)) continue;
     // Records were deleted or the read failed; only the latter is worth a log line.
     if (read.has_error() && read.error() != make_error_code(StorageErrc::offset_out_of_range)) {
-      if (const Partition* const failed = shard.find(topic, partition))
-        shard.report_read_error(*failed, next, read.error());
+      if (const Partition* const failed = registry.find(topic, partition))
+        failed->store().report_read_error(*failed, next, read.error());
     }
     if (read.has_error()) co_return read.error();
     if (read->batches.empty()) co_return std::optional<TimedRecord>{};
     Result<std::optional<TimedRecord>> found = std::optional<TimedRecord>{};
     const auto look = [&] { found = find_time(*read, timestamp, start, end, decompressor, next); };
     if (takes_long(*read)) {
-      co_await workers.finish(shard.lane().loop(), look);
+      co_await workers.finish(registry.lane().loop(), look);
     } else {
       look();
     }
@@ -86,16 +89,16 @@ asio::awaitable<Result<std::optional<TimedRecord>>> find_time(Shard& shard, Work
 
 // Nearly always the first look finds it: the store's greatest time is that of a batch. If none of its records can be
 // seen (trimmed away, or not below the high watermark yet), what is left is halved with each look.
-asio::awaitable<Result<std::optional<TimedRecord>>> find_greatest_time(Shard& shard, Workers& workers,
+asio::awaitable<Result<std::optional<TimedRecord>>> find_greatest_time(PartitionRegistry& registry, Workers& workers,
                                                                        protocol::Uuid topic, std::int32_t partition) {
-  const Partition* const of = shard.find(topic, partition);
+  const Partition* const of = registry.find(topic, partition);
   if (of == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
   std::optional<TimedRecord> greatest;
-  std::int64_t asked = greatest_possible_time(shard, *of);
+  std::int64_t asked = greatest_possible_time(*of);
   std::int64_t low = 0;  // greater than all that was found
   std::int64_t high = asked + 1;
   while (low < high) {
-    const auto found = co_await find_time(shard, workers, topic, partition, asked);
+    const auto found = co_await find_time(registry, workers, topic, partition, asked);
     if (found.has_error()) co_return found.error();
     if (*found) {
       greatest = *found;

@@ -2,22 +2,24 @@
 
 #include <chrono>
 
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 
 namespace braid::broker {
 
 /// Periodically frees what idle partitions know about expired producers and deleted transactions. Lane only.
 class ProducerExpiry final : private Deadline {
  public:
-  /// The shard must outlive this object.
-  ProducerExpiry(Shard& shard, std::chrono::milliseconds interval) : shard_(shard), interval_(interval) {}
+  /// The registry must outlive this object.
+  ProducerExpiry(PartitionRegistry& registry, std::chrono::milliseconds interval)
+      : registry_(registry), interval_(interval) {}
 
-  void start() { shard_.deadlines().add(*this, shard_.clock().now() + interval_); }
+  void start() { lane_.deadlines().add(*this, lane_.clock().now() + interval_); }
 
  private:
   void passed() override;
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   const std::chrono::milliseconds interval_;
 };
 

@@ -189,9 +189,9 @@ TEST_F(ProducerKeeperTest, LeavesARemovedPartitionAlone) {
   TestNode node({}, &store_);
   const protocol::Uuid topic = create_topic(node, "t");
   ASSERT_EQ(produce(node, batch_of(1, 0)).base_offset, 0);
-  Partition* const partition = node.node().shard.find(topic, 0);
+  Partition* const partition = node.node().registry.find(topic, 0);
   ASSERT_NE(partition, nullptr);
-  EXPECT_TRUE(node.node().shard.remove(*partition).has_value());
+  EXPECT_TRUE(node.node().registry.remove(*partition).has_value());
 }
 
 }  // namespace

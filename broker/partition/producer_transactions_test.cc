@@ -113,7 +113,7 @@ TEST(ProducerTransactions, MatchTheDocument) {
 }
 
 TEST(ProducerTransactions, AGuardFailsOnlyIfItsOwnTransactionHasEnded) {
-  Partition partition(std::make_shared<PartitionedTopic>(), {}, Offset{0}, storage::LeaderEpoch{0});
+  Partition partition(std::make_shared<PartitionedTopic>(), nullptr, {}, Offset{0}, storage::LeaderEpoch{0});
   const TransactionGuard version1(partition, ProducerId{7}, TransactionVersion::kV1);
   const TransactionGuard version2(partition, ProducerId{7}, TransactionVersion::kV2);
   Write{8, ControlType::kAbort}.apply_to(partition.producers(), 0);

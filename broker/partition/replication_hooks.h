@@ -5,15 +5,16 @@
 
 namespace braid::broker {
 
+class HostedStore;
 class Partition;
 
-/// What a Shard reports to replication, for the partitions that are replicated. Called on the lane.
+/// What the stores report to replication, for the partitions that are replicated. Called on the lane.
 class ReplicationHooks {
  public:
   /// The leader appended a batch. `batch` does not have its offset and epoch yet, and is valid only during the call.
   virtual void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) = 0;
-  /// The log has been written or fsynced further, or may have space again.
-  virtual void progressed(const storage::Progress& progress) = 0;
+  /// The store has been written or fsynced further, or may have space again.
+  virtual void progressed(HostedStore& store) = 0;
   /// The log start has moved durably.
   virtual void start_moved(Partition& partition) = 0;
   virtual void found_corrupt(const Partition& partition, storage::Offset offset) = 0;

@@ -6,7 +6,7 @@
 
 namespace braid::broker {
 
-/// The single-threaded owner of a shard's partitions. Not a thread: it is pinned to a loop. A job runs to its end
+/// The single-threaded owner of a broker's partitions. Not a thread: it is pinned to a loop. A job runs to its end
 /// without waiting, and what it found true stays true to its last line. Any thread may hand over jobs.
 class Lane {
  public:

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/metadata/partition_changes.h"
+#include "broker/partition/store_set.h"
 #include "broker/runtime/random_uuid.h"
 
 namespace braid::broker {
@@ -22,13 +23,13 @@ Config metadata_test_config(bool clustered, const TestMetadata::Options& options
 
 TestMetadata::TestMetadata(storage::LogStore& store, MemoryEtcdServer* server, const Options& options)
     : config(metadata_test_config(server != nullptr, options)),
-      shard(lane, store, clock, config.integer("producer.id.expiration.ms"), [] {}),
-      metadata(shard, config) {
-  shard.start();
+      stores(lane, {store}, config.integer("producer.id.expiration.ms"), [] {}),
+      metadata(registry, config) {
+  stores.start();
   if (server == nullptr) return;
   etcd = std::make_unique<MemoryEtcd>(*server);
   history = std::make_unique<EtcdHistory>(*etcd, cluster_settings(config), options.limits);
-  backend = std::make_unique<EtcdBackend>(shard, metadata.applied(), *history, cluster_settings(config));
+  backend = std::make_unique<EtcdBackend>(lane, metadata.applied(), *history, cluster_settings(config));
   metadata.use_backend(*backend);
 }
 

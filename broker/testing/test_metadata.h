@@ -7,13 +7,14 @@
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/shared/etcd_backend.h"
+#include "broker/partition/store_set.h"
 #include "broker/runtime/loop.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/testing/memory_etcd.h"
 
 namespace braid::broker {
 
-/// A broker's metadata log and shard, with a loop of its own. The broker stands still unless a test runs that loop.
+/// A broker's metadata log and store, with a loop of its own. The broker stands still unless a test runs that loop.
 struct TestMetadata {
   using Outcome = std::shared_ptr<std::optional<protocol::Result<void>>>;
   struct Options {
@@ -24,7 +25,7 @@ struct TestMetadata {
 
   /// Without a server it is a single broker. The store and the server must outlive this object.
   TestMetadata(storage::LogStore& store, MemoryEtcdServer* server, const Options& options);
-  ~TestMetadata() { shard.stop(); }
+  ~TestMetadata() { stores.stop(); }
 
   /// Returns the problem of MetadataLog::start().
   std::string start();
@@ -43,8 +44,9 @@ struct TestMetadata {
   Config config;
   SystemClock clock;
   Loop loop;
-  Lane lane{loop.context()};
-  Shard shard;
+  LaneServices lane{loop.context(), clock};
+  StoreSet stores;
+  PartitionRegistry registry{stores};
   MetadataLog metadata;
   std::unique_ptr<MemoryEtcd> etcd;  // these three are null on a single broker
   std::unique_ptr<EtcdHistory> history;

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/partition/store_set.h"
 #include "protocol/messages/header_request.h"
 
 namespace braid::broker {
@@ -34,7 +35,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
       request_bytes_(static_cast<std::size_t>(config_.integer("queued.max.request.bytes"))),
       fetch_bytes_(static_cast<std::size_t>(config_.integer("fetch.memory.bytes"))),
       parts_({.loop = loop_,
-              .store = store != nullptr ? *store : own_store_,
+              .store = {store != nullptr ? *store : own_store_},
               .config = config_,
               .clock = clock_,
               .authentication = authentication_,
@@ -48,7 +49,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
   facts_.node_id = 1;
   facts_.cluster_id = "test-cluster";
   facts_.addresses = {{"PLAINTEXT", "host", 9092}};
-  parts_.shard.start();
+  parts_.stores.start();
   std::optional<std::string> problem;
   boost::asio::co_spawn(loop_, parts_.metadata.start(facts_.cluster_id),
                         [&](const std::exception_ptr&, std::string text) { problem = std::move(text); });
@@ -62,7 +63,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
 
 TestNode::~TestNode() {
   parts_.workers.stop();
-  parts_.shard.stop();
+  parts_.stores.stop();
 }
 
 Completion TestNode::exchange(protocol::Bytes frame) {

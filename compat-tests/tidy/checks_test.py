@@ -47,7 +47,7 @@ class Layers(PlantedTree):
         self.assertIn("no place", self.rules(layers.check, "broker/unlisted/a.cc", '#include "broker/limits.h"\n')[0])
 
     def test_handlers_do_not_call_the_store(self):
-        for line in ["node.shard.store().read(plan);\n", "void read(storage::LogStore& store);\n"]:
+        for line in ["partition.store().log().read(plan);\n", "void read(storage::LogStore& store);\n"]:
             for path, findings in [("broker/api/data/a.cc", 1), ("broker/metadata/a.cc", 1), ("broker/partition/a.cc", 0)]:
                 with self.subTest(path=path, line=line):
                     self.assertEqual(len(self.rules(layers.check, path, line)), findings)

@@ -52,7 +52,7 @@ OUTSIDE = {
 }
 # These folders append and read through broker/partition, never through the store itself.
 ABOVE_THE_STORE = ("broker/api/", "broker/coordinator/", "broker/metadata/", "broker/net/")
-STORE_USE = re.compile(r"\bLogStore\b|(\.|->)store\(\)")
+STORE_USE = re.compile(r"\bLogStore\b|[Ss]tore_?(\(\))?(\.|->)log\(\)")
 FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^(protocol|storage)/bench/|^compat-tests/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
 

@@ -9,6 +9,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/result.h"
+#include "storage/background_work.h"
 #include "storage/commitlog/format/identity.h"
 #include "storage/commitlog/maintenance/block_supply.h"
 #include "storage/commitlog/maintenance/dead_files.h"
@@ -60,7 +61,7 @@ struct CommitLogOptions {
 };
 
 /// The shared log of a shard with its queues: docs/storage.md. Contract and threads: LogStore.
-class CommitLogStore final : public LogStore, private ConcurrentWork {
+class CommitLogStore final : public LogStore, public BackgroundWork, private ConcurrentWork {
  public:
   /// Opens the store in the root of `files`, which outlives it; makes it when there is nothing. Recovers, takes a new
   /// incarnation, and is ready to append. in_use, foreign, no_identity, no_log. An existing store also opens on a full
@@ -98,6 +99,7 @@ class CommitLogStore final : public LogStore, private ConcurrentWork {
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override { return progress_.snapshot(); }
   void request_sync() override { progress_.want_sync(); }
+  BackgroundWork& background() override { return *this; }
   Result<Step> write_out(protocol::Instant now) override { return writer_->step(now); }
   std::optional<protocol::Instant> next_write_out() const override { return writer_->next_sync(); }
   bool wants_write_out() const override { return progress_.wants_write_out(); }

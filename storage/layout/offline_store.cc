@@ -3,15 +3,17 @@
 #include <memory>
 #include <utility>
 
+#include "storage/background_work.h"
+
 namespace braid::storage {
 
 Result<Step> OfflineStore::work() {
   for (Step result = Step::kIdle;; result = Step::kWorked) {
-    TRY(const Step written, store_.write_out({}));
+    TRY(const Step written, store_.background().write_out({}));
     if (store_.progress().waits_for_space) return make_error_code(StorageErrc::disk_full);
-    if (std::unique_ptr<Chore> task = store_.next_chore({})) {
+    if (std::unique_ptr<Chore> task = store_.background().next_chore({})) {
       task->run();
-      TRY_DO(store_.finish(std::move(task)));
+      TRY_DO(store_.background().finish(std::move(task)));
     } else if (written == Step::kIdle) {
       return result;
     }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 
+#include "storage/background_work.h"
 #include "storage/errors.h"
 #include "storage/log_store.h"
 

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <set>
 
+#include "storage/background_work.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/partition/partition_store.h"
 #include "storage/testing/random_operations.h"
@@ -58,10 +59,10 @@ class PowerLossRun {
  private:
   void work(LogStore& store, protocol::Instant now) {
     if (random_.chance(1, 2)) store.request_sync();
-    EXPECT_TRUE(store.write_out(now).has_value());
-    if (std::unique_ptr<Chore> task = store.next_chore(now)) {
+    EXPECT_TRUE(store.background().write_out(now).has_value());
+    if (std::unique_ptr<Chore> task = store.background().next_chore(now)) {
       task->run();
-      EXPECT_TRUE(store.finish(std::move(task)).has_value());
+      EXPECT_TRUE(store.background().finish(std::move(task)).has_value());
     }
   }
 

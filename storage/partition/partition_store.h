@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/background_work.h"
 #include "storage/log_footprint.h"
 #include "storage/log_store.h"
 #include "storage/partition/metered_file_system.h"
@@ -24,7 +25,7 @@ namespace braid::storage {
 /// Kafka's layout: a directory of segments for each partition (docs/formats/partition_layout.md). LogStore states the
 /// contract and the threads. Unlike in a shared log, a power loss may keep an unsynced batch of one partition and lose
 /// an earlier one of another. All other operations become durable only after every earlier append.
-class PartitionStore final : public LogStore {
+class PartitionStore final : public LogStore, public BackgroundWork {
  public:
   /// Opens and recovers the store in the root of `files`, or creates it. `files` must outlive the store. On failure,
   /// report.errors names the files at fault.
@@ -65,6 +66,7 @@ class PartitionStore final : public LogStore {
   static std::optional<FilePosition> locate(const ReadPlan& plan);
   Progress progress() const override { return writer_.progress(); }
   void request_sync() override { writer_.request_sync(); }
+  BackgroundWork& background() override { return *this; }
   Result<Step> write_out(protocol::Instant now) override { return writer_.write_out(now); }
   std::optional<protocol::Instant> next_write_out() const override { return writer_.next_write_out(); }
   bool wants_write_out() const override { return writer_.wants_write_out(); }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <unordered_set>
 
+#include "storage/background_work.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/concurrent_work.h"
 #include "storage/partition/catalog_writer.h"

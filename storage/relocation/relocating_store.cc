@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/records/record_batch.h"
+#include "storage/background_work.h"
 #include "storage/errors.h"
 #include "storage/relocation/limits.h"
 
@@ -152,7 +153,7 @@ std::unique_ptr<Chore> RelocatingStore::next_chore(protocol::Instant now) {
     deferred_trims_.pop_front();
   }
   std::erase_if(unrecorded_, [this](PartitionId partition) { return rewrite_entry(partition).has_value(); });
-  return inner_.next_chore(now);
+  return inner_.background().next_chore(now);
 }
 
 bool RelocatingStore::catalog_is_bloated() const {

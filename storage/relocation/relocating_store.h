@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/background_work.h"
 #include "storage/log_store.h"
 #include "storage/relocation/layout_space.h"
 #include "storage/relocation/recent_damage.h"
@@ -32,7 +33,7 @@ namespace braid::storage {
 ///
 /// The contract and the threads are those of LogStore. In addition, the state given to keep_state() is durable no later
 /// than a trim or a compaction that follows it.
-class RelocatingStore final : public LogStore {
+class RelocatingStore final : public LogStore, public BackgroundWork {
  public:
   /// Must be called before the store's threads start. The clock must outlive the result. Fails with corrupt if the
   /// catalog is damaged or missing, because the boundaries are then unknown.
@@ -110,11 +111,12 @@ class RelocatingStore final : public LogStore {
   void keep_state(PartitionId partition, Offset as_of, ByteView state) override;
   Progress progress() const override { return inner_.progress(); }
   void request_sync() override { inner_.request_sync(); }
-  Result<Step> write_out(protocol::Instant now) override { return inner_.write_out(now); }
-  std::optional<protocol::Instant> next_write_out() const override { return inner_.next_write_out(); }
-  bool wants_write_out() const override { return inner_.wants_write_out(); }
-  Result<void> finish(std::unique_ptr<Chore> chore) override { return inner_.finish(std::move(chore)); }
-  ConcurrentWork* concurrent_work() override { return inner_.concurrent_work(); }
+  BackgroundWork& background() override { return *this; }
+  Result<Step> write_out(protocol::Instant now) override { return inner_.background().write_out(now); }
+  std::optional<protocol::Instant> next_write_out() const override { return inner_.background().next_write_out(); }
+  bool wants_write_out() const override { return inner_.background().wants_write_out(); }
+  Result<void> finish(std::unique_ptr<Chore> chore) override { return inner_.background().finish(std::move(chore)); }
+  ConcurrentWork* concurrent_work() override { return inner_.background().concurrent_work(); }
 
   /// Any thread. True if a reservation has failed with disk_full since the last call.
   bool take_disk_full() { return disk_full_.exchange(false); }

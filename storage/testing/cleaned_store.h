@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "protocol/records/record_batch_builder.h"
+#include "storage/background_work.h"
 #include "storage/cleaner/cleaner.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/errors.h"

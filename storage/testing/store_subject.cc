@@ -1,6 +1,7 @@
 #include "storage/testing/store_subject.h"
 
 #include "protocol/base/check.h"
+#include "storage/background_work.h"
 
 namespace braid::storage {
 
@@ -9,12 +10,12 @@ void StoreSubject::settle() {
   bool busy = true;
   while (busy) {
     store().request_sync();
-    const auto wrote = store().write_out(now);
+    const auto wrote = store().background().write_out(now);
     protocol::check(wrote.has_value(), "nothing fails here");
     busy = *wrote == Step::kWorked;
-    if (std::unique_ptr<Chore> chore = store().next_chore(now)) {
+    if (std::unique_ptr<Chore> chore = store().background().next_chore(now)) {
       chore->run();
-      protocol::check(store().finish(std::move(chore)).has_value(), "nothing fails here");
+      protocol::check(store().background().finish(std::move(chore)).has_value(), "nothing fails here");
       busy = true;
     }
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/background_work.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/testing/small_store.h"

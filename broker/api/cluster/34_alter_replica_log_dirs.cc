@@ -12,6 +12,7 @@
 
 #include "broker/api/mapped.h"
 #include "broker/api/node.h"
+#include "broker/partition/store_set.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
 
 namespace braid::broker {
@@ -27,7 +28,7 @@ using ToldTopic = AlterReplicaLogDirsResponse::AlterReplicaLogDirTopicResult;
 using ToldPartition = AlterReplicaLogDirsResponse::AlterReplicaLogDirPartitionResult;
 
 ErrorCode outcome(const Node& node, const TopicImage* topic, std::int32_t index, std::string_view directory) {
-  if (directory != node.facts.log_dir) return ErrorCode::kLogDirNotFound;
+  if (directory != node.stores.directories().front().path) return ErrorCode::kLogDirNotFound;
   if (topic == nullptr || index < 0 || index >= topic->partition_count) return ErrorCode::kUnknownTopicOrPartition;
   const auto image = node.metadata.image();
   const bool here = image->hosts(image->stored_topic(*topic), index, image->node_id);

@@ -11,6 +11,7 @@
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/store_set.h"
 #include "broker/runtime/volume_space.h"
 #include "protocol/messages/35_describe_log_dirs.h"
 
@@ -30,11 +31,11 @@ void add(Node& node, const TopicImage& topic, std::span<const std::int32_t> inde
   const auto partitions = arena.array<ToldPartition>(indexes.size());
   std::size_t count = 0;
   for (const std::int32_t index : indexes) {
-    const Partition* const partition = node.shard.find(topic.id, index);
+    const Partition* const partition = node.registry.find(topic.id, index);
     if (partition == nullptr || partitions.empty()) continue;
     ToldPartition& told = partitions[count++];
     told.partition_index = index;
-    told.partition_size = node.shard.view(*partition).size_bytes;
+    told.partition_size = partition->view().size_bytes;
     if (const HostedReplica* const replica = partition->replica()) told.offset_lag = replica->lag();
   }
   if (count != 0) all.push_back({topic.name, partitions.first(count)});
@@ -70,9 +71,9 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
   const auto image = node.metadata.image();
   const std::vector<Told> topics = told_topics(node, *image, request->message, request->arena);
   DescribeLogDirsResponse::DescribeLogDirsResult directory;
-  directory.log_dir = node.facts.log_dir;
+  directory.log_dir = node.stores.directories().front().path;
   directory.topics = topics;
-  if (const auto space = volume_space(node.facts.log_dir)) {
+  if (const auto space = volume_space(node.stores.directories().front().path)) {
     directory.total_bytes = space->total_bytes;
     directory.usable_bytes = space->usable_bytes;
   }

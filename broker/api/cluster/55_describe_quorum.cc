@@ -32,7 +32,7 @@ class Quorum {
  public:
   Quorum(const Node& node, protocol::BrokerId controller) : log_(node.metadata.log()) {
     leader_.replica_id = controller;
-    leader_.log_end_offset = node.shard.view(log_).end.value;
+    leader_.log_end_offset = log_.view().end.value;
     leader_.last_fetch_timestamp = node.clock.wall_now().milliseconds;
     leader_.last_caught_up_timestamp = leader_.last_fetch_timestamp;
   }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/partition/store_set.h"
 #include "broker/testing/test_node.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
@@ -30,7 +31,7 @@ constexpr std::int32_t kOneTwice[] = {1, 1};
 
 TEST(AlterReplicaLogDirs, TakesTheDirectoryThatThereIsAndNoOther) {
   TestNode node;
-  node.facts().log_dir = "/data";
+  node.node().stores.directories().front().path = "/data";
   create_topic(node, "t", 2);
   using Request = protocol::AlterReplicaLogDirsRequest;
   const Request::AlterReplicaLogDirTopic topics[] = {{"t", kThereAndNot}, {"missing", kThere}};
@@ -53,7 +54,7 @@ TEST(AlterReplicaLogDirs, TakesTheDirectoryThatThereIsAndNoOther) {
 
 TEST(DescribeLogDirs, TellsThePartitionsAndTheVolumeOfTheOneDirectory) {
   TestNode node;
-  node.facts().log_dir = "/";
+  node.node().stores.directories().front().path = "/";
   create_topic(node, "a", 1);
   create_topic(node, "b", 2);
   protocol::DescribeLogDirsRequest request;
@@ -92,7 +93,7 @@ TEST(DescribeLogDirs, CountsTheBytesOfThePartitionsBatches) {
 
 TEST(LogDirs, APartitionThatIsAskedTwiceIsToldOnce) {
   TestNode node;
-  node.facts().log_dir = "/data";
+  node.node().stores.directories().front().path = "/data";
   create_topic(node, "t", 2);
   const protocol::DescribeLogDirsRequest::DescribableLogDirTopic described{"t", kOneTwice};
   protocol::DescribeLogDirsRequest describe;

@@ -64,7 +64,7 @@ ErrorCode replace(TestNode& node, std::string_view topic, const std::vector<Valu
 }
 
 const TopicSettings& settings_of(TestNode& node, std::int32_t partition) {
-  Partition* const found = node.node().shard.find(topic_of(node, "t")->id, partition);
+  Partition* const found = node.node().registry.find(topic_of(node, "t")->id, partition);
   protocol::check(found != nullptr, "the partition is there");
   return found->settings();
 }

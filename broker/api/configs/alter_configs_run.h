@@ -42,7 +42,7 @@ boost::asio::awaitable<void> alter_configs_run(Node& node, std::unique_ptr<KeptR
   const auto grant_it = [&](std::size_t i) {
     return grant(node, wishes[possible[i]], request->message.validate_only, outcomes[possible[i]]);
   };
-  co_await together(node.shard.lane().loop(), possible.size(), grant_it);
+  co_await together(node.lane.loop(), possible.size(), grant_it);
   std::vector<typename Response::AlterConfigsResourceResponse> all;
   for (std::size_t i = 0; i < wishes.size(); ++i) {
     const ConfigObjection& outcome = outcomes[i];

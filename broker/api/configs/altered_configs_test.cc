@@ -129,7 +129,7 @@ TEST(AlteredBroker, ActsAtOnceWhereATopicDoesNotSayOtherwise) {
   create_topic(node, "other", 1, {{"retention.ms", "1"}});
   create_topic(node, "own", 1, {{"max.message.bytes", "70"}});
   const auto bytes_max = [&](std::string_view topic, std::int32_t partition) {
-    return node.node().shard.find(topic_of(node, topic)->id, partition)->settings().rules.batch_bytes_max;
+    return node.node().registry.find(topic_of(node, topic)->id, partition)->settings().rules.batch_bytes_max;
   };
   EXPECT_EQ(replace(node, ConfigResource::kBroker, "1", {{"message.max.bytes", "80"}, {"flush.mode", "async"}}),
             ErrorCode::kNone);
@@ -316,7 +316,7 @@ TEST(AlteredConfigs, AreInForceAgainAfterARestart) {
   }
   TestNode node({}, &store);
   EXPECT_EQ(all(node), before);
-  const Partition& partition = *node.node().shard.find(topic_of(node, "t")->id, 0);
+  const Partition& partition = *node.node().registry.find(topic_of(node, "t")->id, 0);
   EXPECT_EQ(partition.settings().rules.batch_bytes_max, 5000U);
   EXPECT_TRUE(partition.settings().recompression.has_value());
 }

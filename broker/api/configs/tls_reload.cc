@@ -52,7 +52,7 @@ boost::asio::awaitable<ConfigObjection> take_tls_reloads(Node& node, ConfigWish&
       if (const auto loaded = TlsContext::load(tls->config(), tls->role()); loaded.has_error())
         error = {protocol::ErrorCode::kInvalidRequest, loaded.error().text};
   };
-  co_await node.workers.finish(node.shard.lane().loop(), load);
+  co_await node.workers.finish(node.lane.loop(), load);
   co_return error;
 }
 

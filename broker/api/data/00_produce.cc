@@ -34,6 +34,7 @@
 
 #include "broker/api/data/produce_run.h"
 #include "broker/limits.h"
+#include "broker/partition/store_set.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -45,6 +46,7 @@ using protocol::ProduceRequest;
 class ProduceInLine final : public RoomWaiter {
  public:
   explicit ProduceInLine(std::unique_ptr<ProduceRun> run) : run_(std::move(run)) {}
+  StoreMask stores() const override { return run_->stores(); }
   bool try_again() override { return run_->append(); }
 
  private:
@@ -52,7 +54,9 @@ class ProduceInLine final : public RoomWaiter {
 };
 
 /// Lane: in the order of arrival.
-bool append_in_turn(Shard& shard, ProduceRun& run) { return !shard.room_is_awaited() && run.append(); }
+bool append_in_turn(StoreSet& stores, ProduceRun& run) {
+  return (stores.room_waiter_count() == 0 || !stores.room_is_awaited(run.stores())) && run.append();
+}
 
 /// Whether a batch is too much work for a loop. What is no batch is found out quickly.
 bool is_heavy(const ProduceRequest& request) {
@@ -64,10 +68,10 @@ bool is_heavy(const ProduceRequest& request) {
                              [&](const auto& topic) { return std::ranges::any_of(topic.partition_data, heavy); });
 }
 
-boost::asio::awaitable<void> enlist_and_append(Shard& shard, std::unique_ptr<ProduceRun> run, EffectNotice notice) {
-  co_await boost::asio::post(shard.lane().loop(), boost::asio::use_awaitable);  // the notice must follow the handler
+boost::asio::awaitable<void> enlist_and_append(StoreSet& stores, std::unique_ptr<ProduceRun> run, EffectNotice notice) {
+  co_await boost::asio::post(stores.lane().loop(), boost::asio::use_awaitable);  // the notice must follow the handler
   co_await run->enlist();
-  if (!append_in_turn(shard, *run)) shard.await_room(std::make_unique<ProduceInLine>(std::move(run)));
+  if (!append_in_turn(stores, *run)) stores.await_room(std::make_unique<ProduceInLine>(std::move(run)));
   notice.give();
 }
 
@@ -75,12 +79,12 @@ boost::asio::awaitable<void> enlist_and_append(Shard& shard, std::unique_ptr<Pro
 /// pass it.
 protocol::Result<Answer> produce_in_steps(const RequestContext& context, bool needs_worker) {
   TRY(auto kept, keep<ProduceRequest>(context));
-  Shard& shard = context.node.shard;
+  StoreSet& stores = context.node.stores;
   EffectNotice notice = kept->promise.effect_notice();
-  auto check = [&shard, run = std::make_unique<ProduceRun>(context.node, std::move(kept)),
+  auto check = [&stores, run = std::make_unique<ProduceRun>(context.node, std::move(kept)),
                 notice = std::move(notice)](LoopTools& tools) mutable {
     run->check(tools);
-    boost::asio::co_spawn(shard.lane().loop(), enlist_and_append(shard, std::move(run), std::move(notice)),
+    boost::asio::co_spawn(stores.lane().loop(), enlist_and_append(stores, std::move(run), std::move(notice)),
                           boost::asio::detached);
   };
   if (needs_worker) {
@@ -98,25 +102,25 @@ protocol::Result<Answer> produce_in_steps(const RequestContext& context, bool ne
 
 protocol::Result<Answer> answer_produce(RequestContext& context) {
   Node& node = context.node;
-  Shard& shard = node.shard;
+  StoreSet& stores = node.stores;
   ProduceRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   if (const bool heavy = is_heavy(request); heavy || request.transactional_id) return produce_in_steps(context, heavy);
-  if (shard.lane().here()) {
+  if (stores.lane().here()) {
     ProduceRun run(context, request);
     run.check(context.tools);
     if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-    if (append_in_turn(shard, run)) return Answer(Later{});
+    if (append_in_turn(stores, run)) return Answer(Later{});
     TRY_DO(run.keep(context));
-    shard.await_room(std::make_unique<ProduceInLine>(std::make_unique<ProduceRun>(std::move(run))));
+    stores.await_room(std::make_unique<ProduceInLine>(std::make_unique<ProduceRun>(std::move(run))));
     return Answer(Later{});
   }
   TRY(auto kept, keep<ProduceRequest>(context));
   auto run = std::make_shared<std::unique_ptr<ProduceRun>>(std::make_unique<ProduceRun>(node, std::move(kept)));
   (*run)->check(context.tools);
-  shard.lane().run([&shard, run] {
-    if (!append_in_turn(shard, **run)) shard.await_room(std::make_unique<ProduceInLine>(std::move(*run)));
+  stores.lane().run([&stores, run] {
+    if (!append_in_turn(stores, **run)) stores.await_room(std::make_unique<ProduceInLine>(std::move(*run)));
   });
   return Answer(Later{});
 }

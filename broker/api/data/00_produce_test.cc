@@ -43,7 +43,7 @@ void add_to_length(Bytes& batch, std::int32_t difference) {
 }
 
 std::int64_t end_of(TestNode& node, const protocol::Uuid& topic) {
-  return node.node().shard.view(*node.node().shard.find(topic, 0)).end.value;
+  return node.node().registry.find(topic, 0)->view().end.value;
 }
 
 struct BadCase {

@@ -152,7 +152,7 @@ void fetch(Node& node, FetchClient client, const FetchRequest& request) {
 
 protocol::Result<Answer> answer_fetch(RequestContext& context) {
   Node& node = context.node;
-  if (node.shard.lane().here()) {
+  if (node.lane.here()) {
     FetchRequest request;
     protocol::Reader in(context.body);
     TRY_DO(protocol::decode(in, context.version(), context.arena, request));
@@ -163,7 +163,7 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     return Answer(Later{});
   }
   TRY(std::shared_ptr<KeptRequest<FetchRequest>> kept, keep<FetchRequest>(context));
-  node.shard.lane().run([&node, kept] {
+  node.lane.run([&node, kept] {
     const AdvertisedAddress& address = node.facts.address_for(kept->client.listener);
     fetch(node,
           {kept->head, std::move(kept->promise), address, kept->client,

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_fetches.h"
 #include "protocol/messages/01_fetch.h"
@@ -196,7 +197,7 @@ TEST(Fetch, ReadsNoneOfTheBrokersOwnLogsByTheirIds) {
   TestNode node;
   create_topic(node, "t");
   const protocol::Uuid metadata_log = protocol::uuid_from_halves(0, 1);
-  ASSERT_NE(node.node().shard.find(metadata_log, 0), nullptr);
+  ASSERT_NE(node.node().registry.find(metadata_log, 0), nullptr);
   const Answered answered = fetch(node, {.partitions = {{}}, .version = 13, .id = metadata_log});
   EXPECT_EQ(answered.partitions.at(0).error, ErrorCode::kUnknownTopicId);
   EXPECT_TRUE(answered.partitions.at(0).values.empty());
@@ -239,7 +240,7 @@ TEST(FetchMemory, IsWaitedForWhenThereIsNone) {
   ByteBudget& memory = node.node().fetch_bytes;
   memory.force(memory.limit_bytes());
   send_fetch(node, {.partitions = {{}}, .wait_ms = kLongMs});
-  boost::asio::post(node.node().shard.lane().loop(), [&] {
+  boost::asio::post(node.node().lane.loop(), [&] {
     EXPECT_TRUE(memory.is_short());
     memory.give_back(memory.limit_bytes());
   });
@@ -279,7 +280,7 @@ TEST(FetchMemory, IsNotHeldWhileRecordsAreWaitedFor) {
   create_topic(node, "t");
   store(node, {std::string(5000, 'x')});
   send_fetch(node, {.partitions = {{}}, .wait_ms = kLongMs, .bytes_min = 6000});
-  boost::asio::post(node.node().shard.lane().loop(), [&] { EXPECT_EQ(node.node().fetch_bytes.used_bytes(), 0U); });
+  boost::asio::post(node.node().lane.loop(), [&] { EXPECT_EQ(node.node().fetch_bytes.used_bytes(), 0U); });
   node.send(produce_frame(batch_of_values({std::string(1000, 'y')})));
   EXPECT_EQ(decoded(node.answer(), 12).partitions.at(0).values.size(), 2U);
   static_cast<void>(node.answer());
@@ -297,9 +298,9 @@ TEST(FetchWait, EndsWithAnErrorWhenTheTopicIsDeleted) {
   TestNode node;
   const protocol::Uuid topic = create_topic(node, "t");
   send_fetch(node, {.partitions = {{}}, .wait_ms = kLongMs});
-  boost::asio::post(node.node().shard.lane().loop(), [&] {
-    Shard& shard = node.node().shard;
-    EXPECT_TRUE(shard.remove(*shard.find(topic, 0)).has_value());
+  boost::asio::post(node.node().lane.loop(), [&] {
+    PartitionRegistry& registry = node.node().registry;
+    EXPECT_TRUE(registry.remove(*registry.find(topic, 0)).has_value());
   });
   EXPECT_EQ(decoded(node.answer(), 12).partitions.at(0).error, ErrorCode::kUnknownTopicOrPartition);
 }
@@ -309,9 +310,10 @@ TEST(FetchWait, EndsWhenTheLogStartPassesTheOffset) {
   const protocol::Uuid topic = create_topic(node, "t");
   store(node, {"a", "b"});
   send_fetch(node, {.partitions = {{.offset = 0}}, .wait_ms = kLongMs, .bytes_min = 1 << 20});
-  boost::asio::post(node.node().shard.lane().loop(), [&] {
-    Shard& shard = node.node().shard;
-    EXPECT_TRUE(shard.trim(*shard.find(topic, 0), storage::Offset{2}).has_value());
+  boost::asio::post(node.node().lane.loop(), [&] {
+    PartitionRegistry& registry = node.node().registry;
+    Partition& partition = *registry.find(topic, 0);
+    EXPECT_TRUE(partition.store().trim(partition, storage::Offset{2}).has_value());
   });
   EXPECT_EQ(decoded(node.answer(), 12).partitions.at(0).error, ErrorCode::kOffsetOutOfRange);
 }

@@ -84,10 +84,10 @@ void tell(const protocol::Result<std::optional<TimedRecord>>& found, Told& told)
 
 asio::awaitable<void> look_up_time(Node& node, const protocol::Uuid topic, const std::int64_t timestamp, Told& told) {
   if (timestamp == kMaxTimestamp) {
-    const auto greatest = co_await find_greatest_time(node.shard, node.workers, topic, told.partition_index);
+    const auto greatest = co_await find_greatest_time(node.registry, node.workers, topic, told.partition_index);
     tell(greatest, told);
   } else {
-    const auto found = co_await find_time(node.shard, node.workers, topic, told.partition_index, timestamp);
+    const auto found = co_await find_time(node.registry, node.workers, topic, told.partition_index, timestamp);
     tell(found, told);
   }
 }
@@ -100,7 +100,7 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
     told.error_code = ErrorCode::kUnsupportedVersion;
     co_return told;
   }
-  const auto led = find_led_replica(node.shard, topic, asked.partition_index, asked.current_leader_epoch);
+  const auto led = find_led_replica(node.registry, topic, asked.partition_index, asked.current_leader_epoch);
   if (led.has_error()) {
     told.error_code = to_kafka(led.error());
     co_return told;
@@ -113,14 +113,14 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
     co_return told;
   }
   if (version >= kLeaderEpochsFrom) told.leader_epoch = partition->leader_epoch().value;
-  const Offset stable = std::max(partition->last_stable_offset(), node.shard.view(*partition).start);
+  const Offset stable = std::max(partition->last_stable_offset(), partition->view().start);
   switch (asked.timestamp) {
     case kLatest:
       told.offset = committed_only ? stable.value : partition->high_watermark().value;
       break;
     case kEarliest:
     case kEarliestLocal:
-      told.offset = node.shard.view(*partition).start.value;
+      told.offset = partition->view().start.value;
       break;
     case kLatestTiered:
     case kEarliestPendingUpload:
@@ -131,9 +131,9 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
   }
   if (told.offset < 0) told.leader_epoch = -1;
   // A client validates its position with this epoch, which must therefore be the record's.
-  const Partition* const current = node.shard.find(topic->id, asked.partition_index);
+  const Partition* const current = node.registry.find(topic->id, asked.partition_index);
   if (told.leader_epoch > 0 && asked.timestamp != kLatest && current != nullptr && current->topic().replicated)
-    told.leader_epoch = epoch_at(node.shard.view(*current), Offset{told.offset}).value;
+    told.leader_epoch = epoch_at(current->view(), Offset{told.offset}).value;
   co_return told;
 }
 

@@ -15,6 +15,7 @@
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/hosted_store.h"
 #include "protocol/messages/21_delete_records.h"
 #include "storage/errors.h"
 
@@ -39,7 +40,8 @@ constexpr std::int64_t kNoLowWatermark = -1;
 /// What was begun for one partition.
 struct Cut {
   Told told;
-  LogPosition position{0};  // to wait for; 0: nothing
+  LogPosition position{0};       // to wait for; 0: nothing
+  HostedStore* store = nullptr;  // of the position
 };
 
 void refuse(Told& told, ErrorCode why) {
@@ -57,7 +59,7 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
   Offset start{asked.offset};
   bool decided = false;
   while (true) {
-    const auto found = find_replica(node.shard, topic, asked.partition_index);
+    const auto found = find_replica(node.registry, topic, asked.partition_index);
     if (found.has_error() || !(*found)->is_writable()) {
       refuse(cut.told, found.has_error() ? to_kafka(found.error()) : ErrorCode::kNotLeaderOrFollower);
       co_return cut;
@@ -77,37 +79,39 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
       refuse(cut.told, ErrorCode::kOffsetOutOfRange);
       co_return cut;
     }
-    const auto trimmed = node.shard.trim(*partition, start);
+    const auto trimmed = partition->store().trim(*partition, start);
     // Nothing was to do, but what another request began may not be on the disk yet.
-    const bool waits = trimmed.has_value() ? trimmed->value == 0 && node.shard.view(*partition).start < start
+    const bool waits = trimmed.has_value() ? trimmed->value == 0 && partition->view().start < start
                                            : trimmed.error() == make_error_code(StorageErrc::not_yet);
-    if (!waits || node.shard.failed()) {
+    if (!waits || node.lane.failed()) {
       if (trimmed.has_value()) cut.position = *trimmed;
+      cut.store = &partition->store();
       if (trimmed.has_error()) refuse(cut.told, to_kafka(trimmed.error()));
       co_return cut;
     }
-    co_await node.shard.moved();
+    co_await node.lane.moved();
   }
 }
 
-void finish(Node& node, const TopicImage* topic, Told& told, bool synced) {
+void finish(Node& node, const TopicImage* topic, Told& told, StoreMask failed) {
   if (told.error_code != ErrorCode::kNone) return;
-  if (!synced) return refuse(told, ErrorCode::kKafkaStorageError);
-  const Partition* const partition = node.shard.find(topic->id, told.partition_index);
-  if (partition == nullptr) return refuse(told, ErrorCode::kUnknownTopicOrPartition);
-  told.low_watermark = node.shard.view(*partition).start.value;
+  const Partition* const partition = node.registry.find(topic->id, told.partition_index);
+  if (partition == nullptr)
+    return refuse(told, failed != 0 ? ErrorCode::kKafkaStorageError : ErrorCode::kUnknownTopicOrPartition);
+  if ((failed & partition->store().mask()) != 0) return refuse(told, ErrorCode::kKafkaStorageError);
+  told.low_watermark = partition->view().start.value;
 }
 
-boost::asio::awaitable<void> await_followers(Shard& shard, const TopicImage* topic, Told& told,
+boost::asio::awaitable<void> await_followers(PartitionRegistry& registry, const TopicImage* topic, Told& told,
                                              protocol::Instant deadline) {
   constexpr std::chrono::milliseconds kPollInterval{5};
   while (told.error_code == ErrorCode::kNone) {
-    const auto led = find_led_replica(shard, topic, told.partition_index, -1);
+    const auto led = find_led_replica(registry, topic, told.partition_index, -1);
     if (led.has_error()) co_return refuse(told, to_kafka(led.error()));
     const HostedReplica* const replica = (*led)->replica();
     if (replica == nullptr || replica->watermarks().low_watermark.value >= told.low_watermark) co_return;
-    if (shard.clock().now() >= deadline) co_return refuse(told, ErrorCode::kRequestTimedOut);
-    co_await shard.moved_by(shard.clock().now() + kPollInterval);
+    if (registry.lane().clock().now() >= deadline) co_return refuse(told, ErrorCode::kRequestTimedOut);
+    co_await registry.lane().moved_by(registry.lane().clock().now() + kPollInterval);
   }
 }
 
@@ -115,7 +119,7 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
   const auto image = node.metadata.image();
   const auto& topics = request->message.topics;
   std::vector<std::vector<Told>> told(topics.size());
-  LogPosition last{0};
+  StorePositions positions;
   const protocol::Instant deadline = node.clock.now() + std::chrono::milliseconds(request->message.timeout_ms);
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);
@@ -128,15 +132,15 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
       }
       const Cut begun = co_await cut(node, topic, asked);
       told[i].push_back(begun.told);
-      last = std::max(last, begun.position);
+      if (begun.store != nullptr) positions.add(*begun.store, begun.position);
     }
   }
-  const bool synced = co_await node.shard.reached(storage::Durability::kSynced, last);
+  const StoreMask failed = co_await positions.synced();
   std::vector<DeleteRecordsResponse::DeleteRecordsTopicResult> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
     const TopicImage* const topic = image->find(topics[i].name);
-    for (Told& each : told[i]) finish(node, topic, each, synced);
-    for (Told& each : told[i]) co_await await_followers(node.shard, topic, each, deadline);
+    for (Told& each : told[i]) finish(node, topic, each, failed);
+    for (Told& each : told[i]) co_await await_followers(node.registry, topic, each, deadline);
     answers.push_back({topics[i].name, told[i]});
   }
   DeleteRecordsResponse response;

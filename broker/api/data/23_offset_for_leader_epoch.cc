@@ -31,16 +31,16 @@ namespace offset_for_leader_epoch_api {
 using Asked = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
 using Told = OffsetForLeaderEpochResponse::EpochEndOffset;
 
-Told look_up(Shard& shard, const TopicImage* topic, const Asked& asked) {
+Told look_up(PartitionRegistry& registry, const TopicImage* topic, const Asked& asked) {
   Told told;
   told.partition = asked.partition;
-  const auto led = find_led_replica(shard, topic, asked.partition, asked.current_leader_epoch);
+  const auto led = find_led_replica(registry, topic, asked.partition, asked.current_leader_epoch);
   if (led.has_error()) {
     told.error_code = to_kafka(led.error());
     return told;
   }
   const Partition* const partition = *led;
-  const EpochEnd end = find_epoch_end(shard.view(*partition), partition->leader_epoch().value, asked.leader_epoch);
+  const EpochEnd end = find_epoch_end(partition->view(), partition->leader_epoch().value, asked.leader_epoch);
   told.leader_epoch = end.epoch;
   told.end_offset = end.end_offset;
   return told;
@@ -58,7 +58,7 @@ boost::asio::awaitable<void> find_epochs(Node& node,
         request->client.permissions.allows(AclOperation::kClusterAction, kClusterResource) ||
         request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].topic));
     for (const Asked& asked : topics[i].partitions)
-      told[i].push_back(authorized ? look_up(node.shard, topic, asked)
+      told[i].push_back(authorized ? look_up(node.registry, topic, asked)
                                    : Told{ErrorCode::kTopicAuthorizationFailed, asked.partition});
     answers.push_back({topics[i].topic, told[i]});
   }

@@ -28,7 +28,7 @@ using State = DescribeProducersResponse::ProducerState;
 Told describe(Node& node, const TopicImage* topic, std::int32_t index, protocol::Arena& arena) {
   Told told;
   told.partition_index = index;
-  const auto found = find_replica(node.shard, topic, index);  // as in Kafka, a follower answers too
+  const auto found = find_replica(node.registry, topic, index);  // as in Kafka, a follower answers too
   if (found.has_error()) {
     told.error_code = to_kafka(found.error());
     told.error_message = "This server does not host this topic-partition.";
@@ -36,7 +36,7 @@ Told describe(Node& node, const TopicImage* topic, std::int32_t index, protocol:
   }
   Partition* const partition = *found;
   if (arena.exhausted()) return told;  // the request will be refused
-  const auto listed = node.shard.producers(*partition).list();
+  const auto listed = node.registry.producers(*partition).list();
   const auto states = arena.array<State>(listed.size());
   for (std::size_t i = 0; i < states.size(); ++i) {
     states[i].producer_id = listed[i].producer;

@@ -92,7 +92,7 @@ TEST(FetchMinBytes, CountsRecordsThatArriveDuringADiskRead) {
   disk.blocked = true;
   send_fetch(node, {.partitions = {{}}, .wait_ms = kLongMs, .bytes_min = 1000});
   node.send(produce_frame(batch_of_values({std::string(1000, 'x')})));
-  node.run_until([&] { return node.node().shard.find(topic, 0)->high_watermark().value == 2; });
+  node.run_until([&] { return node.node().registry.find(topic, 0)->high_watermark().value == 2; });
   disk.blocked = false;
   disk.blocked.notify_all();
   EXPECT_EQ(record_count(decoded(node.answer(), 12)), 2U);
@@ -112,7 +112,7 @@ TEST(FetchMinBytes, QueuesForMemoryRatherThanReturningNothing) {
   ByteBudget& memory = node.node().fetch_bytes;
   memory.force(memory.limit_bytes());
   send_fetch(node, {.partitions = {{}}, .wait_ms = 0, .bytes_min = 0});
-  boost::asio::post(node.node().shard.lane().loop(), [&] { memory.give_back(memory.limit_bytes()); });
+  boost::asio::post(node.node().lane.loop(), [&] { memory.give_back(memory.limit_bytes()); });
   EXPECT_EQ(record_count(decoded(node.answer(), 12)), 1U);
 }
 

@@ -53,8 +53,8 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       complete_(complete),
       limits_(limits),
       arrived_at_(serving.clock.now()),
-      reader_(serving.shard, serving.workers),
-      timer_(serving.shard.lane().loop()) {}
+      reader_(serving.registry, serving.workers),
+      timer_(serving.lane.loop()) {}
 
 void FetchRun::start() {
   session_->busy = true;
@@ -82,9 +82,9 @@ void FetchRun::resolve(FetchedPartition& partition) const {
   const FetchKey& key = partition.key();
   const auto image = node_.metadata.image();
   const TopicImage* const topic = session_->by_id() ? image->find(key.topic) : image->find(key.name);
-  if (topic == nullptr) return;  // the shard may have it, for the broker alone
+  if (topic == nullptr) return;  // the registry may have it, for the broker alone
   if (topic->settings->view) partition.view_settings = topic->settings;
-  if (Partition* const found = node_.shard.find(image->stored_topic(*topic).id, key.partition))
+  if (Partition* const found = node_.registry.find(image->stored_topic(*topic).id, key.partition))
     partition.attach(*found);
 }
 
@@ -113,7 +113,7 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
     found.error = why_missing(of.key());
     return found;
   }
-  const storage::PartitionView view = node_.shard.view(*partition);
+  const storage::PartitionView view = partition->view();
   found.error = check(of, view, found);
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
@@ -134,7 +134,7 @@ ErrorCode FetchRun::why_missing(const FetchKey& key) const {
   const auto image = node_.metadata.image();
   const TopicImage* const topic = session_->by_id() ? image->find(key.topic) : image->find(key.name);
   if (topic == nullptr) return session_->by_id() ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
-  return to_kafka(find_replica(node_.shard, &image->stored_topic(*topic), key.partition).error());
+  return to_kafka(find_replica(node_.registry, &image->stored_topic(*topic), key.partition).error());
 }
 
 ErrorCode FetchRun::check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const {
@@ -222,7 +222,7 @@ void FetchRun::list_aborted(Found& found) const {
   const auto is_unchanged = [&](const storage::PartitionView& view) {
     return view.start <= from && view.compacted_end == found.compacted_end && partition->leader_epoch() == found.epoch;
   };
-  if (partition == nullptr || !is_unchanged(node_.shard.view(*partition))) {
+  if (partition == nullptr || !is_unchanged(partition->view())) {
     found.memory.clear();
     found.stale = true;
   } else if (partition->producers().transaction_counts().aborted > 0) {
@@ -237,7 +237,7 @@ bool FetchRun::may_answer() const {
   const bool has_enough =
       reader_.must_respond() || std::cmp_greater_equal(reader_.available_bytes(), limits_.bytes_min);
   return must_answer_ || !node_.fetch_sessions.may_wait() || session_->empty() || (has_enough && !short_of_memory_) ||
-         node_.shard.failed() || node_.clock.now() >= deadline() ||
+         node_.lane.failed() || node_.clock.now() >= deadline() ||
          std::ranges::any_of(found_, [](const Found& found) { return found.ends_waiting(); });
 }
 
@@ -269,7 +269,7 @@ void FetchRun::wait_for_memory() {
   ByteBudget& budget = node_.fetch_bytes;
   if (waits_for_memory_ || budget.waiting_count() >= kFetchesInLineMax) return;
   waits_for_memory_ = true;
-  budget.wait(kFetchQueuedShareBytes, 0, node_.shard.lane().loop(), [weak = weak_from_this(), &budget] {
+  budget.wait(kFetchQueuedShareBytes, 0, node_.lane.loop(), [weak = weak_from_this(), &budget] {
     ByteShare granted(budget, kFetchQueuedShareBytes);
     const auto self = weak.lock();
     if (!self) return;
@@ -285,7 +285,7 @@ void FetchRun::got_news(std::size_t bytes) {
   missing_bytes_ -= static_cast<std::int64_t>(bytes);
   if ((bytes > 0 && missing_bytes_ > 0) || looks_soon_) return;
   looks_soon_ = true;  // once for all that changes in this turn
-  asio::post(node_.shard.lane().loop(), [self = shared_from_this()] {
+  asio::post(node_.lane.loop(), [self = shared_from_this()] {
     self->looks_soon_ = false;
     if (!self->waiting_) return;
     self->stop_waiting();
@@ -336,7 +336,7 @@ bool FetchRun::is_outdated(const Found& found) const {
   if (!changed_during_read_) return false;
   const Partition* const partition = found.of->partition();
   return partition == nullptr || !partition->is_leader() || partition->high_watermark().value != found.high_watermark ||
-         node_.shard.view(*partition).start.value != found.start;
+         partition->view().start.value != found.start;
 }
 
 void FetchRun::settle(const Found& found) {
@@ -356,7 +356,7 @@ void FetchRun::count(const Found& found) const {
     counters.bytes_out += found.memory.size();
     if (found.error != ErrorCode::kNone) ++counters.failed_fetch_requests;
   };
-  add(node_.shard.counters());
+  add(node_.registry.counters());
   if (Partition* const partition = found.of->partition()) add(partition->counters());
 }
 

@@ -9,6 +9,7 @@
 #include "broker/api/data/replicated_produce.h"
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
+#include "broker/partition/hosted_store.h"
 #include "protocol/records/recompression.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
@@ -260,20 +261,25 @@ void ProduceRun::refuse_all(ErrorCode why) {
   for (ProducePart& part : parts_) part.refuse(why);
 }
 
-bool ProduceRun::append() {
-  Shard& shard = node_->shard;
-  ProduceAppender appender(shard, now_, request_->acks == kAcksAll ? Acks::kAll : Acks::kLeader);
+StoreMask ProduceRun::stores() const {
+  StoreMask mask = 0;
   for (const ProducePart& part : parts_)
-    if (part.good()) appender.expect(part.batch);
-  if (const auto reserved = appender.reserve(); reserved.has_error()) {
-    if (reserved.error() == make_error_code(StorageErrc::not_yet)) return false;
-    refuse_all(to_kafka(reserved.error()));
+    if (const Partition* const partition = part.good() ? find_partition(part) : nullptr)
+      mask |= partition->store().mask();
+  return mask;
+}
+
+bool ProduceRun::append() {
+  ProduceAppender appender(node_->registry, now_, request_->acks == kAcksAll ? Acks::kAll : Acks::kLeader);
+  for (ProducePart& part : parts_) {
+    part.partition = part.good() ? find_partition(part) : nullptr;
+    if (part.partition != nullptr) appender.expect(*part.partition, part.batch);
   }
+  if (!appender.reserve()) return false;
   for (ProducePart& part : parts_) {
     if (part.good()) append_part(part, appender);
     if (!is_refused_for_contents(part)) continue;
-    if (const Partition* const partition = find_partition(part))
-      part.log_start_offset = shard.view(*partition).start.value;
+    if (const Partition* const partition = find_partition(part)) part.log_start_offset = partition->view().start.value;
   }
   count();
   answer(appender);
@@ -281,23 +287,25 @@ bool ProduceRun::append() {
 }
 
 Partition* ProduceRun::find_partition(const ProducePart& part) const {
-  return node_->shard.find(part.image->id, request_->topic_data[part.topic].partition_data[part.place].index);
+  return node_->registry.find(part.image->id, request_->topic_data[part.topic].partition_data[part.place].index);
 }
 
 void ProduceRun::count() const {
   for (const ProducePart& part : parts_) {
     Partition* partition = part.partition;
     if (partition == nullptr && part.image != nullptr) partition = find_partition(part);
-    count_produce(part, node_->shard.counters());
+    count_produce(part, node_->registry.counters());
     if (partition != nullptr) count_produce(part, partition->counters());
   }
 }
 
 void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
-  const auto found =
-      find_replica(node_->shard, part.image, request_->topic_data[part.topic].partition_data[part.place].index);
-  if (found.has_error()) return part.refuse(to_kafka(found.error()));
-  Partition* const partition = part.partition = *found;
+  Partition* const partition = part.partition;
+  if (partition == nullptr) {
+    const std::int32_t index = request_->topic_data[part.topic].partition_data[part.place].index;
+    return part.refuse(to_kafka(find_replica(node_->registry, part.image, index).error()));
+  }
+  if (const auto refusal = appender.refusal(*partition)) return part.refuse(to_kafka(refusal));
   if (part.transactional) part.error = admit_transactional(part);
   if (!part.good()) return;
   const auto stored = appender.append(*partition, part.batch, part.tag_hashes);
@@ -305,7 +313,7 @@ void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
   part.commit_end = stored->commit_end;
   part.base_offset = stored->base.value;
   part.log_append_time_ms = stored->original_timestamp.value_or(part.log_append_time_ms);
-  part.log_start_offset = node_->shard.view(*partition).start.value;
+  part.log_start_offset = partition->view().start.value;
 }
 
 void ProduceRun::answer(const ProduceAppender& appender) {
@@ -314,14 +322,13 @@ void ProduceRun::answer(const ProduceAppender& appender) {
     if (bad == parts_.end()) return promise_.complete(NoReply{});
     return promise_.complete(Refusal{"a Produce with acks=0 failed: " + std::string(protocol::name(bad->error))});
   }
-  Shard& shard = node_->shard;
   if (std::ranges::any_of(parts_, [](const ProducePart& part) { return part.commit_end.has_value(); }))
     return ReplicatedProduce::hold(*node_, {std::move(promise_), head_, make_reply(), listener_}, parts_, appender,
-                                   shard.clock().now() + std::chrono::milliseconds(request_->timeout_ms));
+                                   node_->clock.now() + std::chrono::milliseconds(request_->timeout_ms));
   HeldReply& held =
-      HeldReply::hold(std::move(promise_), head_, make_reply(), kProduceInstead, ProduceAppender::kAcknowledgements);
+      HeldReply::hold(std::move(promise_), head_, make_reply(), kProduceInstead, appender.acknowledgements());
   if (request_->acks == kAcksAll && request_->timeout_ms >= 0)
-    shard.deadlines().add(held, shard.clock().now() + std::chrono::milliseconds(request_->timeout_ms));
+    node_->lane.deadlines().add(held, node_->clock.now() + std::chrono::milliseconds(request_->timeout_ms));
   appender.await(held);
 }
 

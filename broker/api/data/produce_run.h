@@ -14,6 +14,7 @@
 #include "broker/api/node.h"
 #include "broker/api/request.h"
 #include "broker/partition/produce_appender.h"
+#include "broker/partition/store_set.h"
 #include "broker/partition/transaction_guard.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/records/batch_validation.h"
@@ -66,6 +67,8 @@ class ProduceRun {
   boost::asio::awaitable<void> enlist();
   /// Reserves, appends what is good, answers or waits. False: there is no room now, and nothing has happened. Lane.
   bool append();
+  /// The stores that append() would write to. Lane.
+  StoreMask stores() const;
   /// Nothing borrowed is used any more.
   protocol::Result<void> keep(const RequestContext& context);
 

@@ -30,8 +30,8 @@ void refuse_unverified(ProducePart& part, ErrorCode error, std::int16_t version)
   }
 }
 
-void expect_retry(Shard& shard, Partition& partition, const ProducePart& part) {
-  partition.producers().expect_retry(*ProducerBatch::of(protocol::RecordBatch(part.batch)), shard.age_now());
+void expect_retry(PartitionRegistry& registry, Partition& partition, const ProducePart& part) {
+  partition.producers().expect_retry(*ProducerBatch::of(protocol::RecordBatch(part.batch)), registry.lane().age_now());
 }
 
 }  // namespace
@@ -64,7 +64,7 @@ boost::asio::awaitable<void> ProduceRun::enlist() {
     refuse_unverified(part, targets[i].error, head_.version);
     Partition* const partition = find_partition(part);
     if (partition != nullptr && part.error == ErrorCode::kNotEnoughReplicas)
-      expect_retry(node_->shard, *partition, part);
+      expect_retry(node_->registry, *partition, part);
   }
 }
 
@@ -72,7 +72,7 @@ ErrorCode ProduceRun::admit_transactional(const ProducePart& part) const {
   const protocol::RecordBatch batch(part.batch);
   const ErrorCode error = part.guard ? to_kafka(part.guard->check(*part.partition, batch.producer_epoch()).error())
                                      : ErrorCode::kNotLeaderOrFollower;
-  if (error == ErrorCode::kNotLeaderOrFollower) expect_retry(node_->shard, *part.partition, part);
+  if (error == ErrorCode::kNotLeaderOrFollower) expect_retry(node_->registry, *part.partition, part);
   if (error != ErrorCode::kNone || head_.version < kImplicitAddFrom || batch.base_sequence() == 0) return error;
   // Every version 2 transaction begins with sequence 0, so a producer without an earlier batch has lost one.
   const ProducerEntry* const entry = part.partition->producers().find(protocol::ProducerId{batch.producer_id()});

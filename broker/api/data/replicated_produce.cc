@@ -16,12 +16,13 @@ ReplicatedProduce::ReplicatedProduce(Node& serving, Response response, std::size
 void ReplicatedProduce::hold(Node& node, Response response, std::span<const ProducePart> parts,
                              const ProduceAppender& appender, protocol::Instant deadline) {
   ReplicatedProduce& held = *new ReplicatedProduce(node, std::move(response), parts.size());
-  node.shard.deadlines().add(held, deadline);
+  held.local_waits_left_ = appender.acknowledgements();
+  node.lane.deadlines().add(held, deadline);
   for (std::size_t index = 0; index < parts.size(); ++index) {
     if (!parts[index].commit_end) continue;
     held.parts_[index].owner = &held;
     ++held.commits_left_;
-    node.shard.await_commit(*parts[index].partition, *parts[index].commit_end, held.parts_[index]);
+    parts[index].partition->await_commit(*parts[index].commit_end, held.parts_[index]);
   }
   appender.await(held);  // last, because until then the object cannot finish
 }

@@ -44,7 +44,7 @@ class ReplicatedProduce final : private AckWaiter, private Deadline {
   Response response_;
   protocol::RecycledVector<PartWait> parts_;
   std::size_t commits_left_ = 0;
-  int local_waits_left_ = ProduceAppender::kAcknowledgements;
+  int local_waits_left_ = 0;
   bool store_failed_ = false;
   bool answered_ = false;
 };

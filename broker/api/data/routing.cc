@@ -16,16 +16,16 @@ const PartitionState* find_state(const MetadataImage& image, const Partition& pa
 
 }  // namespace
 
-protocol::Result<Partition*> find_replica(Shard& shard, const TopicImage* topic, std::int32_t index) {
+protocol::Result<Partition*> find_replica(PartitionRegistry& registry, const TopicImage* topic, std::int32_t index) {
   if (topic == nullptr || index < 0) return make_error_code(storage::StorageErrc::unknown_partition);
-  if (Partition* const partition = shard.find(topic->id, index)) return partition;
+  if (Partition* const partition = registry.find(topic->id, index)) return partition;
   if (topic->partitions.find(index) != nullptr) return make_error_code(PartitionErrc::not_leader);
   return make_error_code(storage::StorageErrc::unknown_partition);
 }
 
-protocol::Result<Partition*> find_led_replica(Shard& shard, const TopicImage* topic, std::int32_t index,
+protocol::Result<Partition*> find_led_replica(PartitionRegistry& registry, const TopicImage* topic, std::int32_t index,
                                               std::int32_t known_epoch) {
-  TRY(Partition* const partition, find_replica(shard, topic, index));
+  TRY(Partition* const partition, find_replica(registry, topic, index));
   TRY_DO(partition->check_leader_epoch(known_epoch));
   if (!partition->is_leader()) return make_error_code(PartitionErrc::not_leader);
   return partition;

@@ -16,9 +16,9 @@ namespace braid::broker {
 
 /// The local replica of a stored topic's partition. Fails with unknown_partition, or with not_leader if it is
 /// elsewhere.
-protocol::Result<Partition*> find_replica(Shard& shard, const TopicImage* topic, std::int32_t index);
+protocol::Result<Partition*> find_replica(PartitionRegistry& registry, const TopicImage* topic, std::int32_t index);
 /// Also checks the client's leader epoch, unless that is -1, and that this broker leads.
-protocol::Result<Partition*> find_led_replica(Shard& shard, const TopicImage* topic, std::int32_t index,
+protocol::Result<Partition*> find_led_replica(PartitionRegistry& registry, const TopicImage* topic, std::int32_t index,
                                               std::int32_t known_epoch);
 
 /// Whether a follower may serve consumers. One outside the ISR could keep them waiting indefinitely.

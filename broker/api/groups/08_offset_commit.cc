@@ -101,7 +101,7 @@ void commit(Node& node, const GroupCoordinator::Access& access, const ReplyHead&
   results.set(access.log->machine().commit(question, node.groups.time(), outcome));
   access.log->write(std::move(outcome));
   auto& pending = *new PendingResponse(std::move(promise), head, make_reply(head, results.finish()));
-  node.shard.deadlines().add(pending, node.groups.deadline());
+  node.lane.deadlines().add(pending, node.groups.deadline());
   access.log->await_committed(pending);
 }
 
@@ -119,8 +119,7 @@ boost::asio::awaitable<void> commit_later(Node& node, std::unique_ptr<KeptReques
 }  // namespace
 
 protocol::Result<Answer> answer_offset_commit(RequestContext& context) {
-  if (!context.node.shard.lane().here())
-    return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
+  if (!context.node.lane.here()) return answer_later<OffsetCommitRequest>(context, offset_commit_api::commit_later);
   OffsetCommitRequest request;
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));

@@ -128,7 +128,7 @@ boost::asio::awaitable<ResolvedPattern> resolve(Node& node, const std::string& p
       if (permissions.allows(AclOperation::kDescribe, topic_resource(topic->name))) names.emplace_back(topic->name);
     resolved = resolve_pattern(pattern, names, version);
   };
-  co_await node.workers.finish(node.shard.lane().loop(), match);
+  co_await node.workers.finish(node.lane.loop(), match);
   co_return resolved;
 }
 

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <initializer_list>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_groups.h"
 #include "protocol/messages/16_list_groups.h"
@@ -51,7 +52,7 @@ TEST(GroupDisk, NothingIsToldBeforeItIsDurable) {
   node.run_until([&] { return ++turns > 3; });
   EXPECT_EQ(node.waiting_answers(), 0U) << "a reader would see what a power cut takes back";
   store.stuck_at = -1;
-  node.node().shard.tell_writer_soon();
+  node.node().stores.metadata_store().tell_writer_soon();
   node.answer();
   node.answer();
   EXPECT_EQ(fetch(node).offset, 2);
@@ -75,7 +76,7 @@ TEST(GroupDisk, AHeartbeatWaitsForNoDisk) {
   node.run_until([&] { return node.waiting_answers() > 0; });
   EXPECT_EQ(node.waiting_answers(), 1U) << "the commit waits for it";
   store.stuck_at = -1;
-  node.node().shard.tell_writer_soon();
+  node.node().stores.metadata_store().tell_writer_soon();
   node.answer();
   node.answer();
 }
@@ -88,7 +89,7 @@ TEST(GroupDisk, ACommitThatIsNotDurableInTimeIsAnsweredAndStandsLater) {
   store.stuck_at = store.progress().synced.value;
   EXPECT_EQ(commit(node, 2), ErrorCode::kCoordinatorNotAvailable);
   store.stuck_at = -1;
-  node.node().shard.tell_writer_soon();
+  node.node().stores.metadata_store().tell_writer_soon();
   while (fetch(node).error == ErrorCode::kCoordinatorNotAvailable) {
   }
   EXPECT_EQ(fetch(node).offset, 2);
@@ -202,7 +203,7 @@ ErrorCode answer_with(Fault fault, bool has_member, ErrorCode (*ask)(GroupNode&,
   const ErrorCode error = ask(node, member);
   store.refusal.reset();
   store.stuck_at = -1;
-  node.node().shard.tell_writer_soon();
+  node.node().stores.metadata_store().tell_writer_soon();
   patient([&] { return fetch(node).error; });
   return error;
 }

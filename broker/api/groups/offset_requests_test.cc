@@ -240,7 +240,7 @@ TEST(OffsetRequests, TheInternalPartitionStaysWithinTwiceWhatIsAlive) {
     create_topic(node, "t", 10);
     for (int i = 0; i < 3'000; ++i)
       ASSERT_EQ(commit(node, i, {.partition = i % 10, .metadata = metadata}), ErrorCode::kNone);
-    const auto view = node.node().shard.view(node.log_of_g().partition());
+    const auto view = node.log_of_g().partition().view();
     EXPECT_GT(view.start.value, 0);
     EXPECT_LE((view.end.value - view.start.value) * 1'100, kCoordinatorSlackBytes + 2 * 10 * 1'100);
   }

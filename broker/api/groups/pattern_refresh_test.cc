@@ -18,7 +18,7 @@ namespace {
 /// The change is applied when the node's loop next runs.
 void queue_change(TestNode& node, MetadataRecord record) {
   auto change = node.node().metadata.commit([kept = std::move(record)] { return MetadataDecision{kept}; });
-  boost::asio::co_spawn(node.node().shard.lane().loop(), std::move(change), boost::asio::detached);
+  boost::asio::co_spawn(node.node().lane.loop(), std::move(change), boost::asio::detached);
 }
 
 TEST(PatternRefresh, IgnoresChangesThatCannotAffectAGroup) {
@@ -58,7 +58,7 @@ TEST(PatternRefresh, AppliesAnAclThatOvertakesTheHeartbeat) {
 
   request.subscribed_topic_regex = "t|u";
   node.send(frame_of(request, 1));  // it waits behind the first, with the ACLs of its arrival
-  boost::asio::post(node.node().shard.lane().loop(), [&] { store.refusal.reset(); });
+  boost::asio::post(node.node().lane.loop(), [&] { store.refusal.reset(); });
   queue_change(node, record_of_acl({ResourceType::kTopic, PatternType::kLiteral, "u", "User:*", "*", AclOperation::kAll,
                                     AclPermission::kDeny}));
   node.answer();

@@ -76,7 +76,7 @@ asio::awaitable<void> await_leaders(Node& node, const ElectLeadersRequest& reque
                                     std::span<PartitionOperation> operations) {
   const protocol::Instant deadline =
       node.clock.now() + std::min(std::chrono::milliseconds(request.timeout_ms), kElectionWaitMax);
-  asio::steady_timer timer(node.shard.lane().loop());
+  asio::steady_timer timer(node.lane.loop());
   for (PartitionOperation& operation : operations) {
     while (!conclude(*node.metadata.image(), request.election_type, operation)) {
       if (node.clock.now() >= deadline) {

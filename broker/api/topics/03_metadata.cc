@@ -236,7 +236,7 @@ boost::asio::awaitable<void> make_and_answer(Node& node, std::unique_ptr<KeptReq
   const MutationThrottle throttle(node, request->client, request->client_id, /*rejects=*/true);
   const auto make_it = [&](std::size_t i) { return make(node, throttle, names[i]); };
   // Waiting for an etcd that is down would hold up the produce and fetch responses on this connection.
-  if (node.metadata.applied().backend_available()) co_await together(node.shard.lane().loop(), names.size(), make_it);
+  if (node.metadata.applied().backend_available()) co_await together(node.lane.loop(), names.size(), make_it);
   request->promise.complete(MetadataAnswer(node, {request->message, request->head, request->client}).build());
 }
 

@@ -195,8 +195,7 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
     return create_one(node, request->client.permissions, throttle, all[i], request->message.validate_only);
   };
   const auto added_partitions = [&](const Asked& asked) { return requested_partitions(node, asked); };
-  if (!refuse_excess_partitions(all, added_partitions))
-    co_await together(node.shard.lane().loop(), all.size(), create_it);
+  if (!refuse_excess_partitions(all, added_partitions)) co_await together(node.lane.loop(), all.size(), create_it);
   std::vector<Told> told;
   told.reserve(all.size());
   constexpr std::int16_t kEchoesConfigsFrom = 5;

@@ -157,7 +157,7 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
   const auto remove_it = [&](std::size_t i) {
     return remove(node, request->client.permissions, throttle, wishes[order[i]], request->arena, outcomes[order[i]]);
   };
-  if (enabled && current.has_value()) co_await together(node.shard.lane().loop(), wishes.size(), remove_it);
+  if (enabled && current.has_value()) co_await together(node.lane.loop(), wishes.size(), remove_it);
   DeleteTopicsResponse response;
   response.responses = outcomes;
   throttle.reply(*request, response);

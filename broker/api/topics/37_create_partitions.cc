@@ -85,8 +85,7 @@ boost::asio::awaitable<void> create_partitions(Node& node,
                ? new_partitions(node, asked)
                : 0;
   };
-  if (!refuse_excess_partitions(all, added_partitions))
-    co_await together(node.shard.lane().loop(), all.size(), grow_it);
+  if (!refuse_excess_partitions(all, added_partitions)) co_await together(node.lane.loop(), all.size(), grow_it);
   std::vector<Told> results;
   for (const Growth& each : all) {
     Told& told = results.emplace_back();

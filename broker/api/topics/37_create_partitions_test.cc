@@ -43,7 +43,7 @@ TEST(CreatePartitions, MakesThemInEveryVersion) {
     EXPECT_EQ(topic_of(node, "t")->partition_count, version + 2);
   }
   for (std::int32_t index = 0; index < 5; ++index) {
-    Partition* const partition = node.node().shard.find(topic_of(node, "t")->id, index);
+    Partition* const partition = node.node().registry.find(topic_of(node, "t")->id, index);
     ASSERT_NE(partition, nullptr) << index;
     EXPECT_EQ(partition->settings().rules.batch_bytes_max, 77U) << index;
   }

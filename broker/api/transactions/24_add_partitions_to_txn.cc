@@ -79,7 +79,7 @@ boost::asio::awaitable<void> add_for_broker(Node& node, KeptRequest<AddPartition
   });
   if (arena.exhausted()) co_return request.refuse_as_too_large();
   const auto add = [&](std::size_t i) { return add_all_or_none(node, enlistments[i]); };
-  co_await together(node.shard.lane().loop(), enlistments.size(), add);
+  co_await together(node.lane.loop(), enlistments.size(), add);
   AddPartitionsToTxnResponse response;
   response.results_by_transaction = mapped(arena, enlistments, [&](const Enlistment& each) {
     return AddPartitionsToTxnResponse::AddPartitionsToTxnResult{

@@ -71,8 +71,8 @@ boost::asio::awaitable<void> list_transactions(Node& node,
   const ListTransactionsRequest& message = request->message;
   TransactionFilters filters;
   const auto prepare = [&] { filters = prepare_filters(message); };
-  co_await node.workers.finish(node.shard.lane().loop(), prepare);
-  const std::int64_t now_ms = node.shard.age_now().milliseconds;
+  co_await node.workers.finish(node.lane.loop(), prepare);
+  const std::int64_t now_ms = node.lane.age_now().milliseconds;
   const auto is_selected = [&](std::string_view id, const TransactionMetadata& metadata) {
     return (message.state_filters.empty() || std::ranges::binary_search(filters.known_states, metadata.state_name())) &&
            (filters.producers.empty() || std::ranges::binary_search(filters.producers, metadata.producer.id)) &&
@@ -90,7 +90,7 @@ boost::asio::awaitable<void> list_transactions(Node& node,
   if (!message.transactional_id_pattern.value_or("").empty()) {
     bool is_valid = false;
     const auto match = [&] { is_valid = keep_matching(*message.transactional_id_pattern, listed); };
-    co_await node.workers.finish(node.shard.lane().loop(), match);
+    co_await node.workers.finish(node.lane.loop(), match);
     if (!is_valid)
       co_return request->reply(ListTransactionsResponse{.error_code = ErrorCode::kInvalidRegularExpression});
   }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/testing/narrow_store.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/10_find_coordinator.h"
@@ -39,20 +40,20 @@ class TransactionOrder : public testing::TestWithParam<const char*> {
   }
   void send_commit() { node->send(frame_of(protocol::EndTxnRequest{"id", protocol::ProducerId{0}, 0, true}, 5)); }
   /// Lets what is appended so far become durable, and nothing more.
-  void fsync() { store.sync_stuck_at = node->node().shard.log_figures().appended.value; }
+  void fsync() { store.sync_stuck_at = node->node().stores.metadata_store().appended_end().value; }
 
   /// Waits for the state and the end of the topic, and checks that they stay once everything is written.
   void expect_stop_at(std::string_view state, std::int64_t end, std::size_t responses) {
-    Shard& shard = node->node().shard;
+    PartitionRegistry& registry = node->node().registry;
     const auto has_arrived = [&] {
       return coordinator() != nullptr && coordinator()->find("id")->state_name() == state &&
-             shard.view(*shard.find(topic_of(*node, "t")->id, 0)).end.value == end &&
+             registry.find(topic_of(*node, "t")->id, 0)->view().end.value == end &&
              node->waiting_answers() == responses;
     };
-    const protocol::Instant deadline = shard.clock().now() + std::chrono::seconds(20);
-    node->run_until([&] { return has_arrived() || shard.clock().now() > deadline; });
-    node->run_until([&] { return store.progress().written >= shard.log_figures().appended; });
-    shard.lane().loop().run_for(std::chrono::milliseconds(20));
+    const protocol::Instant deadline = registry.lane().clock().now() + std::chrono::seconds(20);
+    node->run_until([&] { return has_arrived() || registry.lane().clock().now() > deadline; });
+    node->run_until([&] { return store.progress().written >= registry.stores().metadata_store().appended_end(); });
+    registry.lane().loop().run_for(std::chrono::milliseconds(20));
     EXPECT_TRUE(has_arrived()) << state << " with " << end << " offsets and " << responses << " responses";
   }
   const TransactionLog* coordinator() {

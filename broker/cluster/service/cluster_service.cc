@@ -29,19 +29,19 @@ std::string duplicate_node_id(BrokerId id) {
 
 }  // namespace
 
-ClusterService::ClusterService(Shard& shard, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
+ClusterService::ClusterService(LaneServices& lane, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
                                std::function<void()> superseded)
-    : shard_(shard),
+    : lane_(lane),
       metadata_(metadata),
       settings_(cluster_settings(*metadata.image()->broker)),
       superseded_(std::move(superseded)),
       etcd_(std::move(etcd)),
       history_(*etcd_, settings_),
-      backend_(shard, metadata.applied(), history_, settings_),
+      backend_(lane, metadata.applied(), history_, settings_),
       leases_(*etcd_, settings_),
-      controller_(metadata, backend_, leases_, shard.clock()),
-      work_(shard.lane().loop()),
-      first_registration_(shard.lane().loop()),
+      controller_(metadata, backend_, leases_, lane.clock()),
+      work_(lane.loop()),
+      first_registration_(lane.loop()),
       own_{.id = metadata.image()->node_id,
            .rack = std::string(metadata.image()->broker->text("broker.rack")),
            .supported_level = kSupportedFeatureLevel} {
@@ -77,12 +77,12 @@ asio::awaitable<std::string> ClusterService::start_metadata(std::string cluster_
 
 /// Runs before a new directory records its node.id. The lease of a predecessor that lost its disk expires by itself.
 asio::awaitable<std::string> ClusterService::await_free_node_id() {
-  const protocol::Instant began = shard_.clock().now();
+  const protocol::Instant began = lane_.clock().now();
   const auto& member = metadata_.applied().membership();
   std::optional<protocol::Instant> expired_by;
   for (bool first = true;; first = false) {
     const auto holders = co_await leases_.load();
-    const protocol::Instant now = shard_.clock().now();
+    const protocol::Instant now = lane_.clock().now();
     if (holders.has_error()) {
       std::string cause = history_.explain(holders.error());
       if (now - began >= settings_.startup_timeout) co_return cause;
@@ -107,8 +107,8 @@ asio::awaitable<std::string> ClusterService::register_broker(std::vector<Endpoin
   own_.endpoints = std::move(endpoints);
   clean_shutdown_epoch_ = clean_shutdown_epoch;
   leases_.watch([this](std::int64_t /*revision*/) { leases_changed(); });
-  asio::co_spawn(shard_.lane().loop(), run(), asio::detached);
-  asio::co_spawn(shard_.lane().loop(), send_heartbeats(), asio::detached);
+  asio::co_spawn(lane_.loop(), run(), asio::detached);
+  asio::co_spawn(lane_.loop(), send_heartbeats(), asio::detached);
   static_cast<void>(co_await first_registration_.wait(settings_.startup_timeout));
   if (registered_) co_return std::string{};
   if (holders_.contains(own_.id) && !holds_lease()) co_return duplicate_node_id(own_.id);
@@ -228,7 +228,7 @@ void ClusterService::report_disk(DiskState disk) {
     leases_changed();
   }
   if (withdraws && !withdrawn_ && !std::exchange(giving_up_lease_, true))
-    asio::co_spawn(shard_.lane().loop(), give_up_lease(), asio::detached);
+    asio::co_spawn(lane_.loop(), give_up_lease(), asio::detached);
   const bool etcd_is_lost = backend_.error() == make_error_code(MetadataErrc::unavailable);
   if (!withdraws && ((holds_lease() && !holders_outdated_) || etcd_is_lost)) withdrawn_ = false;
   if (withdraws || own_.status.disk_full) caught_up_ = false;
@@ -273,7 +273,7 @@ void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
     return;
   log(LogLevel::kWarning, "cluster", "a broker refuses connections; ending its lease",
       {{"broker", std::to_string(broker)}});
-  asio::co_spawn(shard_.lane().loop(), leases_.remove(holders_.at(broker)), asio::detached);  // or else it expires
+  asio::co_spawn(lane_.loop(), leases_.remove(holders_.at(broker)), asio::detached);  // or else it expires
 }
 
 std::vector<std::string_view> ClusterService::unready_reasons() {
@@ -298,12 +298,12 @@ std::vector<std::string_view> ClusterService::unready_reasons() {
 }
 
 asio::awaitable<void> ClusterService::hand_over(std::chrono::milliseconds timeout) {
-  const protocol::Instant deadline = shard_.clock().now() + timeout;
+  const protocol::Instant deadline = lane_.clock().now() + timeout;
   log(LogLevel::kInfo, "cluster", "handing over partitions");
   own_.status.stopping = shutting_down_ = true;
   work_.fire();
   while (!has_handed_over(*metadata_.image())) {
-    if (backend_.error() || shard_.clock().now() >= deadline) {
+    if (backend_.error() || lane_.clock().now() >= deadline) {
       const std::string cause = backend_.error() ? history_.explain(backend_.error()) : "stop.drain.max.ms has passed";
       log(LogLevel::kWarning, "cluster", "stopping before all partitions were handed over", {{"cause", cause}});
       co_return;

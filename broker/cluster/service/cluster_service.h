@@ -20,7 +20,7 @@ class ClusterService {
  public:
   /// Becomes the back end of `metadata`. The references must outlive this object. `superseded` is called when another
   /// process has registered with this node.id, and this one must exit.
-  ClusterService(Shard& shard, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
+  ClusterService(LaneServices& lane, MetadataLog& metadata, std::unique_ptr<EtcdClient> etcd,
                  std::function<void()> superseded);
 
   // Startup, in this order. Each returns why the broker cannot start, or nothing.
@@ -64,7 +64,7 @@ class ClusterService {
   bool holds_lease() const;
   void leases_changed();
 
-  Shard& shard_;
+  LaneServices& lane_;
   MetadataLog& metadata_;
   const ClusterSettings settings_;
   const std::function<void()> superseded_;

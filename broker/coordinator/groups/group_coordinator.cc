@@ -75,21 +75,21 @@ NewTopic offsets_topic(const Config& config) {
 
 }  // namespace
 
-GroupCoordinator::GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& topics, Workers& workers,
+GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
                                    const Config& config, GroupKinds kinds)
-    : shard_(shard),
+    : lane_(registry.lane()),
       metadata_(metadata),
       topics_(topics),
       commit_timeout_(config.integer("offsets.commit.timeout.ms")),
       expiry_interval_(config.integer("offsets.retention.check.interval.ms")),
       settings_(settings_from(config)),
-      environment_(shard.clock(),
+      environment_(registry.lane().clock(),
                    std::chrono::milliseconds(config.integer("group.consumer.regex.refresh.interval.ms"))),
-      runtime_(shard, metadata, topics, workers, offsets_topic(config), offsets_codec(config),
+      runtime_(registry, metadata, topics, workers, offsets_topic(config), offsets_codec(config),
                [this, kinds](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<GroupLog>(context, partition, settings_, environment_, kinds);
                }),
-      expiry_timer_(shard.lane().loop()) {
+      expiry_timer_(registry.lane().loop()) {
   settings_.decision_bytes_max = runtime_.batch_bytes_max();
   settings_.stores_topic_ids = metadata.clustered();
 }
@@ -99,7 +99,7 @@ void GroupCoordinator::start() {
   metadata_.listen([this](const MetadataChange& change) { environment_.update(metadata_.image(), change.topics); });
   topics_.follow(*this);
   runtime_.start();
-  asio::co_spawn(shard_.lane().loop(), run_expiry(), asio::detached);
+  asio::co_spawn(lane_.loop(), run_expiry(), asio::detached);
 }
 
 void GroupCoordinator::end_waiting() {
@@ -115,8 +115,8 @@ asio::awaitable<bool> GroupCoordinator::forgotten() {
   const auto all = logs();
   for (const auto& log : all) {
     while (!log->is_available()) {
-      if (log->disk_is_full() || log->has_resigned() || shard_.failed()) co_return false;
-      co_await shard_.moved();
+      if (log->disk_is_full() || log->has_resigned() || lane_.failed()) co_return false;
+      co_await lane_.moved();
     }
   }
   co_return true;
@@ -126,7 +126,7 @@ asio::awaitable<void> GroupCoordinator::run_expiry() {
   while (true) {
     expiry_timer_.expires_after(expiry_interval_);
     const auto [error] = co_await expiry_timer_.async_wait(asio::as_tuple(asio::use_awaitable));
-    if (error || shard_.failed()) co_return;
+    if (error || lane_.failed()) co_return;
     const auto all = logs();
     for (const auto& log : all) co_await expire_offsets(*log);
   }

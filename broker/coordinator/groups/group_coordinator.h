@@ -24,8 +24,8 @@ class GroupCoordinator final : private TopicFollower {
   using Access = Runtime::Access;
 
   /// All arguments must outlive this object.
-  GroupCoordinator(Shard& shard, MetadataLog& metadata, Topics& topics, Workers& workers, const Config& config,
-                   GroupKinds kinds);
+  GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
+                   const Config& config, GroupKinds kinds);
 
   /// Call it once the metadata is loaded. Groups load while the broker serves.
   void start();
@@ -36,8 +36,8 @@ class GroupCoordinator final : private TopicFollower {
   const GroupSettings& settings() const { return settings_; }
   const MetadataEnvironment& environment() const { return environment_; }
   /// The deadline of a request that arrives now.
-  protocol::Instant deadline() const { return shard_.clock().now() + commit_timeout_; }
-  GroupTime time() const { return {shard_.clock().now(), shard_.age_now()}; }
+  protocol::Instant deadline() const { return lane_.clock().now() + commit_timeout_; }
+  GroupTime time() const { return {lane_.clock().now(), lane_.age_now()}; }
 
   // Shortcuts to the runtime, which states the contracts.
   boost::asio::awaitable<Access> access(std::string_view group_id, protocol::Instant until) {
@@ -57,7 +57,7 @@ class GroupCoordinator final : private TopicFollower {
   boost::asio::awaitable<void> run_expiry();
   boost::asio::awaitable<void> expire_offsets(GroupLog& log);
 
-  Shard& shard_;
+  LaneServices& lane_;
   MetadataLog& metadata_;
   Topics& topics_;
   const std::chrono::milliseconds commit_timeout_;

@@ -62,7 +62,7 @@ void GroupLog::release(Answers<Answer>& answers, std::vector<std::pair<Ticket, A
 template <class Answer>
 boost::asio::awaitable<Answer> GroupLog::answer_to(Answers<Answer>& answers, Ticket ticket) {
   if (!answers.given.contains(ticket.value)) {
-    Wake wake(shard().lane().loop());
+    Wake wake(lane().loop());
     answers.awaited.emplace(ticket.value, &wake);
     co_await wake.wait();
   }

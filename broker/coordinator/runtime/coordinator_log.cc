@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/coordinator/runtime/limits.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
@@ -56,13 +57,13 @@ CoordinatorLog::CoordinatorLog(CoordinatorContext& context, Partition& led)
 std::optional<ErrorCode> CoordinatorLog::availability() const {
   if (has_resigned()) return ErrorCode::kNotCoordinator;
   if (!loaded_) return ErrorCode::kCoordinatorLoadInProgress;
-  if (shard().failed() || disk_full_) return ErrorCode::kCoordinatorNotAvailable;
+  if (lane().failed() || disk_full_) return ErrorCode::kCoordinatorNotAvailable;
   return decision_waits() ? std::nullopt : std::optional(ErrorCode::kNone);
 }
 
 asio::awaitable<ErrorCode> CoordinatorLog::available_by(protocol::Instant deadline) {
   while (!availability()) {
-    const bool in_time = co_await shard().moved_by(deadline);
+    const bool in_time = co_await lane().moved_by(deadline);
     if (!in_time) break;
   }
   co_return availability().value_or(ErrorCode::kCoordinatorNotAvailable);
@@ -81,7 +82,7 @@ void CoordinatorLog::append(std::vector<CoordinatorRecord> records) {
   protocol::check(loaded_ && !has_resigned() && !decision_waits(), "a decision is made on an available log");
   waiting_ = std::move(records);
   if (append_waiting()) return context_.arm_timer(*this);
-  asio::co_spawn(shard().lane().loop(), wait_for_space(shared_from_this()), asio::detached);
+  asio::co_spawn(lane().loop(), wait_for_space(shared_from_this()), asio::detached);
 }
 
 bool CoordinatorLog::try_append(std::span<const CoordinatorRecord> records,
@@ -120,8 +121,8 @@ bool CoordinatorLog::append_waiting() {
 }
 
 asio::awaitable<void> CoordinatorLog::wait_for_space(std::shared_ptr<CoordinatorLog> self) {
-  while (!self->shard().failed()) {
-    co_await self->shard().moved();
+  while (!self->lane().failed()) {
+    co_await self->lane().moved();
     if (self->append_waiting()) break;
   }
   self->waiting_.clear();
@@ -143,14 +144,14 @@ Result<void> CoordinatorLog::append_batch(std::span<const CoordinatorRecord> rec
     context_.batch = protocol::Bytes();
     context_.builder = {};
   }
-  const protocol::WallTime now = shard().clock().wall_now();
+  const protocol::WallTime now = lane().clock().wall_now();
   properties.codec = context_.codec;
   context_.builder.start(properties);
   for (const CoordinatorRecord& record : records)
     context_.builder.add({now.milliseconds, protocol::ByteView(record.key), record.value_view()});
   context_.batch.clear();
   TRY_DO(context_.builder.finish(context_.compressor, context_.batch, 2 * context_.builder.uncompressed_bytes()));
-  TRY(const storage::Appended appended, shard().append_internal(*partition_, context_.batch, now, purpose));
+  TRY(const storage::Appended appended, partition_->store().append_internal(*partition_, context_.batch, now, purpose));
 
   RecordPlace place{appended.base.value, written_bytes_};
   written_bytes_ += static_cast<std::int64_t>(context_.batch.size());
@@ -170,7 +171,7 @@ void CoordinatorLog::await_committed(CommitWaiter& waiter) {
   const storage::Offset end = end_offset();
   if (!has_enough_replicas() && partition_->high_watermark() < end)
     return waiter.committed(make_error_code(PartitionErrc::not_enough_replicas_after_append));
-  shard().await_commit(*partition_, end, waiter);
+  partition_->await_commit(end, waiter);
 }
 
 void CoordinatorLog::release_behind_waiting() {
@@ -182,18 +183,18 @@ void CoordinatorLog::release_behind_waiting() {
 }
 
 asio::awaitable<ErrorCode> CoordinatorLog::committed_by(protocol::Instant deadline) {
-  SuspendedCommit commit(shard().lane().loop());
+  SuspendedCommit commit(lane().loop());
   await_committed(commit);
-  shard().deadlines().add(commit, deadline);
+  lane().deadlines().add(commit, deadline);
   co_await commit.wake.wait();
   co_return commit.outcome;
 }
 
 asio::awaitable<bool> CoordinatorLog::committed() {
-  while (decision_waits()) co_await shard().moved();
-  while (!has_resigned() && !shard().failed()) {  // a shrinking ISR ends one wait, but not the need for it
-    SuspendedCommit commit(shard().lane().loop());
-    shard().await_commit(*partition_, end_offset(), commit);
+  while (decision_waits()) co_await lane().moved();
+  while (!has_resigned() && !lane().failed()) {  // a shrinking ISR ends one wait, but not the need for it
+    SuspendedCommit commit(lane().loop());
+    partition_->await_commit(end_offset(), commit);
     co_await commit.wake.wait();
     if (commit.outcome != ErrorCode::kCoordinatorNotAvailable)
       co_return commit.outcome == ErrorCode::kNone && !has_resigned();

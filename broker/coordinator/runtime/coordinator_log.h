@@ -13,7 +13,7 @@
 
 #include "broker/coordinator/runtime/coordinator_record.h"
 #include "broker/coordinator/runtime/live_records.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/runtime/workers.h"
 #include "protocol/messages/error_code.h"
 #include "protocol/records/compression.h"
@@ -27,7 +27,7 @@ class CoordinatorLog;
 
 /// What the logs of one coordinator share. The runtime owns it.
 struct CoordinatorContext {
-  Shard& shard;
+  PartitionRegistry& registry;
   Workers& workers;
   protocol::Codec codec = protocol::Codec::kNone;
   std::size_t batch_bytes_max = 0;
@@ -105,7 +105,7 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   void await_committed(CommitWaiter& waiter);
 
  protected:
-  Shard& shard() const { return context_.shard; }
+  LaneServices& lane() const { return context_.registry.lane(); }
 
  private:
   friend class CoordinatorPartitions;
@@ -149,7 +149,7 @@ class CoordinatorLog : public std::enable_shared_from_this<CoordinatorLog> {
   protocol::Result<void> replay_batch(const protocol::RecordBatch& batch);
   void report(storage::Offset offset, const std::string& problem) const;
 
-  storage::Offset end_offset() const { return shard().view(*partition_).end; }
+  storage::Offset end_offset() const { return partition_->view().end; }
   void keep_small();
   RecordPlace first_needed() const;
   void trim();

@@ -5,6 +5,8 @@
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
 #include "protocol/records/record_iterator.h"
 #include "storage/errors.h"
 #include "storage/resource_shortage.h"
@@ -15,7 +17,7 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
   storage::Offset next{0};
   std::optional<protocol::Instant> repair_deadline;
   while (!has_resigned()) {
-    next = std::max(next, shard().view(*partition_).start);
+    next = std::max(next, partition_->view().start);
     if (next >= end_offset()) {  // read anew each time: markers are appended during the load
       loaded_ = true;
       loaded();
@@ -26,18 +28,18 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
       next = *reached;
       repair_deadline.reset();
     }
-    if (reached.has_value() || has_resigned() || next < shard().view(*partition_).start) continue;
+    if (reached.has_value() || has_resigned() || next < partition_->view().start) continue;
 
-    const protocol::Instant now = shard().clock().now();
+    const protocol::Instant now = lane().clock().now();
     if (!repair_deadline) repair_deadline = now + kCoordinatorRepairWaitMax;
     if (reached.error() == make_error_code(storage::StorageErrc::not_yet) ||
         reached.error() == make_error_code(storage::StorageErrc::stale_read)) {
       repair_deadline.reset();  // the record is intact
-      co_await shard().moved();
+      co_await lane().moved();
     } else if (storage::is_resource_shortage(reached.error()) ||
                (partition_->has_other_replicas() && now < *repair_deadline)) {
-      shard().report_read_error(*partition_, next, reached.error());
-      co_await shard().moved();
+      partition_->store().report_read_error(*partition_, next, reached.error());
+      co_await lane().moved();
     } else {
       report(next, std::string("skipped a record that cannot be read: ").append(reached.error().message()));
       ++next.value;
@@ -49,15 +51,15 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
 boost::asio::awaitable<protocol::Result<storage::Offset>> CoordinatorLog::load_some(storage::Offset from) {
   // A read sees only what has been written, which the latest marker or replicated batch may not be.
   const storage::Offset end = end_offset();
-  const storage::LogPosition appended = shard().log_figures().appended;
-  const bool is_written = co_await shard().reached(storage::Durability::kWritten, appended);
+  const storage::LogPosition appended = partition_->store().appended_end();
+  const bool is_written = co_await partition_->store().reached(storage::Durability::kWritten, appended);
   if (!is_written || has_resigned()) co_return make_error_code(storage::StorageErrc::not_yet);
 
-  const auto plan = shard().plan_read(*partition_, {from, end, kCoordinatorLoadBytes});
+  const auto plan = partition_->store().plan_read(*partition_, {from, end, kCoordinatorLoadBytes});
   if (plan.has_error()) co_return plan.error();
   protocol::Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_plan = [&read, &plan, &source = shard()] { read = source.read(*plan); };
-  co_await context_.workers.finish(shard().lane().loop(), read_plan);
+  const auto read_plan = [&read, &plan] { read = read_planned(*plan); };
+  co_await context_.workers.finish(lane().loop(), read_plan);
   if (has_resigned()) co_return from;
   if (read.has_error()) co_return read.error();
   if (read->batches.empty()) co_return make_error_code(storage::StorageErrc::corrupt);

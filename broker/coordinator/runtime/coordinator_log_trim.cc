@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/runtime/limits.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 
@@ -25,11 +26,11 @@ void CoordinatorLog::keep_small() {
 
 boost::asio::awaitable<void> CoordinatorLog::renew() {
   const std::int64_t end_bytes = written_bytes_;
-  while (loaded_ && !has_resigned() && !shard().failed()) {
+  while (loaded_ && !has_resigned() && !lane().failed()) {
     const std::vector<CoordinatorRecord> copies = oldest(kCoordinatorRewriteBytes);
     if (copies.empty() || first_needed().bytes_before >= end_bytes || !has_enough_replicas()) co_return trim();
     if (decision_waits() || append_some(copies, storage::Purpose::kEssential).has_error()) {
-      co_await shard().moved();
+      co_await lane().moved();
     } else {
       static_cast<void>(co_await committed());  // only to pace the loop, whose condition sees a failure
     }
@@ -46,7 +47,7 @@ void CoordinatorLog::trim() {
   if (!partition_->has_other_replicas()) return trim_to(first_needed());
   trim_wanted_ = true;
   if (!std::exchange(trimming_, true))
-    boost::asio::co_spawn(shard().lane().loop(), trim_when_committed(shared_from_this()), boost::asio::detached);
+    boost::asio::co_spawn(lane().loop(), trim_when_committed(shared_from_this()), boost::asio::detached);
 }
 
 boost::asio::awaitable<void> CoordinatorLog::trim_when_committed(std::shared_ptr<CoordinatorLog> self) {
@@ -61,7 +62,8 @@ boost::asio::awaitable<void> CoordinatorLog::trim_when_committed(std::shared_ptr
 void CoordinatorLog::trim_to(RecordPlace start) {
   const storage::Offset offset{start.offset};
   if (partition_->producers().first_unstable_offset().value_or(offset) < offset) return;
-  if (shard().trim(*partition_, offset).has_value()) trimmed_bytes_ = start.bytes_before;  // else the next call retries
+  if (partition_->store().trim(*partition_, offset).has_value())
+    trimmed_bytes_ = start.bytes_before;  // else the next call retries
 }
 
 }  // namespace braid::broker

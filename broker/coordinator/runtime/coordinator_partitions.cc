@@ -11,6 +11,8 @@
 
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/limits.h"
+#include "broker/partition/store_set.h"
+#include "broker/partition/stored_partitions.h"
 #include "storage/consumequeue/tag_hash.h"
 
 namespace braid::broker {
@@ -21,27 +23,29 @@ std::int32_t coordinator_partition(std::string_view key, std::int32_t partition_
   return static_cast<std::int32_t>(positive % partition_count);
 }
 
-CoordinatorPartitions::CoordinatorPartitions(Shard& shard, MetadataLog& metadata, Topics& topics, Workers& workers,
-                                             NewTopic topic, protocol::Codec codec, LogFactory factory)
-    : shard_(shard),
+CoordinatorPartitions::CoordinatorPartitions(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
+                                             Workers& workers, NewTopic topic, protocol::Codec codec,
+                                             LogFactory factory)
+    : registry_(registry),
       metadata_(metadata),
       topics_(topics),
       topic_(std::move(topic)),
       factory_(std::move(factory)),
-      context_{shard, workers, codec},
-      timer_(shard.lane().loop()) {
+      context_{registry, workers, codec},
+      timer_(registry.lane().loop()) {
   // A batch must fit into one log file.
-  context_.batch_bytes_max = std::min(kCoordinatorBatchBytesMax, static_cast<std::size_t>(shard.file_bytes()) / 2);
+  context_.batch_bytes_max = std::min(kCoordinatorBatchBytesMax,
+                                      static_cast<std::size_t>(log_file_bytes(registry.stores().metadata_store())) / 2);
   context_.arm_timer = [this](const CoordinatorLog& log) { arm(log); };
   context_.reload = [this](CoordinatorLog& log) { leadership_gained(log.partition()); };
 }
 
 void CoordinatorPartitions::start() {
-  shard_.add_listener(*this);
+  registry_.add_listener(*this);
   const auto image = metadata_.image();
   const TopicImage* const topic = image->find(topic_.name);
   for (std::int32_t index = 0; topic != nullptr && index < topic->partition_count; ++index) {
-    Partition* const partition = shard_.find(topic->id, index);
+    Partition* const partition = registry_.find(topic->id, index);
     if (partition != nullptr && partition->is_writable()) leadership_gained(*partition);
   }
 }
@@ -88,7 +92,7 @@ void CoordinatorPartitions::leadership_gained(Partition& partition) {
   leadership_lost(partition);
   loading_.push_back(factory_(context_, partition));
   logs_[partition.place().index] = loading_.back();
-  if (loading_.size() == 1) boost::asio::co_spawn(shard_.lane().loop(), load_all(), boost::asio::detached);
+  if (loading_.size() == 1) boost::asio::co_spawn(lane_.loop(), load_all(), boost::asio::detached);
 }
 
 void CoordinatorPartitions::leadership_lost(Partition& partition) {
@@ -99,7 +103,7 @@ void CoordinatorPartitions::leadership_lost(Partition& partition) {
 /// One partition loads at a time, which bounds the memory for reads.
 boost::asio::awaitable<void> CoordinatorPartitions::load_all() {
   // A loaded log may append, which must not happen in the middle of a change of leadership.
-  co_await boost::asio::post(shard_.lane().loop(), boost::asio::use_awaitable);
+  co_await boost::asio::post(lane_.loop(), boost::asio::use_awaitable);
   while (!loading_.empty()) {
     co_await loading_.front()->load();
     loading_.pop_front();
@@ -110,7 +114,7 @@ boost::asio::awaitable<void> CoordinatorPartitions::load_all() {
 
 void CoordinatorPartitions::renew() {
   renewal_wanted_ = true;
-  if (!std::exchange(renewing_, true)) boost::asio::co_spawn(shard_.lane().loop(), renew_all(), boost::asio::detached);
+  if (!std::exchange(renewing_, true)) boost::asio::co_spawn(lane_.loop(), renew_all(), boost::asio::detached);
 }
 
 boost::asio::awaitable<void> CoordinatorPartitions::renew_all() {
@@ -136,7 +140,7 @@ void CoordinatorPartitions::arm(const CoordinatorLog& log) {
   if (!next_due) return;
   const protocol::Instant due = std::max(*next_due, grace_end_);
   if (armed_for_ && *armed_for_ <= due) return;
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   armed_for_ = std::max(due, now);
   timer_.expires_after(*armed_for_ - now);
   timer_.async_wait([this](const boost::system::error_code& error) {
@@ -148,7 +152,7 @@ void CoordinatorPartitions::tick() {
   if (!armed_for_) return;
   // A late timer means that the process was paused. Grace is not given twice in a row, so that timers still fire on a
   // machine where they are always late.
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   const bool late = now - *std::exchange(armed_for_, {}) > kTimersLateMin;
   in_grace_ = late && !in_grace_;
   if (in_grace_) grace_end_ = now + kTimerGraceAfterPause;

@@ -28,9 +28,9 @@ class CoordinatorPartitions : private LeadershipListener {
  public:
   using LogFactory = std::function<std::shared_ptr<CoordinatorLog>(CoordinatorContext&, Partition&)>;
 
-  /// The shard, metadata, topics and workers must outlive this object. Topics chooses the replication factor.
-  CoordinatorPartitions(Shard& shard, MetadataLog& metadata, Topics& topics, Workers& workers, NewTopic topic,
-                        protocol::Codec codec, LogFactory factory);
+  /// The registry, metadata, topics and workers must outlive this object. Topics chooses the replication factor.
+  CoordinatorPartitions(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
+                        NewTopic topic, protocol::Codec codec, LogFactory factory);
   virtual ~CoordinatorPartitions() = default;
 
   /// Call it once the metadata is loaded. The partitions load in the background.
@@ -61,7 +61,8 @@ class CoordinatorPartitions : private LeadershipListener {
   void arm(const CoordinatorLog& log);
   void tick();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   Topics& topics_;
   const NewTopic topic_;

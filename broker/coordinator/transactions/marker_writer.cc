@@ -6,6 +6,7 @@
 #include <limits>
 #include <vector>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/producer_entry.h"
 #include "storage/errors.h"
@@ -58,23 +59,23 @@ Result<MarkerWriter::Pending> MarkerWriter::append(const MarkerWrite& markers, p
                                                    TransactionTarget& target) {
   const auto image = metadata_.image();
   const TopicImage* const topic = image->find(target.topic);
-  Partition* const partition = topic == nullptr ? nullptr : shard_.find(topic->id, target.index);
+  Partition* const partition = topic == nullptr ? nullptr : registry_.find(topic->id, target.index);
   if (partition == nullptr) return make_error_code(StorageErrc::unknown_partition);
   TRY_DO(partition->check_writable(Acks::kAll));
   const protocol::ProducerId producer{markers.marker.producer_id};
   TRY(const MarkerVerdict verdict, judge_marker(markers, partition->producers().find(producer)));
   if (verdict == MarkerVerdict::kSkip) {
     partition->producers().marker_skipped(producer);
-    return Pending{&target, topic->id, partition->leader_epoch(), shard_.view(*partition).end};
+    return Pending{&target, topic->id, partition->leader_epoch(), partition->view().end};
   }
   TRY(const storage::Appended appended,
-      shard_.append_internal(*partition, batch, shard_.clock().wall_now(), storage::Purpose::kEssential));
+      partition->store().append_internal(*partition, batch, lane_.clock().wall_now(), storage::Purpose::kEssential));
   observer_(*partition, markers.marker);
   return Pending{&target, topic->id, partition->leader_epoch(), appended.end};
 }
 
 bool MarkerWriter::try_append(const MarkerWrite& markers) {
-  const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, shard_.clock().wall_now());
+  const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, lane_.clock().wall_now());
   return std::ranges::all_of(markers.targets,
                              [&](TransactionTarget& target) { return append(markers, batch, target).has_value(); });
 }
@@ -82,11 +83,11 @@ bool MarkerWriter::try_append(const MarkerWrite& markers) {
 boost::asio::awaitable<void> MarkerWriter::write(std::span<const MarkerWrite> writes, protocol::Instant deadline) {
   std::vector<Pending> pending;
   for (const MarkerWrite& markers : writes) {
-    const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, shard_.clock().wall_now());
+    const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, lane_.clock().wall_now());
     for (TransactionTarget& target : markers.targets) {
       Result<Pending> appended = append(markers, batch, target);
       while (appended.error() == make_error_code(StorageErrc::not_yet)) {
-        const bool in_time = co_await shard_.moved_by(deadline);
+        const bool in_time = co_await lane_.moved_by(deadline);
         if (!in_time) break;
         appended = append(markers, batch, target);
       }
@@ -98,22 +99,20 @@ boost::asio::awaitable<void> MarkerWriter::write(std::span<const MarkerWrite> wr
 }
 
 boost::asio::awaitable<void> MarkerWriter::await_commit(std::span<const Pending> pending, protocol::Instant deadline) {
-  bool needs_fsync = false;
+  StorePositions unsynced;
   for (const Pending& each : pending) {
-    Partition* const partition = shard_.find(each.topic, each.target->index);
+    Partition* const partition = registry_.find(each.topic, each.target->index);
     if (partition == nullptr || partition->leader_epoch() != each.epoch) {
       each.target->error = ErrorCode::kNotLeaderOrFollower;
       continue;
     }
-    needs_fsync = needs_fsync || commits_without_fsync(*partition);
-    const Result<void> committed = co_await shard_.committed(*partition, each.end, deadline);
+    if (commits_without_fsync(*partition)) unsynced.add(partition->store(), partition->store().appended_end());
+    const Result<void> committed = co_await partition->store().committed(*partition, each.end, deadline);
     each.target->error = marker_error(committed.error());
   }
-  if (!needs_fsync) co_return;
   // The coordinator is about to forget the transaction, so a lost marker would never be written again.
-  const storage::LogPosition end = shard_.log_figures().appended;
-  const bool synced = co_await shard_.reached(storage::Durability::kSynced, end);
-  if (synced) co_return;
+  const StoreMask failed = co_await unsynced.synced();
+  if (failed == 0) co_return;
   for (const Pending& each : pending) each.target->error = ErrorCode::kKafkaStorageError;
 }
 

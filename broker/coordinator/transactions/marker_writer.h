@@ -7,7 +7,7 @@
 
 #include "broker/coordinator/transactions/transaction_metadata.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "protocol/records/control_batch.h"
 
 namespace braid::broker {
@@ -27,9 +27,9 @@ class MarkerWriter {
   /// Called in the lane job that appends a marker.
   using Observer = std::function<void(Partition&, const protocol::EndTxnMarker&)>;
 
-  /// The shard and the metadata must outlive this object.
-  MarkerWriter(Shard& shard, MetadataLog& metadata, Observer observer)
-      : shard_(shard), metadata_(metadata), observer_(std::move(observer)) {}
+  /// The registry and the metadata must outlive this object.
+  MarkerWriter(PartitionRegistry& registry, MetadataLog& metadata, Observer observer)
+      : registry_(registry), metadata_(metadata), observer_(std::move(observer)) {}
 
   /// Appends without waiting for anything. Returns false at the first marker that fails.
   bool try_append(const MarkerWrite& markers);
@@ -48,7 +48,8 @@ class MarkerWriter {
   protocol::Result<Pending> append(const MarkerWrite& markers, protocol::ByteView batch, TransactionTarget& target);
   boost::asio::awaitable<void> await_commit(std::span<const Pending> pending, protocol::Instant deadline);
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   const Observer observer_;
 };

@@ -61,19 +61,18 @@ void TransactionLog::complete(std::string_view id, TransactionMetadata prepared)
     if (shared_.markers.try_append(markers)) return finish(id, std::move(prepared));
   }
   auto self = std::static_pointer_cast<TransactionLog>(shared_from_this());
-  asio::co_spawn(shard().lane().loop(), complete_later(std::move(self), std::string(id), std::move(prepared)),
-                 asio::detached);
+  asio::co_spawn(lane().loop(), complete_later(std::move(self), std::string(id), std::move(prepared)), asio::detached);
 }
 
 asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<TransactionLog> self, std::string id,
                                                      TransactionMetadata prepared) {
   std::vector<TransactionTarget> pending = targets_of(prepared);
   MarkerWrite markers = self->markers_of(prepared);
-  asio::steady_timer timer(self->shard().lane().loop());
+  asio::steady_timer timer(self->lane().loop());
   ErrorCode undecided = ErrorCode::kCoordinatorNotAvailable;
-  for (auto backoff = kMarkerBackoffMin; !self->has_resigned() && !self->shard().failed();
+  for (auto backoff = kMarkerBackoffMin; !self->has_resigned() && !self->lane().failed();
        backoff = std::min(2 * backoff, kMarkerBackoffMax)) {
-    const protocol::Instant deadline = self->shard().clock().now() + kTransactionCommitTimeout;
+    const protocol::Instant deadline = self->lane().clock().now() + kTransactionCommitTimeout;
     if (undecided != ErrorCode::kNone) undecided = co_await self->durable_by(deadline, false);
     if (undecided == ErrorCode::kNone) {
       markers.targets = pending;
@@ -102,9 +101,9 @@ asio::awaitable<std::vector<TransactionTarget>> TransactionLog::deliver(MarkerWr
     if (route == routes.end()) route = routes.insert(route, MarkerRoute{leader});
     route->targets.push_back(target);
   }
-  const protocol::Instant deadline = shard().clock().now() + kTransactionCommitTimeout;
+  const protocol::Instant deadline = lane().clock().now() + kTransactionCommitTimeout;
   const auto send = [&](std::size_t i) { return send_markers(shared_, routes[i], markers, deadline); };
-  co_await together(shard().lane().loop(), routes.size(), send);
+  co_await together(lane().loop(), routes.size(), send);
 
   // A partition that knows a later epoch of the producer has already seen the end of this transaction.
   std::vector<TransactionTarget> failed;
@@ -116,7 +115,7 @@ asio::awaitable<std::vector<TransactionTarget>> TransactionLog::deliver(MarkerWr
 }
 
 void TransactionLog::report_retry(std::string_view id, const TransactionTarget& target) {
-  const auto suppressed = shared_.log_rate.admit(shard().clock().now());
+  const auto suppressed = shared_.log_rate.admit(lane().clock().now());
   if (!suppressed) return;
   log(LogLevel::kWarning, "transactions", "cannot write a transaction marker yet; retrying",
       {{"transactional_id", excerpt(id)},
@@ -132,11 +131,11 @@ void TransactionLog::finish(std::string_view id, TransactionMetadata prepared) {
   // Waiters resume after this job. Waking them before the writer lets the next transaction share this record's fsync.
   const auto [first, end] = completion_waiters_.equal_range(id);
   for (auto waiter = first; waiter != end; ++waiter) waiter->second->cancel();
-  write(id, complete_transaction(std::move(prepared), shard().age_now().milliseconds));
+  write(id, complete_transaction(std::move(prepared), lane().age_now().milliseconds));
 }
 
 asio::awaitable<void> TransactionLog::completion(std::string_view id, std::chrono::milliseconds timeout) {
-  asio::steady_timer timer(shard().lane().loop(), timeout);
+  asio::steady_timer timer(lane().loop(), timeout);
   const auto waiter = completion_waiters_.emplace(id, &timer);
   co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
   completion_waiters_.erase(waiter);

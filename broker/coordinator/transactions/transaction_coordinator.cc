@@ -45,27 +45,27 @@ ErrorCode enlistment_error(ErrorCode error) {
 }  // namespace
 
 TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerWriter::Observer marker_appended)
-    : shard_(with.shard),
+    : lane_(with.registry.lane()),
       producer_ids_(with.producer_ids),
       timeout_ms_max_(with.config.integer("transaction.max.timeout.ms")),
       completion_wait_(std::min(with.config.integer("add.partitions.to.txn.retry.backoff.max.ms"),
                                 kTransactionCommitTimeout.count() / 2)),
       shared_{
           .metadata = with.metadata,
-          .markers = MarkerWriter(with.shard, with.metadata, std::move(marker_appended)),
-          .peers = TransactionPeers(with.shard, with.peers),
+          .markers = MarkerWriter(with.registry, with.metadata, std::move(marker_appended)),
+          .peers = TransactionPeers(with.registry.lane(), with.peers),
           .timeout_interval = std::chrono::milliseconds(
               with.config.integer("transaction.abort.timed.out.transaction.cleanup.interval.ms")),
           .expiry_interval = std::chrono::milliseconds(
               with.config.integer("transaction.remove.expired.transaction.cleanup.interval.ms")),
           .id_expiration_ms = with.config.integer("transactional.id.expiration.ms"),
           .has_commit_log = storage::layout_named(with.config.text("storage.layout")) == storage::Layout::kCommitLog},
-      runtime_(with.shard, with.metadata, with.topics, with.workers, transaction_state_topic(with.config),
+      runtime_(with.registry, with.metadata, with.topics, with.workers, transaction_state_topic(with.config),
                protocol::Codec::kNone, [this](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<TransactionLog>(context, partition, shared_);
                }) {}
 
-protocol::Instant TransactionCoordinator::deadline() const { return shard_.clock().now() + kTransactionCommitTimeout; }
+protocol::Instant TransactionCoordinator::deadline() const { return lane_.clock().now() + kTransactionCommitTimeout; }
 
 asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(std::string_view id, const Rule& rule,
                                                                                 Wait wait) {
@@ -81,7 +81,7 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
       co_await access.log->completion(id, completion_wait_);  // much shorter than a client's backoff
       continue;
     }
-    input.now_ms = shard_.age_now().milliseconds;
+    input.now_ms = lane_.age_now().milliseconds;
     TransactionDecision decision = rule(input);
     if (decision.needs_id) {
       const auto unused = co_await producer_ids_.next();

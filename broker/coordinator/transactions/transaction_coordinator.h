@@ -21,7 +21,7 @@ class TransactionCoordinator {
  public:
   /// All must outlive the coordinator.
   struct Dependencies {
-    Shard& shard;
+    PartitionRegistry& registry;
     MetadataLog& metadata;
     Topics& topics;
     ProducerIds& producer_ids;
@@ -73,7 +73,7 @@ class TransactionCoordinator {
   boost::asio::awaitable<void> add(Enlistment enlistment, Wait wait);
   bool ends_in_synced_topic(const TransactionMetadata& next) const;
 
-  Shard& shard_;
+  LaneServices& lane_;
   ProducerIds& producer_ids_;
   const std::int64_t timeout_ms_max_;
   const std::chrono::milliseconds completion_wait_;

@@ -8,6 +8,7 @@
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_rules.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 
@@ -17,8 +18,8 @@ TransactionLog::TransactionLog(CoordinatorContext& context, Partition& stored_in
     : CoordinatorLog(context, stored_in),
       shared_(shared),
       record_bytes_max_(context.batch_bytes_max),
-      timeouts_due_(context.shard.clock().now() + shared.timeout_interval),
-      expiry_due_(context.shard.clock().now() + shared.expiry_interval) {}
+      timeouts_due_(context.registry.lane().clock().now() + shared.timeout_interval),
+      expiry_due_(context.registry.lane().clock().now() + shared.expiry_interval) {}
 
 const TransactionMetadata* TransactionLog::find(std::string_view id) const {
   const auto found = entries_.find(id);
@@ -44,8 +45,8 @@ boost::asio::awaitable<ErrorCode> TransactionLog::durable_by(protocol::Instant d
   // Otherwise a power loss could keep a batch or marker, and lose the state that it depends on.
   if (!commits_without_fsync(partition()) || (shared_.appends_are_ordered() && !needs_fsync))
     co_return ErrorCode::kNone;
-  const storage::LogPosition end = shard().log_figures().appended;
-  const bool synced = co_await shard().reached(storage::Durability::kSynced, end);
+  const storage::LogPosition end = partition().store().appended_end();
+  const bool synced = co_await partition().store().reached(storage::Durability::kSynced, end);
   co_return synced ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
@@ -92,7 +93,7 @@ std::int64_t TransactionLog::slack_bytes() const {
 }
 
 void TransactionLog::loaded() {
-  const std::int64_t now_ms = shard().age_now().milliseconds;
+  const std::int64_t now_ms = lane().age_now().milliseconds;
   for (auto& [id, entry] : entries_) {
     TransactionMetadata& metadata = entry.metadata;
     // A previous coordinator whose clock was ahead must not keep a transaction open.
@@ -109,13 +110,13 @@ std::optional<protocol::Instant> TransactionLog::next_due() const {
 }
 
 void TransactionLog::tick() {
-  const protocol::Instant now = shard().clock().now();
+  const protocol::Instant now = lane().clock().now();
   if (now >= timeouts_due_ && abort_timed_out()) timeouts_due_ = now + shared_.timeout_interval;
   if (now >= expiry_due_ && is_available() && expire_ids()) expiry_due_ = now + shared_.expiry_interval;
 }
 
 bool TransactionLog::abort_timed_out() {
-  const std::int64_t now_ms = shard().age_now().milliseconds;
+  const std::int64_t now_ms = lane().age_now().milliseconds;
   std::vector<std::string_view> due;
   for (const std::string_view id : ongoing_) {
     const TransactionMetadata& metadata = *find(id);
@@ -124,7 +125,7 @@ bool TransactionLog::abort_timed_out() {
   }
   for (const std::string_view id : due) {
     if (!is_available()) return false;
-    if (const auto suppressed = shared_.log_rate.admit(shard().clock().now()))
+    if (const auto suppressed = shared_.log_rate.admit(lane().clock().now()))
       log(LogLevel::kInfo, "transactions", "aborting a transaction that has timed out",
           {{"transactional_id", excerpt(id)},
            {"timeout_ms", std::to_string(find(id)->timeout_ms)},
@@ -136,7 +137,7 @@ bool TransactionLog::abort_timed_out() {
 }
 
 bool TransactionLog::expire_ids() {
-  const std::int64_t before_ms = shard().age_now().milliseconds - shared_.id_expiration_ms;
+  const std::int64_t before_ms = lane().age_now().milliseconds - shared_.id_expiration_ms;
   std::vector<CoordinatorRecord> tombstones;
   for (const auto& [id, entry] : entries_) {
     if (!entry.metadata.is_active() && entry.metadata.updated_at_ms <= before_ms)

@@ -35,12 +35,12 @@ void copy_errors(std::span<const Topic> topics, std::span<TransactionTarget> tar
 
 }  // namespace
 
-TransactionPeers::TransactionPeers(Shard& shard, Peers& peers)
-    : shard_(shard),
+TransactionPeers::TransactionPeers(LaneServices& lane, Peers& peers)
+    : lane_(lane),
       peers_(peers),
-      markers_(shard.lane().loop(),
+      markers_(lane.loop(),
                [this](const HostPort& address, std::span<const MarkerWrite> jobs) { return send(address, jobs); }),
-      enlistments_(shard.lane().loop(),
+      enlistments_(lane.loop(),
                    [this](const HostPort& address, std::span<const Enlistment> jobs) { return send(address, jobs); }) {}
 
 std::optional<HostPort> TransactionPeers::remote_leader(const MetadataImage& image, const TopicImage& topic,
@@ -93,7 +93,7 @@ boost::asio::awaitable<void> TransactionPeers::send(HostPort address, std::span<
 }
 
 void TransactionPeers::report(const HostPort& address, std::string_view api, std::string_view cause) {
-  const auto suppressed = error_rate_.admit(shard_.clock().now());
+  const auto suppressed = error_rate_.admit(lane_.clock().now());
   if (!suppressed) return;
   log(LogLevel::kWarning, "transactions", std::string(api) + " to another broker failed: " + std::string(cause),
       {{"broker", host_and_port(address.host, address.port)}, {"suppressed", std::to_string(*suppressed)}});

@@ -28,7 +28,7 @@ struct Enlistment {
 class TransactionPeers {
  public:
   /// All arguments must outlive this object.
-  TransactionPeers(Shard& shard, Peers& peers);
+  TransactionPeers(LaneServices& lane, Peers& peers);
 
   /// The inter-broker address of the partition's leader, if that is another broker.
   std::optional<HostPort> remote_leader(const MetadataImage& image, const TopicImage& topic, std::int32_t index) const;
@@ -47,7 +47,7 @@ class TransactionPeers {
   boost::asio::awaitable<void> send(HostPort address, std::span<const Enlistment> jobs);
   void report(const HostPort& address, std::string_view api, std::string_view cause);
 
-  Shard& shard_;
+  LaneServices& lane_;
   Peers& peers_;
   PeerBatcher<MarkerWrite> markers_;
   PeerBatcher<Enlistment> enlistments_;

@@ -74,7 +74,7 @@ HttpReply brokers_response(const ClusterView& cluster, std::map<BrokerId, Broker
 /// A broker knows the end of its own log and, as the leader, that of each connected follower.
 json::value replica_end_json(const Node& node, const Partition* local, BrokerId broker) {
   if (local == nullptr) return nullptr;
-  if (broker == node.facts.node_id) return node.shard.view(*local).end.value;
+  if (broker == node.facts.node_id) return local->view().end.value;
   if (local->replica() == nullptr) return nullptr;
   const std::optional<storage::Offset> end = local->replica()->follower_end(broker);
   return end ? json::value(end->value) : json::value();
@@ -93,7 +93,7 @@ json::object assignment_json(const Node& node, const ClusterView& cluster, const
                      {"in_sync", has_broker(state.isr, broker)},
                      {"adding", has_broker(state.adding, broker)},
                      {"removing", has_broker(state.removing, broker)},
-                     {"end_offset", replica_end_json(node, node.shard.find(topic.id, index), broker)}});
+                     {"end_offset", replica_end_json(node, node.registry.find(topic.id, index), broker)}});
   }
   const bool clustered = cluster.image().clustered();
   return {{"topic", topic.name},

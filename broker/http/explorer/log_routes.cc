@@ -108,7 +108,7 @@ boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources
                                   kEntrySearchBytesMax};
   protocol::Result<LogBrowser::Entries> entries = LogBrowser::Entries{};
   const auto read = [&] { entries = browser.entries(search); };
-  co_await sources.node.workers.finish(sources.node.shard.lane().loop(), read);
+  co_await sources.node.workers.finish(sources.node.lane.loop(), read);
   if (entries.has_error()) co_return read_error_response(entries.error());
   co_return entries_response(store->state(), *entries);
 }

@@ -61,12 +61,12 @@ boost::asio::awaitable<ExplorerLogin::Outcome> ExplorerLogin::identify(const Htt
 boost::asio::awaitable<ExplorerLogin::Outcome> ExplorerLogin::verify(const HttpRequest& request) {
   std::optional<std::string> principal;
   const auto check = [&] { principal = check_basic_credentials(node_.authentication, request.authorization); };
-  co_await node_.workers.finish(node_.shard.lane().loop(), check);
+  co_await node_.workers.finish(node_.lane.loop(), check);
   if (principal) co_return *principal;
 
   log_failure(request);
   const std::chrono::milliseconds delay(node_.config.integer("connection.failed.authentication.delay.ms"));
-  boost::asio::steady_timer timer(node_.shard.lane().loop(), delay);
+  boost::asio::steady_timer timer(node_.lane.loop(), delay);
   static_cast<void>(co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));  // never cancelled
   co_return login_required();
 }

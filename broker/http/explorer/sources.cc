@@ -10,7 +10,7 @@ ExplorerSources explorer_sources(const Node& node, storage::LogStore& store, sto
 }
 
 const Partition* ExplorerSources::find(const TopicImage& topic, std::int64_t index) const {
-  return node.shard.find(node.metadata.image()->stored_topic(topic).id, static_cast<std::int32_t>(index));
+  return node.registry.find(node.metadata.image()->stored_topic(topic).id, static_cast<std::int32_t>(index));
 }
 
 std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, const Partition& partition) const {

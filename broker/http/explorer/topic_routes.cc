@@ -65,7 +65,7 @@ HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
 }
 
 json::object partition_json(const ExplorerSources& sources, const TopicImage& topic, const Partition& partition) {
-  const storage::PartitionView view = sources.node.shard.view(partition);
+  const storage::PartitionView view = partition.view();
   const std::vector<StoredSegment> segments = sources.segments(topic, partition);
   json::array newest;
   for (const StoredSegment& segment : std::span(segments).last(std::min(segments.size(), kSegmentsPerPartitionMax)))
@@ -108,7 +108,7 @@ boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, Url
       if (pacer.due()) co_await pacer.yield();
       const Partition* const partition = sources.find(*topic, index);
       if (partition == nullptr) continue;
-      const storage::PartitionView view = sources.node.shard.view(*partition);
+      const storage::PartitionView view = partition->view();
       totals.offsets += partition->high_watermark().value - view.start.value;
       if (!topic->settings->view) totals.size_bytes += view.size_bytes;
     }

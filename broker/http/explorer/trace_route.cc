@@ -105,8 +105,8 @@ Locator prepare_locator(const ExplorerSources& sources, const TopicImage& topic,
   return QueueLocator(*store, stored, offset);
 }
 
-std::optional<HttpReply> check_range(const ExplorerSources& sources, const Partition& partition, Offset offset) {
-  const Offset start = sources.node.shard.view(partition).start;
+std::optional<HttpReply> check_range(const Partition& partition, Offset offset) {
+  const Offset start = partition.view().start;
   if (start <= offset && offset < partition.high_watermark()) return std::nullopt;
   return error_response(HttpStatus::kNotFound, "offset " + std::to_string(offset.value) +
                                                    " is out of range: the log start offset is " +
@@ -129,7 +129,7 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
   if (const auto denied = sources.denial(AclOperation::kRead, topic_resource(image->find_stored(*name)->name)))
     co_return *denied;
   const Partition& partition = *sources.find(*image->find(*name), index);
-  if (const auto rejection = check_range(sources, partition, offset)) co_return *rejection;
+  if (const auto rejection = check_range(partition, offset)) co_return *rejection;
   const TopicImage& topic = *image->find(partition.topic().id);  // for a view, its source
 
   json::object trace;
@@ -153,7 +153,7 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
                              "the record at offset " + std::to_string(offset.value) + " was compacted or deleted");
   Result<void> located = protocol::ok();
   const auto locate = [&] { located = locator(trace); };
-  co_await sources.node.workers.finish(sources.node.shard.lane().loop(), locate);
+  co_await sources.node.workers.finish(sources.node.lane.loop(), locate);
   if (located.has_error()) co_return read_error_response(located.error());
   co_return json_response(trace);
 }

@@ -71,7 +71,7 @@ TEST_P(MetadataBackendContract, RewritingTheLocalRecordsLosesNothing) {
   ASSERT_TRUE(broker->metadata.renew());
   ASSERT_FALSE(broker->commit(broker->increment()));
   restart();
-  EXPECT_GT(broker->shard.view(broker->metadata.log()).start.value, 0);
+  EXPECT_GT(broker->metadata.log().view().start.value, 0);
   EXPECT_EQ(broker->counter(), 1);
   EXPECT_TRUE(is_stored(1));
 }

@@ -9,6 +9,7 @@
 
 #include "broker/etcd/limits.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/local_replicas.h"
 #include "broker/metadata/metadata_errc.h"
 #include "broker/metadata/shared/cluster_join.h"
 #include "broker/runtime/delay.h"
@@ -32,11 +33,11 @@ struct EtcdBackend::Commit {
   Trigger finished;
 };
 
-EtcdBackend::EtcdBackend(Shard& shard, AppliedMetadata& applied, EtcdHistory& history, ClusterSettings settings)
-    : shard_(shard), applied_(applied), history_(history), settings_(std::move(settings)), work_(shard.lane().loop()) {}
+EtcdBackend::EtcdBackend(LaneServices& lane, AppliedMetadata& applied, EtcdHistory& history, ClusterSettings settings)
+    : lane_(lane), applied_(applied), history_(history), settings_(std::move(settings)), work_(lane.loop()) {}
 
 asio::awaitable<std::string> EtcdBackend::open(std::string cluster_id_if_new) {
-  const protocol::Instant deadline = shard_.clock().now() + settings_.startup_timeout;
+  const protocol::Instant deadline = lane_.clock().now() + settings_.startup_timeout;
   ClusterJoin join(applied_, history_, std::move(cluster_id_if_new));
   while (true) {
     const auto refusal = co_await join.attempt();
@@ -44,7 +45,7 @@ asio::awaitable<std::string> EtcdBackend::open(std::string cluster_id_if_new) {
       report({});
       co_return *refusal;
     }
-    if (shard_.clock().now() >= deadline) co_return history_.explain(refusal.error());
+    if (lane_.clock().now() >= deadline) co_return history_.explain(refusal.error());
     report(refusal.error());
     co_await delay(kEtcdRetryInterval);
   }
@@ -56,7 +57,7 @@ void EtcdBackend::start() {
     behind_ = true;
     work_.fire();
   });
-  asio::co_spawn(shard_.lane().loop(), run(), asio::detached);
+  asio::co_spawn(lane_.loop(), run(), asio::detached);
 }
 
 asio::awaitable<protocol::Result<void>> EtcdBackend::commit(DecideMetadata decide) {
@@ -65,7 +66,7 @@ asio::awaitable<protocol::Result<void>> EtcdBackend::commit(DecideMetadata decid
 
 asio::awaitable<protocol::Result<void>> EtcdBackend::commit_if(std::vector<EtcdCondition> conditions,
                                                                DecideMetadata decide) {
-  const auto queued = std::make_shared<Commit>(shard_.lane().loop());
+  const auto queued = std::make_shared<Commit>(lane_.loop());
   queued->decide = std::move(decide);
   queued->conditions = std::move(conditions);
   queue_.push_back(queued);
@@ -146,7 +147,7 @@ asio::awaitable<void> EtcdBackend::commit_queued() {
   const bool snapshot_due =
       entry.position.index % limits.snapshot_interval == 0 || bytes_since_snapshot_ >= limits.snapshot_after_bytes;
   if (snapshot_due && !std::exchange(writing_snapshot_, true))
-    asio::co_spawn(shard_.lane().loop(), write_snapshot(), asio::detached);
+    asio::co_spawn(lane_.loop(), write_snapshot(), asio::detached);
   if (appended.pause.count() > 0) co_await pause(appended.pause);
 }
 
@@ -191,13 +192,13 @@ asio::awaitable<void> EtcdBackend::handle_conflict(const Commits& batch) {
 
 /// Lets another broker append. A busy broker would otherwise always win, because the loser must catch up first.
 asio::awaitable<void> EtcdBackend::pause(std::chrono::milliseconds duration) {
-  const protocol::Instant end = shard_.clock().now() + duration;
+  const protocol::Instant end = lane_.clock().now() + duration;
   const HistoryPosition own = head().position;
-  while (!error_ && head().position == own && shard_.clock().now() < end) {
+  while (!error_ && head().position == own && lane_.clock().now() < end) {
     if (behind_) {
       co_await follow();
     } else {
-      static_cast<void>(co_await work_.wait(end - shard_.clock().now()));
+      static_cast<void>(co_await work_.wait(end - lane_.clock().now()));
     }
   }
 }
@@ -205,7 +206,7 @@ asio::awaitable<void> EtcdBackend::pause(std::chrono::milliseconds duration) {
 asio::awaitable<protocol::Result<void>> EtcdBackend::apply(HistoryUpdate& update) {
   ClusterMembership member = *applied_.membership();
   member.position = update.position;
-  applying_since_ = shard_.clock().now();
+  applying_since_ = lane_.clock().now();
   auto copying = applied_.copy(std::move(update.records), update.extent, member);
   const auto copied = co_await std::move(copying);
   applying_since_.reset();
@@ -213,7 +214,7 @@ asio::awaitable<protocol::Result<void>> EtcdBackend::apply(HistoryUpdate& update
 }
 
 bool EtcdBackend::is_stuck() const {
-  if (applying_since_ && shard_.clock().now() - *applying_since_ > kMetadataApplyTimeMax) return true;
+  if (applying_since_ && lane_.clock().now() - *applying_since_ > kMetadataApplyTimeMax) return true;
   return error_ && error_ != make_error_code(MetadataErrc::unavailable);
 }
 

@@ -19,7 +19,7 @@ namespace braid::broker {
 class EtcdBackend final : public MetadataBackend {
  public:
   /// The references must outlive this object.
-  EtcdBackend(Shard& shard, AppliedMetadata& applied, EtcdHistory& history, ClusterSettings settings);
+  EtcdBackend(LaneServices& lane, AppliedMetadata& applied, EtcdHistory& history, ClusterSettings settings);
 
   boost::asio::awaitable<std::string> open(std::string cluster_id_if_new) override;
   /// Starts following the history and committing, once the replicas are open.
@@ -50,7 +50,7 @@ class EtcdBackend final : public MetadataBackend {
   void report(const boost::system::error_code& outcome);
   HistoryHead head() const;
 
-  Shard& shard_;
+  LaneServices& lane_;
   AppliedMetadata& applied_;
   EtcdHistory& history_;
   const ClusterSettings settings_;

@@ -8,6 +8,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/metadata/shared/history_start.h"
+#include "broker/partition/store_set.h"
 #include "broker/testing/test_metadata.h"
 #include "storage/memory_store.h"
 

@@ -19,7 +19,7 @@ namespace braid::broker {
 void DamageWatch::observe(storage::RelocatingStore& store, bool recovery_found_damage) {
   verifies_all_ = recovery_found_damage;
   store.observe_corrupt_reads([this, &store](storage::PartitionId partition, storage::Offset offset) {
-    boost::asio::post(shard_.lane().loop(), [this, &store, partition, offset] {
+    boost::asio::post(lane_.loop(), [this, &store, partition, offset] {
       if (!store.layout().contains(partition)) return;
       const storage::PartitionView view = store.view(partition);
       found({view.topic, view.queue.value}, offset);
@@ -30,8 +30,7 @@ void DamageWatch::observe(storage::RelocatingStore& store, bool recovery_found_d
 void DamageWatch::start(std::vector<ReplicaKey> replicas, Report report) {
   report_ = std::move(report);
   for (const auto& [key, offset] : std::exchange(unreported_, {})) report_(key, offset);
-  if (verifies_all_)
-    boost::asio::co_spawn(shard_.lane().loop(), verify_all(std::move(replicas)), boost::asio::detached);
+  if (verifies_all_) boost::asio::co_spawn(lane_.loop(), verify_all(std::move(replicas)), boost::asio::detached);
 }
 
 void DamageWatch::found(const ReplicaKey& key, storage::Offset offset) {
@@ -41,12 +40,12 @@ void DamageWatch::found(const ReplicaKey& key, storage::Offset offset) {
 }
 
 boost::asio::awaitable<void> DamageWatch::verify_all(std::vector<ReplicaKey> replicas) {
-  protocol::Instant log_at = shard_.clock().now();
+  protocol::Instant log_at = lane_.clock().now();
   for (std::size_t done = 0; done < replicas.size(); ++done) {
-    if (shard_.clock().now() >= log_at) {
+    if (lane_.clock().now() >= log_at) {
       log(LogLevel::kInfo, "replication", "recovery found damage; reading all replicas to locate it",
           {{"done", std::to_string(done)}, {"replicas", std::to_string(replicas.size())}});
-      log_at = shard_.clock().now() + kVerifyProgressInterval;
+      log_at = lane_.clock().now() + kVerifyProgressInterval;
     }
     co_await verify(replicas[done]);
   }
@@ -58,13 +57,13 @@ boost::asio::awaitable<void> DamageWatch::verify(ReplicaKey key) {
   storage::Offset next{0};
   storage::Offset end{INT64_MAX};
   for (int retries = 0; retries < kVerifyRetriesMax;) {
-    const Partition* const partition = shard_.find(key.topic, key.index);
+    const Partition* const partition = registry_.find(key.topic, key.index);
     if (partition == nullptr) co_return;
-    next = std::max(next, shard_.view(*partition).start);
-    end = std::min(end, shard_.view(*partition).end);
+    next = std::max(next, partition->view().start);
+    end = std::min(end, partition->view().end);
     if (next >= end) co_return;
     const storage::ReadRequest request{next, end, kVerifyReadBytes};
-    const auto read = co_await read_batches(shard_, workers_, *partition, request);
+    const auto read = co_await read_batches(registry_, workers_, *partition, request);
     if (read.has_value() && !read->batches.empty()) {
       next = storage::Offset{protocol::RecordBatch(read->batches.back()).next_offset()};
     } else if (read.has_value() || read.error() == make_error_code(storage::StorageErrc::corrupt)) {
@@ -74,7 +73,7 @@ boost::asio::awaitable<void> DamageWatch::verify(ReplicaKey key) {
       co_await delay(kVerifyRetryDelay);
     }
   }
-  if (const Partition* const partition = shard_.find(key.topic, key.index))
+  if (const Partition* const partition = registry_.find(key.topic, key.index))
     log(LogLevel::kWarning, "replication", "cannot check a replica for damage",
         {{"topic", partition->topic().name}, {"partition", std::to_string(key.index)}});
 }

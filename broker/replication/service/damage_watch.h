@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/cluster/model/partition_state.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/runtime/workers.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -18,8 +18,8 @@ class DamageWatch {
  public:
   using Report = std::function<void(const ReplicaKey& key, storage::Offset offset)>;
 
-  /// The shard and the workers must outlive this object, which must outlive the last read and the lane's last job.
-  DamageWatch(Shard& shard, Workers& workers) : shard_(shard), workers_(workers) {}
+  /// The registry and the workers must outlive this object, which must outlive the last read and the lane's last job.
+  DamageWatch(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
 
   /// Must precede the loading of the partitions. If recovery found damage, start() also reads all replicas once,
   /// because recovery cannot always tell whose batches it hit.
@@ -32,7 +32,8 @@ class DamageWatch {
   boost::asio::awaitable<void> verify_all(std::vector<ReplicaKey> replicas);
   boost::asio::awaitable<void> verify(ReplicaKey key);
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   Workers& workers_;
   Report report_;
   std::map<ReplicaKey, storage::Offset> unreported_;  // until start()

@@ -42,11 +42,10 @@ bool may_wait_for_disk(const StreamMessage& message) {
 
 }  // namespace
 
-PeerStreams::PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options)
-    : shard_(shard), peers_(peers), replicator_(replicator), options_(std::move(options)) {
-  peers_.accept_streams([this](Stream connection) {
-    asio::co_spawn(shard_.lane().loop(), accept(std::move(connection)), asio::detached);
-  });
+PeerStreams::PeerStreams(LaneServices& lane, Peers& peers, Replicator& replicator, Options options)
+    : lane_(lane), peers_(peers), replicator_(replicator), options_(std::move(options)) {
+  peers_.accept_streams(
+      [this](Stream connection) { asio::co_spawn(lane_.loop(), accept(std::move(connection)), asio::detached); });
 }
 
 void PeerStreams::set_live_brokers(std::map<BrokerId, LiveBroker> brokers) {
@@ -100,12 +99,12 @@ bool PeerStreams::should_dial(BrokerId peer) {
 
 void PeerStreams::dial_if_needed(BrokerId peer) {
   if (should_dial(peer) && !std::exchange(links_[peer].dialing, true))
-    asio::co_spawn(shard_.lane().loop(), keep_dialing(peer), asio::detached);
+    asio::co_spawn(lane_.loop(), keep_dialing(peer), asio::detached);
 }
 
 asio::awaitable<void> PeerStreams::keep_dialing(BrokerId peer) {
   Link& link = links_[peer];
-  const protocol::Instant began = shard_.clock().now();
+  const protocol::Instant began = lane_.clock().now();
   for (auto pause = kStreamRedialMin; should_dial(peer); pause = std::min(2 * pause, kStreamRedialMax)) {
     co_await delay(pause);
     if (!should_dial(peer)) break;
@@ -124,7 +123,7 @@ asio::awaitable<void> PeerStreams::keep_dialing(BrokerId peer) {
       link.broke = false;
     }
     // A broker registers shortly before it listens, and its lease ends shortly after it stops.
-    if (!problem.empty() && shard_.clock().now() - began >= kStreamConnectTimeout)
+    if (!problem.empty() && lane_.clock().now() - began >= kStreamConnectTimeout)
       warn(peer, std::string("cannot open a stream to ").append(host_and_port(address.host, address.port)), problem);
   }
   link.dialing = false;
@@ -144,7 +143,7 @@ asio::awaitable<void> PeerStreams::accept(Stream connection) {
 asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId dialed) {
   const auto stream = std::make_shared<MessageStream>(std::move(connection), options_.write_timeout);
   if (dialed != kNoBroker) send_hello(*stream, dialed);
-  const Result<StreamHello> hello = co_await read_hello(*stream, shard_.clock());
+  const Result<StreamHello> hello = co_await read_hello(*stream, lane_.clock());
   if (hello.has_error() && hello.error() == asio::error::eof && dialed == kNoBroker)
     co_return std::string();  // a probe
   if (hello.has_error()) co_return std::string("no valid hello: ").append(hello.error().message());
@@ -159,7 +158,7 @@ asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId 
   link.broke = link.was_fenced = false;
   log(LogLevel::kInfo, "replication", "stream established", {{"broker", std::to_string(peer)}});
   replicator_.connected(peer, link.epoch);
-  asio::co_spawn(shard_.lane().loop(), receive(stream, peer), asio::detached);
+  asio::co_spawn(lane_.loop(), receive(stream, peer), asio::detached);
   co_return std::string();
 }
 
@@ -194,7 +193,7 @@ asio::awaitable<void> PeerStreams::receive(std::shared_ptr<MessageStream> stream
 /// Ends without an error once the stream has been closed or replaced.
 asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& stream, BrokerId peer) {
   const Link& link = links_[peer];
-  protocol::Instant yielded_at = shard_.clock().now();
+  protocol::Instant yielded_at = lane_.clock().now();
   while (link.stream.get() == &stream) {
     const auto message = stream.next(kStreamFrameBytesMax);
     if (message.has_error()) co_return message.error();
@@ -204,24 +203,24 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
       if (read.has_error()) co_return read;
       // A large message may take long to arrive, and its sender is not silent meanwhile.
       if (link.stream.get() == &stream) static_cast<void>(replicator_.receive(peer, StreamHeartbeat{}));
-      yielded_at = shard_.clock().now();
+      yielded_at = lane_.clock().now();
       continue;
     }
     while (link.stream.get() == &stream && !replicator_.receive(peer, **message)) {
       options_.on_events();
-      co_await shard_.moved_by(shard_.clock().now() + kStreamStallRetry);
+      co_await lane_.moved_by(lane_.clock().now() + kStreamStallRetry);
     }
-    if (may_wait_for_disk(**message) && shard_.clock().now() - yielded_at >= kStreamSliceMax) {
+    if (may_wait_for_disk(**message) && lane_.clock().now() - yielded_at >= kStreamSliceMax) {
       options_.on_events();
       co_await delay(kStreamSlicePause);
-      yielded_at = shard_.clock().now();
+      yielded_at = lane_.clock().now();
     }
   }
   co_return protocol::ok();
 }
 
 void PeerStreams::warn(BrokerId peer, std::string_view message, std::string_view cause) {
-  if (const auto suppressed = links_[peer].warnings.admit(shard_.clock().now()))
+  if (const auto suppressed = links_[peer].warnings.admit(lane_.clock().now()))
     log(LogLevel::kWarning, "replication", message,
         {{"cause", std::string(cause)}, {"suppressed", std::to_string(*suppressed)}});
 }

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "broker/logging/log_rate.h"
-#include "broker/partition/shard.h"
+#include "broker/partition/lane_services.h"
 #include "broker/peer/peers.h"
 #include "broker/replication/machine/replicator.h"
 #include "broker/replication/service/message_stream.h"
@@ -37,7 +37,7 @@ class PeerStreams {
   };
 
   /// The references must outlive this object, which must outlive the last job of the lane.
-  PeerStreams(Shard& shard, Peers& peers, Replicator& replicator, Options options);
+  PeerStreams(LaneServices& lane, Peers& peers, Replicator& replicator, Options options);
 
   /// The other brokers that hold a lease. An existing stream outlasts its peer's lease, until it gets a new one.
   void set_live_brokers(std::map<BrokerId, LiveBroker> brokers);
@@ -70,7 +70,7 @@ class PeerStreams {
   void disconnect(BrokerId peer, std::string_view reason);
   void warn(BrokerId peer, std::string_view message, std::string_view cause);
 
-  Shard& shard_;
+  LaneServices& lane_;
   Peers& peers_;
   Replicator& replicator_;
   const Options options_;

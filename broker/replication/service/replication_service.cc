@@ -17,6 +17,7 @@
 #include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/limits.h"
 #include "broker/partition/epoch_end.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/replica_selector.h"
 #include "broker/runtime/delay.h"
@@ -45,24 +46,24 @@ ReplicatorSettings replicator_settings(const Config& config) {
 
 }  // namespace
 
-ReplicationService::ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers,
-                                       BrokerId self, storage::FileSystem* files)
-    : shard_(shard),
+ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
+                                       Peers& peers, BrokerId self, storage::FileSystem* files)
+    : registry_(registry),
       metadata_(metadata),
       workers_(workers),
       peers_(peers),
       self_(self),
       files_(files),
-      logs_(shard, workers,
+      logs_(registry, workers,
             [this](std::uint64_t read_id, std::span<const CatchUpBatches> results) {
               replicator_->read_finished(read_id, results);
               flush_soon();
             }),
-      damage_watch_(shard, workers),
-      timer_(shard.lane().loop()),
-      save_soon_(shard.lane().loop()) {
+      damage_watch_(registry, workers),
+      timer_(registry.lane().loop()),
+      save_soon_(registry.lane().loop()) {
   const storage::TopicId metadata_topic = protocol::uuid_from_halves(0, 1);
-  shard_.replicate(*this, metadata_topic);
+  registry_.replicate(*this, metadata_topic);
 }
 
 void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down) {
@@ -74,14 +75,14 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
   const ReplicatorSettings settings = replicator_settings(config);
   replicator_.emplace(self_, epoch, logs_, static_cast<ReplicatorHost&>(*this), static_cast<BrokerStatuses&>(*this));
   replicator_->configure(settings);
-  streams_.emplace(shard_, peers_, *replicator_,
+  streams_.emplace(lane_, peers_, *replicator_,
                    PeerStreams::Options{.cluster_id = std::string(metadata_.state().cluster_id()),
                                         .self = self_,
                                         .epoch = epoch,
                                         .write_timeout = settings.stream_timeout,
                                         .on_events = [this] { flush_soon(); },
                                         .on_peer_down = std::move(on_peer_down)});
-  progressed(shard_.store().progress());
+  progressed(registry_.stores().metadata_store());
   flush();  // gives the Replicator the time
   follow_brokers();
   load_watermarks();
@@ -93,7 +94,7 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
   damage_watch_.start(std::move(hosted),
                       [this](const ReplicaKey& key, storage::Offset offset) { repair(key, offset); });
   metadata_.listen([this](const MetadataChange& change) { follow(change); });
-  if (files_ != nullptr) asio::co_spawn(shard_.lane().loop(), keep_saving_watermarks(), asio::detached);
+  if (files_ != nullptr) asio::co_spawn(lane_.loop(), keep_saving_watermarks(), asio::detached);
   flush_soon();
 }
 
@@ -130,15 +131,15 @@ void ReplicationService::follow_topic(const TopicImage* before, const TopicImage
 }
 
 void ReplicationService::follow_partition(const TopicImage& topic, std::int32_t index) {
-  Partition* const partition = shard_.find(topic.id, index);
+  Partition* const partition = registry_.find(topic.id, index);
   const PartitionState* const state = topic.partitions.find(index);
   if (partition == nullptr || state == nullptr) return;
   if (!has_broker(state->replicas, self_)) return removed(*partition);  // its removal waits for log space
   const ReplicaKey key{topic.id, index};
-  replicas_.try_emplace(key, shard_, *partition, *replicator_).first->second.set_state(*state, self_);
+  replicas_.try_emplace(key, registry_, *partition, *replicator_).first->second.set_state(*state, self_);
   const auto saved = remembered_.find(key);
   replicator_->update(key, *state,
-                      saved == remembered_.end() ? storage::Offset{} : saved->second.within(shard_.view(*partition)),
+                      saved == remembered_.end() ? storage::Offset{} : saved->second.within(partition->view()),
                       storage::LeaderEpoch{topic.partitions.image(index)->last_lossy_election.leader_epoch});
   partition->changed();  // the ISR decides which replica serves a waiting consumer
 }
@@ -172,7 +173,7 @@ asio::awaitable<void> ReplicationService::commit_proposals() {
   flush_soon();
 }
 
-// -- the shard
+// -- the stores
 
 void ReplicationService::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) {
   HostedReplica& replica = *partition.replica();
@@ -182,7 +183,8 @@ void ReplicationService::appended(Partition& partition, protocol::ByteView batch
   flush_soon();
 }
 
-void ReplicationService::progressed(const storage::Progress& progress) {
+void ReplicationService::progressed(HostedStore& store) {
+  const storage::Progress progress = store.log().progress();
   if (!replicator_ || (progress.written == reported_.written && progress.synced == reported_.synced)) return;
   reported_ = progress;
   replicator_->progressed(progress.written, progress.synced);
@@ -197,7 +199,7 @@ void ReplicationService::start_moved(Partition& partition) {
 
 // Posted, because the read may have been made during a call from the Replicator.
 void ReplicationService::found_corrupt(const Partition& partition, storage::Offset offset) {
-  asio::post(shard_.lane().loop(),
+  asio::post(lane_.loop(),
              [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] { repair(key, offset); });
 }
 
@@ -245,21 +247,21 @@ std::size_t ReplicationService::unsent_bytes(BrokerId peer) const {
 
 void ReplicationService::flush_soon() {
   if (std::exchange(flush_posted_, true)) return;
-  asio::post(shard_.lane().loop(), [this] {
+  asio::post(lane_.loop(), [this] {
     flush_posted_ = false;
     flush();
   });
 }
 
 void ReplicationService::flush() {
-  const protocol::Instant now = shard_.clock().now();
+  const protocol::Instant now = lane_.clock().now();
   const protocol::Instant due = replicator_->flush(now);
   streams_->flush();
   const PeerContacts& contacts = replicator_->contacts();
   if (std::exchange(contacts_version_, contacts.version()) != contacts.version() && on_contacts_)
     on_contacts_(contacts);
   if (replicator_->has_proposals() && !std::exchange(committing_, true))
-    asio::co_spawn(shard_.lane().loop(), commit_proposals(), asio::detached);
+    asio::co_spawn(lane_.loop(), commit_proposals(), asio::detached);
   if (timer_due_ && *timer_due_ <= due) return;
   timer_due_ = due;
   timer_.expires_after(due - now);
@@ -288,7 +290,7 @@ std::vector<SavedHighWatermark> ReplicationService::take_watermarks() {
   for (const auto& [key, replica] : replicas_) {
     const storage::Offset offset = replica.partition().high_watermark();
     if (offset.value > 0)
-      all.push_back({key, offset, epoch_at(shard_.view(replica.partition()), storage::Offset{offset.value - 1})});
+      all.push_back({key, offset, epoch_at(replica.partition().view(), storage::Offset{offset.value - 1})});
   }
   return all;
 }
@@ -301,11 +303,11 @@ void ReplicationService::save_watermarks(const std::vector<SavedHighWatermark>& 
 
 asio::awaitable<void> ReplicationService::keep_saving_watermarks() {
   const auto interval = configured_interval(*image_->broker, "replica.high.watermark.checkpoint.interval.ms");
-  while (!shard_.failed()) {
+  while (!lane_.failed()) {
     static_cast<void>(co_await save_soon_.wait(interval));
     if (!watermarks_unsaved_) continue;
     const auto save = [this, all = take_watermarks()] { save_watermarks(all); };
-    co_await workers_.finish(shard_.lane().loop(), save);
+    co_await workers_.finish(lane_.loop(), save);
   }
 }
 

@@ -22,13 +22,13 @@
 
 namespace braid::broker {
 
-/// Runs the Replicator of a cluster member on its Shard, metadata and sockets. All events of one turn of the lane lead
+/// Runs the Replicator of a cluster member on its stores, metadata and sockets. All events of one turn of the lane lead
 /// to one flush, and so to one write for each peer. Used on the lane.
 class ReplicationService final : private ReplicationHooks, private ReplicatorHost, private BrokerStatuses {
  public:
   /// Must precede MetadataLog::start(). The arguments must outlive this object, which must outlive the last job of the
-  /// lane. `files` is the shard's directory, or null for a store in memory.
-  ReplicationService(Shard& shard, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
+  /// lane. `files` is the metadata store's directory, or null for a store in memory.
+  ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
                      storage::FileSystem* files);
 
   DamageWatch& damage_watch() { return damage_watch_; }
@@ -46,7 +46,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
  private:
   // ReplicationHooks
   void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) override;
-  void progressed(const storage::Progress& progress) override;
+  void progressed(HostedStore& store) override;
   void start_moved(Partition& partition) override;
   void found_corrupt(const Partition& partition, storage::Offset offset) override;
   void removed(Partition& partition) override;
@@ -76,7 +76,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void save_watermarks(const std::vector<SavedHighWatermark>& all) const;
   boost::asio::awaitable<void> keep_saving_watermarks();
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   Workers& workers_;
   Peers& peers_;

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/planned_reads.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
@@ -46,14 +48,14 @@ struct ShardLogs::Read {
 };
 
 HostedReplica& ShardLogs::replica(const ReplicaKey& key) const {
-  const Partition* const partition = shard_.find(key.topic, key.index);
+  const Partition* const partition = registry_.find(key.topic, key.index);
   protocol::check(partition != nullptr && partition->replica() != nullptr, "the replica is hosted here");
   return *partition->replica();
 }
 
 ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
   const Partition& partition = replica(key).partition();
-  const storage::PartitionView stored = shard_.view(partition);
+  const storage::PartitionView stored = partition.view();
   return {stored.start, stored.end, stored.epochs, stored.compacted_end,
           partition.settings().cleaning.compacts || stored.compacted_end > stored.start};
 }
@@ -68,14 +70,14 @@ ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& b
 
 // A change that had nothing to do may depend on an earlier one, so each waits for all before it.
 ShardLogs::Change ShardLogs::noted(const ReplicaKey& key, const Change& change) {
-  shard_.tell_writer_soon();
+  registry_.stores().metadata_store().tell_writer_soon();
   if (change.has_value()) {
     changes_end_ = std::max(changes_end_, *change);
     if (change->value == 0) return sync();
     return changes_end_;
   }
   if (change.error() == make_error_code(StorageErrc::not_yet)) return change;
-  if (const auto suppressed = error_rate_.admit(shard_.clock().now()))
+  if (const auto suppressed = error_rate_.admit(lane_.clock().now()))
     log(LogLevel::kError, "replication", "cannot update a replica; retrying",
         {{"topic", replica(key).partition().topic().name},
          {"partition", std::to_string(key.index)},
@@ -84,10 +86,15 @@ ShardLogs::Change ShardLogs::noted(const ReplicaKey& key, const Change& change) 
   return change;
 }
 
+ShardLogs::Change ShardLogs::trim(const ReplicaKey& key, Offset start) {
+  Partition& partition = replica(key).partition();
+  return noted(key, partition.store().trim(partition, start));
+}
+
 storage::LogPosition ShardLogs::sync() {
-  if (shard_.store().progress().synced < changes_end_) {
-    shard_.store().request_sync();
-    shard_.tell_writer_soon();
+  if (registry_.stores().metadata_store().log().progress().synced < changes_end_) {
+    registry_.stores().metadata_store().log().request_sync();
+    registry_.stores().metadata_store().tell_writer_soon();
   }
   return changes_end_;
 }
@@ -99,14 +106,15 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
   std::vector<storage::ReadPlan> plans;
   for (std::size_t index = 0; index < read->ranges.size(); ++index) {
     const CatchUpRange& range = read->ranges[index];
-    auto plan = shard_.plan_read(replica(range.key).partition(), {range.from, range.end, bytes_max});
+    const Partition& partition = replica(range.key).partition();
+    auto plan = partition.store().plan_read(partition, {range.from, range.end, bytes_max});
     if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
     plans.push_back(*std::move(plan));
     read->planned.push_back(index);
   }
   workers_.run([this, bytes_max, to_read = std::move(plans), running = std::move(read)]() mutable {
-    running->results = shard_.read_many(to_read, {.bytes_left = bytes_max});
-    boost::asio::post(shard_.lane().loop(), [this, done = std::move(running)] { finish(*done); });
+    running->results = read_planned(to_read, {.bytes_left = bytes_max});
+    boost::asio::post(lane_.loop(), [this, done = std::move(running)] { finish(*done); });
   });
 }
 
@@ -120,8 +128,8 @@ void ShardLogs::finish(const Read& read) {
       batches[read.planned[index]] = to_catch_up(*result, range, clipped);
     } else if (result.error() != make_error_code(StorageErrc::stale_read) &&
                result.error() != make_error_code(StorageErrc::offset_out_of_range)) {
-      if (const Partition* const partition = shard_.find(range.key.topic, range.key.index))
-        shard_.report_read_error(*partition, range.from, result.error());
+      if (const Partition* const partition = registry_.find(range.key.topic, range.key.index))
+        partition->store().report_read_error(*partition, range.from, result.error());
     }
   }
   on_read_(read.id, batches);

@@ -15,14 +15,14 @@
 
 namespace braid::broker {
 
-/// The Replicator's logs, on a Shard. Each partition that it is asked about must have a HostedReplica.
+/// The Replicator's logs, in the broker's stores. Each partition that it is asked about must have a HostedReplica.
 class ShardLogs final : public ReplicaLogs {
  public:
   using ReadHandler = std::function<void(std::uint64_t read_id, std::span<const CatchUpBatches>)>;
 
-  /// The shard and the workers must outlive this object.
-  ShardLogs(Shard& shard, Workers& workers, ReadHandler on_read)
-      : shard_(shard), workers_(workers), on_read_(std::move(on_read)) {}
+  /// The registry and the workers must outlive this object.
+  ShardLogs(PartitionRegistry& registry, Workers& workers, ReadHandler on_read)
+      : registry_(registry), workers_(workers), on_read_(std::move(on_read)) {}
 
   HostedReplica& replica(const ReplicaKey& key) const;
   /// The leader appended up to this position.
@@ -42,9 +42,7 @@ class ShardLogs final : public ReplicaLogs {
   Change reset(const ReplicaKey& key, storage::EpochStart next) override {
     return noted(key, replica(key).reset(next));
   }
-  Change trim(const ReplicaKey& key, storage::Offset start) override {
-    return noted(key, shard_.trim(replica(key).partition(), start));
-  }
+  Change trim(const ReplicaKey& key, storage::Offset start) override;
   protocol::Bytes producer_snapshot(const ReplicaKey& key) override { return replica(key).producer_snapshot(); }
   Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) override {
     return noted(key, replica(key).install_producers(snapshot));
@@ -58,7 +56,8 @@ class ShardLogs final : public ReplicaLogs {
   Change noted(const ReplicaKey& key, const Change& change);
   void finish(const Read& read);
 
-  Shard& shard_;
+  PartitionRegistry& registry_;
+  LaneServices& lane_ = registry_.lane();
   Workers& workers_;
   const ReadHandler on_read_;
   storage::LogPosition changes_end_;

@@ -10,6 +10,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
+#include "storage/background_work.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
 #include "storage/commitlog/recovery/queue_check.h"
 #include "storage/commitlog/recovery/queue_rebuild.h"

@@ -10,6 +10,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/result.h"
+#include "storage/background_work.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/write/log_progress.h"
 #include "storage/commitlog/write/tail.h"

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstdint>
+#include <optional>
+
+#include "broker/partition/partition_registry.h"
+
+/// The partitions that a store has, whether or not they are open. Lane only.
+namespace braid::broker {
+
+std::optional<storage::PartitionId> find_stored(const HostedStore& store, const storage::TopicId& topic,
+                                                std::int32_t index);
+/// Removes the partitions that were not opened. Fails with disk_full or failed.
+boost::asio::awaitable<protocol::Result<void>> remove_unopened(PartitionRegistry& registry, HostedStore& store);
+/// The size of one log file, which no batch may exceed.
+std::int64_t log_file_bytes(const HostedStore& store);
+
+}  // namespace braid::broker
