@@ -26,15 +26,6 @@ ReadBatches copy_batches(std::span<const BufferedBatch> batches) {
   return result;
 }
 
-/// The base offset of the batch that holds `offset`, or `offset` itself at the log end.
-Result<Offset> batch_base(const SegmentList& segments, Offset offset) {
-  for (const auto& segment : segments) {
-    TRY(const std::optional<LocatedBatch> located, segment->locate(offset));
-    if (located) return located->batch.base;
-  }
-  return offset;
-}
-
 }  // namespace
 
 /// Either batches in memory or segments to read.
@@ -64,6 +55,23 @@ const PartitionStore::Partition& PartitionStore::existing(PartitionId partition)
   const auto found = partitions_.find(partition);
   protocol::check(found != partitions_.end(), "the partition exists");
   return found->second;
+}
+
+Offset PartitionStore::valid_end(const Partition& partition) const {
+  return progress().written < partition.truncated_at ? partition.valid_end : Offset{INT64_MAX};
+}
+
+// A batch leaves memory only once it is written, and with it every truncation that came before it.
+Result<Offset> PartitionStore::batch_base(PartitionId partition, Offset offset) const {
+  if (offset == existing(partition).end) return offset;
+  const auto recent = recent_.find(partition, {offset, Offset{offset.value + 1}});
+  if (!recent.empty()) return recent.front().base;
+  const std::shared_ptr<const SegmentList> files = segment_files(partition);
+  for (const auto& segment : *files) {
+    TRY(const std::optional<LocatedBatch> located, segment->locate(offset));
+    if (located) return located->batch.base;
+  }
+  return offset;
 }
 
 Result<LogPosition> PartitionStore::submit(PartitionChange change) {
@@ -120,13 +128,21 @@ PartitionView PartitionStore::view(PartitionId partition) const {
 }
 
 std::shared_ptr<const SegmentList> PartitionStore::segment_files(PartitionId partition) const {
-  return existing(partition).log->segments();
+  const Partition& found = existing(partition);
+  const Offset end = valid_end(found);  // first, because the writer may finish in between
+  std::shared_ptr<const SegmentList> all = found.log->segments();
+  if (all->empty() || all->back()->info().base < end) return all;
+  auto valid = std::make_shared<SegmentList>(*all);
+  std::erase_if(*valid, [&](const auto& segment) { return segment->info().base >= end; });
+  return valid;
 }
 
 std::vector<SegmentInfo> PartitionStore::segments(PartitionId partition) const {
+  const Offset end = valid_end(existing(partition));
   const std::shared_ptr<const SegmentList> list = segment_files(partition);
   std::vector<SegmentInfo> infos(list->size());
   std::ranges::transform(*list, infos.begin(), &Segment::info);
+  if (!infos.empty()) infos.back().end = std::min(infos.back().end, end);
   return infos;
 }
 
@@ -165,21 +181,19 @@ Result<LogPosition> PartitionStore::start_epoch(PartitionId partition, LeaderEpo
 Result<LogPosition> PartitionStore::truncate(PartitionId partition, Offset end, NextEpoch epoch) {
   TRY(Partition* const found, lookup(partition));
   if (end < found->start.decided() || end > found->end) return make_error_code(StorageErrc::offset_out_of_range);
-  TRY_DO(writer_.drain());
-  TRY(const Offset base, batch_base(*found->log->segments(), end));
+  TRY(const Offset base, batch_base(partition, end));
   const Offset whole = std::max(base, found->start.decided());
   const LeaderEpoch next = epoch && whole == end ? *epoch : LeaderEpoch{-1};
   end = whole;
   ++found->log->generation;  // before the writer can touch the files
   TRY(const LogPosition position, submit({PartitionChange::Kind::kTruncate, found->log, end, next}));
-  recent_.forget(partition);
+  recent_.truncate(partition, end);
+  found->valid_end = std::min(valid_end(*found), end);
+  found->truncated_at = position;
   found->end = end;
   found->epochs.truncate(end);
   if (next > found->epochs.last()) found->epochs.begin(next, end);
   if (found->kept.as_of > end) found->kept = {.as_of = found->start.decided()};
-  // New reads must not find the old batches. On a full disk the change stays queued, and nothing more is reserved.
-  const Result<void> done = writer_.drain();
-  if (done.has_error() && progress().failed) return done.error();
   return position;
 }
 
@@ -204,8 +218,8 @@ Result<LogPosition> PartitionStore::reset(PartitionId partition, Offset start, N
   found->epochs = {};
   if (epoch) found->epochs.begin(*epoch, start);
   found->kept = {.as_of = start};
-  const Result<void> done = writer_.drain();  // as in truncate()
-  if (done.has_error() && progress().failed) return done.error();
+  found->valid_end = Offset{0};
+  found->truncated_at = position;
   return position;
 }
 
@@ -244,7 +258,7 @@ Result<ReadPlan> PartitionStore::plan_read(PartitionId partition, const ReadRequ
   if (request.from < found->start.decided() || request.from > found->end)
     return make_error_code(StorageErrc::offset_out_of_range);
   ReadRequest visible = request;
-  visible.end = std::min({request.end, found->end, found->log->end()});
+  visible.end = std::min({request.end, found->end, valid_end(*found), found->log->end()});
   auto source = std::allocate_shared<Read>(protocol::RecyclingAllocator<Read>());
   source->log = found->log;
   if (visible.from < visible.end) {
@@ -267,7 +281,7 @@ Result<ReadBatches> PartitionStore::read(const ReadPlan& plan) {
 /// Finds the segment. A read with ReadRequest::timestamp_min continues with its time index.
 Offset PartitionStore::find_time(PartitionId partition, std::int64_t timestamp) const {
   const Partition& found = existing(partition);
-  Offset first = found.log->end();
+  Offset first = std::min({valid_end(found), found.log->end()});
   for (const SegmentInfo& segment : segments(partition))
     if (segment.timestamp_max >= timestamp) first = std::min(first, segment.base);
   return std::clamp(first, found.start.decided(), found.end);

@@ -84,6 +84,9 @@ class PartitionStore final : public LogStore, public BackgroundWork {
     EpochHistory epochs;
     KeptState kept;
     WriteQueue::Slot slot = {};
+    // Until the log is written up to `truncated_at`, the files hold dropped batches from `valid_end` on.
+    LogPosition truncated_at = {};
+    Offset valid_end = {};
   };
   struct Read;
 
@@ -91,6 +94,10 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   PartitionId add(std::shared_ptr<PartitionLog> log);
   Result<Partition*> lookup(PartitionId partition);
   const Partition& existing(PartitionId partition) const;
+  /// The offset from which the files must not be read, because a truncation has yet to reach them.
+  Offset valid_end(const Partition& partition) const;
+  /// The base offset of the batch that holds `offset`, or `offset` itself at the log end. May read a segment.
+  Result<Offset> batch_base(PartitionId partition, Offset offset) const;
   Result<LogPosition> submit(PartitionChange change);
   std::int64_t size_bytes() const;
   std::unique_ptr<StoreChore> choose_task(protocol::Instant now);

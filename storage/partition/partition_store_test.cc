@@ -7,6 +7,7 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "protocol/records/record_batch.h"
 #include "protocol/testing/document_example.h"
 #include "storage/env/file_text.h"
 #include "storage/env/memory_file_system.h"
@@ -207,6 +208,33 @@ TEST_F(PartitionStoreTest, MissingPrimaryDataRefusesTheStartUntilItIsBack) {
   EXPECT_EQ(read()->batches.size(), 7U);
   expect_ok(opened(files, kFirstLog, {.mode = OpenMode::kWrite})->truncate(2000));
   EXPECT_EQ(open().error(), make_error_code(StorageErrc::no_log));
+}
+
+TEST_F(PartitionStoreTest, ATruncationOrResetLeavesTheDiskToTheWriterAndHidesTheDroppedBatches) {
+  fill(7);
+  expect_ok(append());
+  const std::uint64_t changes = files.changes();
+  for (const auto& [asked, end] : {std::pair(15, 14), std::pair(9, 8)}) {  // an unwritten batch, and a written one
+    ASSERT_TRUE(store->truncate(id(), Offset{asked}).has_value());
+    EXPECT_EQ(store->view(id()).end, Offset{end});
+  }
+  expect_ok(append(0, 50));
+  EXPECT_EQ(files.changes(), changes);
+  EXPECT_EQ(read()->batches.size(), 4U);
+  EXPECT_EQ(bases(), (Numbers{0, 6}));
+  EXPECT_EQ(store->segments(id()).back().end, Offset{8});
+  expect_ok(work());
+  EXPECT_EQ(protocol::RecordBatch(read(8)->batches.at(0)).max_timestamp(), 50);
+
+  const std::uint64_t changes_before_reset = files.changes();
+  ASSERT_TRUE(store->reset(id(), Offset{2}).has_value());
+  expect_ok(append());
+  EXPECT_EQ(files.changes(), changes_before_reset);
+  EXPECT_TRUE(read(2)->batches.empty());
+  EXPECT_EQ(bases(), Numbers{});
+  expect_ok(work());
+  expect_ok(lose_power());
+  EXPECT_EQ(read(2)->batches.size(), 1U);
 }
 
 TEST_F(PartitionStoreTest, ARebuildGivesUpOnlyAnEmptiedDirectory) {

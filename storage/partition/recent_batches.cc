@@ -58,6 +58,14 @@ void RecentBatches::evict(LogPosition written) {
   }
 }
 
+void RecentBatches::truncate(PartitionId partition, Offset end) {
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end()) return;
+  auto& ring = found->second;
+  while (!ring.empty() && ring.back()->end > end) ring.pop_back();
+  if (ring.empty()) partitions_.erase(found);
+}
+
 protocol::RecycledVector<BufferedBatch> RecentBatches::find(PartitionId partition, const ReadRequest& request) const {
   protocol::RecycledVector<BufferedBatch> batches;
   const auto found = partitions_.find(partition);

@@ -33,6 +33,8 @@ class RecentBatches {
   void evict(LogPosition written);
   /// The partition's batches so far are no longer found.
   void forget(PartitionId partition) { partitions_.erase(partition); }
+  /// The same for those that end above `end`.
+  void truncate(PartitionId partition, Offset end);
   /// The batches that answer the request; none if the first one is not in memory.
   protocol::RecycledVector<BufferedBatch> find(PartitionId partition, const ReadRequest& request) const;
 
