@@ -54,7 +54,7 @@ IndexCatalog::Entry* IndexCatalog::find(const Partition& partition) {
 }
 
 void IndexCatalog::configure(const MetadataImage& image) {
-  auto before = std::exchange(wanted_, {});
+  const auto before = std::exchange(wanted_, {});
   for (const auto& view : image.views) {
     if (!view->settings->view->uses_queues) continue;
     for (const std::string& tag : view->settings->view->tags)
@@ -68,12 +68,15 @@ void IndexCatalog::configure(const MetadataImage& image) {
     Wanted& wanted = wanted_[topic->id];
     wanted.keys = settings.indexes_keys;
     wanted.tag_header = settings.tag_header;
-    const bool differs = wanted != before[topic->id];
+    wanted.partition_count = topic->partition_count;
+    if (const auto old = before.find(topic->id); old != before.end() && old->second == wanted) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       Entry& entry = entries_.try_emplace({topic->id, storage::QueueId{index}}, Entry{empty}).first->second;
-      entry.outdated = entry.outdated || differs;
+      entry.outdated = true;
     }
   }
+  const auto is_wanted = [&](const auto& topic) { return wanted_.contains(topic.first); };
+  if (!before.empty() && std::ranges::all_of(before, is_wanted)) return;  // the first call checks the checkpoint's
   if (std::erase_if(entries_, [&](const auto& entry) { return !wanted_.contains(entry.first.topic); }) > 0)
     changed_ = true;
 }

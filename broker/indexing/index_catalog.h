@@ -34,7 +34,7 @@ class IndexCatalog {
   /// Null unless the partition has indexes that agree with its log.
   Entry* find(const Partition& partition);
 
-  /// Adds and removes entries.
+  /// Adds and removes entries. It visits only the partitions of topics whose indexes or size have changed.
   void configure(const MetadataImage& image);
   /// Adapts the entry to its partition, which it returns. Null while that is being created or deleted.
   const Partition* refresh(const storage::IndexedId& id, Entry& entry);
@@ -51,6 +51,7 @@ class IndexCatalog {
 
  private:
   struct Wanted {
+    std::int32_t partition_count = 0;
     bool keys = false;
     std::string tag_header;
     std::set<std::int64_t> queue_hashes;
