@@ -140,6 +140,8 @@ class DiskFaults(unittest.TestCase):
             full.logged("handing over partitions and leaving the ISRs")
             self.assertEqual(calls.fetch(full.port, "alone", 0)[:2], (0, 1), "it serves what nobody else can")
 
+            for topic in ("led-async", "followed-async"):  # their writes were acknowledged before broker 3 had them
+                wait_until(lambda topic=topic: calls.list_offset(good.port, topic)[1] >= 2, f"{topic} to be replicated")
             before = gauge(good, BYTES_OUT)
             for _ in range(8):
                 write(good, "large", BATCH)
@@ -217,8 +219,8 @@ class Isolation(unittest.TestCase):
                 write_to_leader(cluster, topic)
             for topic in ("led-async", "alone"):
                 write(isolated, topic)
-            self.assertIn("no other broker is reachable", isolated.readiness())
-            self.assertEqual([gauge(broker, "braid_replication_unreachable_brokers") for broker in (isolated, good)], [2, 1])
+            wait_until(lambda: "no other broker is reachable" in isolated.readiness(), "the isolation to be reported")
+            wait_until(lambda: [gauge(broker, "braid_replication_unreachable_brokers") for broker in (isolated, good)] == [2, 1], "the gauges")
             isolated.logged("brokers hold a lease but are unreachable")
 
             cluster.heal()

@@ -10,7 +10,7 @@ import importlib.util
 import itertools
 import os
 import random
-import shutil
+import subprocess
 import sys
 import threading
 import time
@@ -78,7 +78,7 @@ class Soak(unittest.TestCase):
         """The broker returns from a copy that has missed tombstones and markers, which the others have removed since."""
         copy = victim.directory.with_suffix(".copy")
         self.assertEqual(victim.stop(), 0)
-        shutil.copytree(victim.directory, copy)
+        subprocess.run(["cp", "-a", victim.directory, copy], check=True)  # keeps the key index sparse
         victim.start()
         self.await_health()
         self.hold()

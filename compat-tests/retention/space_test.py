@@ -9,6 +9,7 @@ import unittest
 
 from harness.broker import LAYOUT, Broker, eventually, run
 from harness.cluster import Cluster
+from harness.cluster_admin import TOPIC, Admin
 from harness.disks import MIB, STORAGE_ERROR, small_disk
 from harness.http_pages import get
 from harness.records_on_the_wire import batch_around, delete_records, fetch, produce, produce_error, produce_request, record_batch, varint
@@ -71,11 +72,12 @@ class OneBroker(unittest.TestCase):
 
     def test_retention_continues_beside_a_throttled_compaction(self):
         self.start(**{"log.cleaner.io.max.bytes.per.second": 20_000})
-        self.session.create("slow", 1, COMPACTED)
+        self.session.create("slow", 1, {"segment.ms": 100})
         self.session.create("busy", 1, {"retention.ms": 1000})
         batch = keyed_batch(b"k")
         for _ in range(40):  # several minutes of work
             produce(self.client, "slow", 0, batch=batch)
+        self.assertEqual(Admin(self.broker.port).configure(TOPIC, "slow", COMPACTED), 0)  # only now, or a first small compaction could finish
         for _ in range(10):
             end = produce(self.client, "busy", 0, batch=LARGE).offset + 1
             eventually(lambda end=end: self.session.offset_at("busy", 0, EARLIEST) == end, "retention")
