@@ -24,13 +24,6 @@ bool is_storable(EpochStart at) {
   return at.epoch.value >= 0 && at.start.value >= 0 && at.start.value <= storage::kQueueOffsetEnd;
 }
 
-bool is_intact(const ReplicaBatch& batch) {
-  const auto summary = storage::summarize_batch(batch.bytes);
-  if (!summary || summary->bytes != std::ssize(batch.bytes) || !is_storable({batch.epoch, batch.end})) return false;
-  return summary->end.value - summary->base.value == batch.end.value - batch.base.value &&
-         protocol::RecordBatch(batch.bytes).crc_matches();
-}
-
 storage::LeaderEpoch last_epoch_of(const storage::PartitionView& view) {
   return view.epochs.empty() ? storage::LeaderEpoch{-1} : view.epochs.back().epoch;
 }
@@ -44,6 +37,13 @@ void log_dropped_records(LogLevel level, const char* message, const Partition& p
 }
 
 }  // namespace
+
+bool is_intact(const ReplicaBatch& batch) {
+  const auto summary = storage::summarize_batch(batch.bytes);
+  if (!summary || summary->bytes != std::ssize(batch.bytes) || !is_storable({batch.epoch, batch.end})) return false;
+  return summary->end.value - summary->base.value == batch.end.value - batch.base.value &&
+         protocol::RecordBatch(batch.bytes).crc_matches();
+}
 
 HostedReplica::HostedReplica(PartitionRegistry& registry, Partition& hosted, Replicator& replicator)
     : registry_(registry), partition_(hosted), replicator_(replicator) {

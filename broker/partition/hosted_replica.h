@@ -11,6 +11,9 @@ namespace braid::broker {
 
 class Replicator;
 
+/// Whether a leader's batch has a valid size and CRC, and as many offsets as its message claims.
+bool is_intact(const ReplicaBatch& batch);
+
 /// Applies the Replicator's decisions to one partition. Used on the lane.
 class HostedReplica {
  public:

@@ -10,9 +10,10 @@ import unittest
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr, create, first_partition
+from harness.faults import Faults
 from harness.odd_batches import batch, record
 from harness.server_process import wait_until
-from harness.transaction_calls import Producer, Session, sized
+from harness.transaction_calls import Producer, Session, parse_batches, sized
 
 TOPIC, BROKER, PREFERRED = 2, 4, 0
 ALL = [1, 2, 3]
@@ -22,6 +23,7 @@ SETTINGS = {"broker.session.timeout.ms": 60_000, "replica.lag.time.max.ms": 120_
             "transaction.state.log.num.partitions": 1, "auto.leader.rebalance.enable": "false"}
 LAYOUTS = {node: {"storage.layout": "partition" if node == 2 else "commitlog"} for node in ALL}
 DAMAGE_FOUND = "found a corrupt batch"
+COPY_BEGUN, DISCARDED = "the old log stays until the copy is complete", "discarded the log"
 
 
 def flip(folder, text):
@@ -179,6 +181,56 @@ class OutdatedReplicas(unittest.TestCase):
                 self.make_leader(topic, node)
                 self.assertEqual(self.live_records(topic), [("c", "committed")], topic)
 
+    def outdate(self, topic, node):
+        """Leaves the broker stopped, with a log that lacks a removed tombstone. Only broker 1 has another copy. Returns the records of both."""
+        self.create(topic, [1, node], COMPACTED | {"follower.replication.throttled.replicas": "*"})
+        kept = [(f"key-{number}", "x" * 300_000) for number in range(8)]
+        for key, value in [("deleted", "old"), *kept]:
+            self.put(topic, key, value)
+        self.take_snapshot(node)
+        self.delete_key(topic, "deleted")
+        self.restore_snapshot(node)
+        return kept
+
+    def await_line(self, node, topic, *texts):
+        wait_until(lambda: any(f"topic={topic} " in line and text in line for line in self.brokers[node].log().splitlines() for text in texts), texts[0])
+
+    def copies(self, node):
+        return list((self.brokers[node].directory / "shard-0/copies").glob("*"))
+
+    def test_the_old_log_survives_the_loss_of_the_leaders_disk_during_a_whole_copy(self):
+        with self.running():
+            for node in (2, 3):
+                topic = f"copied{node}"
+                self.assertEqual(Admin(self.brokers[node].port).configure(BROKER, node, {"follower.replication.throttled.rate": 1}), 0)
+                kept = self.outdate(topic, node)
+                self.brokers[node].start()
+                self.await_line(node, topic, COPY_BEGUN, DISCARDED)
+                self.brokers[1].wipe()
+                if node == 3:
+                    self.brokers[node].kill()
+                self.cluster.start_brokers()
+                wait_until(lambda node=node, topic=topic: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
+                self.assertEqual(self.live_records(topic), [("deleted", "old"), *kept])
+                wait_until(lambda node=node: not self.copies(node), "the partial copy to be deleted")
+
+    def test_a_complete_copy_is_installed_after_a_crash_and_the_loss_of_the_leaders_disk(self):
+        with self.running(), Faults() as faults:
+            for node in (2, 3):
+                topic, broker = f"installed{node}", self.brokers[node]
+                kept = self.outdate(topic, node)
+                broker.environment.update(faults.environment)
+                faults.begin("copy-reads-wait")
+                broker.start()
+                self.await_line(node, topic, DISCARDED)
+                broker.kill()
+                faults.end("copy-reads-wait")
+                self.brokers[1].wipe()
+                self.cluster.start_brokers()
+                wait_until(lambda node=node, topic=topic: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
+                self.assertEqual(self.live_records(topic), kept)
+                self.assertEqual(self.copies(node), [])
+
     def fill_around_a_snapshot(self, leader, modes):
         """Returns the records of each topic, of which the snapshot has half."""
         expected = [(str(number), "v") for number in range(10)]
@@ -226,6 +278,11 @@ class OutdatedReplicas(unittest.TestCase):
             self.make_leader("sync", 1)
             self.assertEqual(self.records("sync"), expected)
             self.brokers[1].logged("a follower has committed records that its leader has lost")
+            saved, = self.brokers[1].logged("saved records that an election has lost")
+            fields = dict(word.split("=") for word in saved.split() if "=" in word)
+            self.assertEqual((fields["topic"], fields["start_offset"], fields["end_offset"]), ("sync", "5", "25"))
+            batches = parse_batches((self.brokers[1].directory / "shard-0" / fields["file"]).read_bytes())
+            self.assertEqual([found for each in batches for found in each.records], [(offset, "divergent", "v") for offset in range(5, 25)])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -23,6 +24,12 @@ bool has(const char* fault) { return access(path_of(fault).c_str(), F_OK) == 0; 
 long number_of(const char* fault) {
   char text[32] = {};
   return readlink(path_of(fault).c_str(), text, sizeof text - 1) > 0 ? strtol(text, nullptr, 10) : 0;
+}
+
+bool is_below(int descriptor, const char* directory) {
+  char path[4096] = {};
+  const std::string link = std::string("/proc/self/fd/").append(std::to_string(descriptor));
+  return readlink(link.c_str(), path, sizeof path - 1) > 0 && strstr(path, directory) != nullptr;
 }
 
 template <class Function>
@@ -51,6 +58,13 @@ extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t
   if (const long delay_ms = number_of("write-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("over-quota")) return fail(EDQUOT);
   return has("read-only") ? fail(EROFS) : real(descriptor, pieces, count, at);
+}
+
+/// "copy-reads-wait" stops the install of a replica's copy after its first chunk.
+extern "C" ssize_t pread(int descriptor, void* into, size_t count, off_t at) {
+  static const auto real = next<ssize_t (*)(int, void*, size_t, off_t)>("pread");
+  while (at > 0 && has("copy-reads-wait") && is_below(descriptor, "/copies/")) poll(nullptr, 0, 1);
+  return real(descriptor, into, count, at);
 }
 
 extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {

@@ -15,7 +15,7 @@ namespace braid::storage {
 namespace {
 
 /// Primary data that lies beside the store in either layout. Everything else there is derived and is not copied.
-constexpr std::array kSharedPaths = {"relocated", "cleaner-state"};
+constexpr std::array kSharedPaths = {"relocated", "cleaner-state", "copies", "discarded"};
 
 bool same_bytes(ByteView left, ByteView right) { return protocol::as_text(left) == protocol::as_text(right); }
 

@@ -6,9 +6,12 @@
 
 #include "broker/replication/machine/limits.h"
 #include "broker/replication/protocol/recovery_rules.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
+
+using Copy = TrackedReplica::Copy;
 
 protocol::Result<void> require_fit(bool condition) {
   if (!condition) return make_error_code(protocol::Errc::malformed);
@@ -84,14 +87,27 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   const ReplicaLogView log = context_.logs.view(replica.key);
   TrackedReplica::Term& term = replica.term;
   if (term.objection == ReplicaProposal::Kind::kRefusal) return protocol::ok();
+  if (term.copy == Copy::kReceiving) {  // the copy outlasts a broken stream
+    const storage::EpochStart next{leader.epoch_at(term.end), term.end};
+    if (next.epoch > term.log_epoch) TRY_DO(receive(replica, StreamAdvance{open.session, next}));
+    accept_session(replica, open.session, false);
+    return protocol::ok();
+  }
   if (!term.started && context_.brokers.has_feature(FeatureLevel::kFaultRecovery) &&
       leader_lost_records(log, leader, replica.watermarks.high_watermark, replica.lossy_epoch)) {
     term.refusal = describe_refusal(log, leader, replica.watermarks.high_watermark);
     return object(replica, ReplicaProposal::Kind::kRefusal);
   }
-  std::optional<storage::Offset> end = common_log_end(log, leader);
-  const bool repairs = may_repair(replica, context_.self);
-  if (repairs && end) {
+  const std::optional<storage::Offset> common_end = common_log_end(log, leader);
+  if (!term.started && !term.has_set_aside &&
+      drops_acknowledged_records(log, leader, replica.watermarks.high_watermark, replica.lossy_epoch)) {
+    term.has_set_aside = true;
+    await_files(replica);
+    context_.files.set_aside(replica.key, common_end.value_or(log.start));
+    return protocol::ok();
+  }
+  std::optional<storage::Offset> end = common_end;
+  if (end && may_repair(replica, context_.self)) {
     end = std::min(*end, replica.damaged_at);
     if (*end <= std::max(log.start, leader.start)) end.reset();
   }
@@ -101,28 +117,99 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
     end.reset();
   }
   if (end) {
-    const storage::EpochStart next{leader.epoch_at(*end), *end};
-    if (next.start < log.end || next.epoch < log.last_epoch()) {
-      TRY_DO(context_.logs.truncate(replica.key, next));
-    } else if (next.epoch > log.last_epoch()) {
-      TRY_DO(context_.logs.advance(replica.key, next));
-    }
-    if (repairs) replica.damaged_at = kNoReplicaOffset;
-    restart_from_log(replica);
+    TRY_DO(continue_at(replica, open.session, {leader.epoch_at(*end), *end}, end != common_end));
   } else {
     context_.table.forget_durability(replica);
   }
-  term.objection.reset();
-  term.session = open.session.number;
-  term.reopen_due = false;
-  term.reset_due = !end;
-  context_.host.send(replica.state.leader, StreamOpened{open.session, end ? term.end : kNoReplicaOffset});
+  accept_session(replica, open.session, !end);
   return protocol::ok();
+}
+
+protocol::Result<void> FollowerMachine::continue_at(TrackedReplica& replica, const ReplicaSession& session,
+                                                    storage::EpochStart next, bool drops_common_records) {
+  if (drops_common_records && keeps_log(replica, next.start)) {
+    begin_copy(replica, session, next, false);
+    return protocol::ok();
+  }
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  if (next.start < log.end || next.epoch < log.last_epoch()) {
+    TRY_DO(context_.logs.truncate(replica.key, next));
+  } else if (next.epoch > log.last_epoch()) {
+    TRY_DO(context_.logs.advance(replica.key, next));
+  }
+  if (may_repair(replica, context_.self)) replica.damaged_at = kNoReplicaOffset;
+  restart_from_log(replica);
+  return protocol::ok();
+}
+
+void FollowerMachine::accept_session(TrackedReplica& replica, const ReplicaSession& session, bool needs_reset) {
+  TrackedReplica::Term& term = replica.term;
+  term.objection.reset();
+  term.session = session.number;
+  term.reopen_due = false;
+  term.reset_due = needs_reset;
+  context_.host.send(replica.state.leader, StreamOpened{session, needs_reset ? kNoReplicaOffset : term.end});
+}
+
+bool FollowerMachine::keeps_log(const TrackedReplica& replica, storage::Offset from) const {
+  return replica.term.copy != Copy::kInPlace &&
+         must_keep_log(replica.state, context_.self, context_.logs.view(replica.key), from,
+                       context_.host.rewrites_records(replica.key));
+}
+
+void FollowerMachine::begin_copy(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next,
+                                 bool is_whole) {
+  context_.files.begin_copy(session, next, is_whole);
+  replica.term.copy = Copy::kReceiving;
+  replica.term.end = next.start;
+  replica.term.log_epoch = next.epoch;
+  context_.table.forget_durability(replica);
+  context_.publish(replica, {replica.watermarks.high_watermark});
+}
+
+protocol::Result<void> FollowerMachine::extend_copy(TrackedReplica& replica, const StreamMessage& message) {
+  const protocol::Result<void> extended = context_.files.extend_copy(replica.key, message);
+  if (extended.has_value() || extended.error() == storage::StorageErrc::not_yet ||
+      extended.error() == protocol::Errc::malformed)
+    return extended;
+  context_.files.drop_copy(replica.key);
+  replica.term.copy = extended.error() == storage::StorageErrc::disk_full ? Copy::kInPlace : Copy::kNone;
+  return extended;
+}
+
+void FollowerMachine::await_files(TrackedReplica& replica) {
+  replica.awaits_files = true;
+  replica.term.session = 0;
+  context_.table.changed(replica);
+}
+
+void FollowerMachine::files_finished(TrackedReplica& replica, const ReplacedFrom& outcome) {
+  TrackedReplica::Term& term = replica.term;
+  replica.awaits_files = false;
+  term.reopen_due = true;
+  context_.table.changed(replica);
+  const bool began_in_this_term = term.copy == Copy::kInstalling;
+  if (began_in_this_term) term.copy = Copy::kNone;
+  if (outcome.has_error()) {
+    if (outcome.error() == storage::StorageErrc::disk_full) term.copy = Copy::kInPlace;
+    return abandon_session(replica);
+  }
+  if (!*outcome) return;
+  const storage::Offset from = **outcome;
+  if (replica.damaged_at >= from) replica.damaged_at = kNoReplicaOffset;
+  const storage::Offset start = context_.logs.view(replica.key).start;
+  context_.publish(replica, {std::clamp(replica.watermarks.high_watermark, std::min(start, from), from)});
+  if (began_in_this_term) restart_from_log(replica);
 }
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamAppend& append) {
   TrackedReplica::Term& term = replica.term;
   TRY_DO(require_fit(!term.reset_due && append.batch.base >= term.end && append.batch.epoch == term.log_epoch));
+  if (term.copy == Copy::kReceiving) {
+    TRY_DO(extend_copy(replica, append));
+    term.end = append.batch.end;
+    return protocol::ok();
+  }
   TRY(const storage::LogPosition position, context_.logs.append(replica.key, append.batch, replica.state.fsync));
   note_gap_before(append.batch.base, term);
   term.end = append.batch.end;
@@ -135,18 +222,32 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
   const storage::EpochStart next = advance.next;
   TRY_DO(require_fit(!term.reset_due && next.start >= term.end));
   TRY_DO(require_fit(next.epoch >= term.log_epoch && next.epoch <= replica.epoch()));
-  TRY_DO(context_.logs.advance(replica.key, next));
+  if (term.copy == Copy::kReceiving) {
+    TRY_DO(extend_copy(replica, advance));
+  } else {
+    TRY_DO(context_.logs.advance(replica.key, next));
+  }
   note_gap_before(next.start, term);
   term.end = next.start;
   term.log_epoch = next.epoch;
-  request_fsync(replica);
+  if (term.copy != Copy::kReceiving) request_fsync(replica);
   return protocol::ok();
 }
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamReset& reset) {
   TRY_DO(require_fit(reset.next.epoch <= replica.epoch()));
+  TrackedReplica::Term& term = replica.term;
+  if (keeps_log(replica, reset.next.start)) {
+    begin_copy(replica, reset.session, reset.next, true);
+    term.reset_due = false;
+    return protocol::ok();
+  }
   TRY_DO(context_.logs.reset(replica.key, reset.next));
-  replica.term.reset_due = false;
+  if (term.copy == Copy::kReceiving) {
+    context_.files.drop_copy(replica.key);
+    term.copy = Copy::kNone;
+  }
+  term.reset_due = false;
   replica.damaged_at = kNoReplicaOffset;
   restart_from_log(replica);
   return protocol::ok();
@@ -154,6 +255,7 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamProducers& producers) {
   TRY_DO(require_fit(!replica.term.reset_due));
+  if (replica.term.copy == Copy::kReceiving) return extend_copy(replica, producers);
   TRY_DO(context_.logs.install_producers(replica.key, producers.snapshot));
   restart_from_log(replica);
   return protocol::ok();
@@ -162,6 +264,16 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamCommit& commit) {
   TrackedReplica::Term& term = replica.term;
   if (term.reset_due) return protocol::ok();
+  if (term.copy == Copy::kReceiving) {
+    TRY_DO(extend_copy(replica, commit));
+    term.leader_high_watermark = commit.high_watermark;
+    if (commit.start == kNoReplicaOffset) return protocol::ok();
+    // Only a follower that was sent the whole log gets the log start.
+    term.copy = Copy::kInstalling;
+    await_files(replica);
+    context_.files.install_copy(replica.key);
+    return protocol::ok();
+  }
   if (commit.start > term.leader_start) {
     TRY_DO(receive(replica, StreamTrim{commit.session, commit.start}));
     term.leader_start = commit.start;
@@ -176,7 +288,8 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
 
 protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const StreamTrim& trim) {
   TRY_DO(require_fit(!replica.term.reset_due && trim.start <= replica.term.end));
-  if (trim.start <= context_.logs.view(replica.key).start) return protocol::ok();
+  if (replica.term.copy == Copy::kReceiving || trim.start <= context_.logs.view(replica.key).start)
+    return protocol::ok();
   TRY_DO(context_.logs.trim(replica.key, trim.start));
   request_fsync(replica);
   context_.publish(replica,

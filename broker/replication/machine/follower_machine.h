@@ -17,6 +17,8 @@ class FollowerMachine {
   std::optional<ReplicaProposal::Kind> step(TrackedReplica& replica);
   /// Ends the session after an error. A new one is requested after a delay.
   void abandon_session(TrackedReplica& replica);
+  /// The replica may have any role by now.
+  void files_finished(TrackedReplica& replica, const ReplacedFrom& outcome);
 
   /// The message is from the replica's leader, in its epoch and, except for StreamOpen, in its session. These fail
   /// with malformed if it does not fit the log, or with the log's error, and then have changed nothing.
@@ -32,6 +34,15 @@ class FollowerMachine {
   void report_to_leader(TrackedReplica& replica);
   /// Declines the session, and proposes this change instead.
   protocol::Result<void> object(TrackedReplica& replica, ReplicaProposal::Kind objection);
+  /// Ends the session until files_finished().
+  void await_files(TrackedReplica& replica);
+  /// Makes the log, or a copy, continue at `next`.
+  protocol::Result<void> continue_at(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next,
+                                     bool drops_common_records);
+  void accept_session(TrackedReplica& replica, const ReplicaSession& session, bool needs_reset);
+  bool keeps_log(const TrackedReplica& replica, storage::Offset from) const;
+  void begin_copy(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next, bool is_whole);
+  protocol::Result<void> extend_copy(TrackedReplica& replica, const StreamMessage& message);
   void move_high_watermark(TrackedReplica& replica, storage::Offset fully_replicated) const;
   /// Acknowledges nothing more until the log, as it is now, is fsynced.
   void restart_from_log(TrackedReplica& replica);

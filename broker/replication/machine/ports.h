@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -71,6 +72,31 @@ class ReplicaLogs {
  protected:
   ~ReplicaLogs() = default;
 };
+
+/// Files beside the logs, which hold records while a log is replaced or truncated.
+///
+/// A **copy** records a leader's messages. It changes the log only when it is installed, after it has become durable.
+/// Each install and each set_aside() leads to a later call of Replicator::files_finished(), unless the copy is dropped.
+class ReplicaFiles {
+ public:
+  /// Begins a copy in place of an earlier one. It will replace the whole log, or only the part from `next.start` on.
+  virtual void begin_copy(const ReplicaSession& session, storage::EpochStart next, bool is_whole) = 0;
+  /// Takes a StreamAppend, StreamAdvance, StreamProducers or StreamCommit. Fails with not_yet if it should be repeated,
+  /// and with malformed for an invalid batch. After disk_full or any other error, the copy is useless.
+  virtual protocol::Result<void> extend_copy(const ReplicaKey& key, const StreamMessage& message) = 0;
+  virtual void drop_copy(const ReplicaKey& key) = 0;
+  virtual void install_copy(const ReplicaKey& key) = 0;
+  /// Repeats an install that the end of the previous process interrupted. Returns false if there is none.
+  virtual bool resume_install(const ReplicaKey& key) = 0;
+  /// Saves the log's batches from this offset on for the operator, as far as there is space.
+  virtual void set_aside(const ReplicaKey& key, storage::Offset from) = 0;
+
+ protected:
+  ~ReplicaFiles() = default;
+};
+
+/// The offset from which an install has replaced the log. Without one, the log is unchanged.
+using ReplacedFrom = protocol::Result<std::optional<storage::Offset>>;
 
 /// What clients may do with a local replica. The default value allows nothing.
 struct ReplicaDuty {

@@ -83,6 +83,7 @@ struct ReplicatorContext {
   const BrokerId self;
   const BrokerEpoch epoch;
   ReplicaLogs& logs;
+  ReplicaFiles& files;
   ReplicatorHost& host;
   const BrokerStatuses& brokers;
   ReplicatorSettings settings = {};

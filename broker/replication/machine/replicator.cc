@@ -37,7 +37,7 @@ struct Replicator::Parts {
 
   void take_up_duty(TrackedReplica& replica) {
     const PartitionState& state = replica.state;
-    if (replica.term.role == Role::kLeader) leader.start(replica);
+    if (replica.term.role == Role::kLeader && !replica.awaits_files) leader.start(replica);
     const bool has_epoch = replica.term.role == Role::kLeader && replica.term.started;
     const ReplicaDuty duty{.leads = has_epoch || (replica.term.role == Role::kVoter && state.leader == context.self),
                            .writable = has_epoch && accepts_appends(state),
@@ -50,6 +50,7 @@ struct Replicator::Parts {
   }
 
   void step(TrackedReplica& replica) {
+    if (replica.awaits_files) return propose(replica, std::nullopt);
     std::optional<Kind> kind;
     switch (replica.term.role) {
       case Role::kNone:
@@ -195,7 +196,7 @@ struct Replicator::Parts {
     if constexpr (requires { leader.receive(*replica, peer, message); }) {
       leader.receive(*replica, peer, message);
     } else {
-      if (replica->term.role != Role::kFollower || replica->state.leader != peer) return true;
+      if (replica->term.role != Role::kFollower || replica->state.leader != peer || replica->awaits_files) return true;
       const bool in_session = std::is_same_v<Message, StreamOpen> || message.session.number == replica->term.session;
       if (!in_session || message.session.number == 0) return true;
       const protocol::Result<void> applied = follower.receive(*replica, message);
@@ -207,9 +208,9 @@ struct Replicator::Parts {
   }
 };
 
-Replicator::Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicatorHost& host,
+Replicator::Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicaFiles& files, ReplicatorHost& host,
                        const BrokerStatuses& brokers)
-    : parts_(new Parts{{self, epoch, logs, host, brokers}}) {}
+    : parts_(new Parts{{self, epoch, logs, files, host, brokers}}) {}
 
 Replicator::~Replicator() = default;
 
@@ -247,19 +248,24 @@ void Replicator::update(const ReplicaKey& key, const PartitionState& state, stor
   for (const BrokerId broker : state.replicas)
     if (broker != context.self) context.contacts.watch(broker);
   if (new_term) {
+    if (replica.term.copy == TrackedReplica::Copy::kReceiving) context.files.drop_copy(key);
     replica.term = {.role = role};
     context.table.forget_durability(replica);
   }
   context.table.changed(replica);
   if (is_new) {
     const ReplicaLogView log = context.logs.view(key);
-    context.publish(replica, {std::clamp(committed, log.start, log.end)});
+    replica.awaits_files = context.files.resume_install(key);
+    context.publish(replica, {replica.awaits_files ? log.start : std::clamp(committed, log.start, log.end)});
   }
   parts_->take_up_duty(replica);
   if (new_term) context.publish(replica, {replica.watermarks.high_watermark});
 }
 
-void Replicator::remove(const ReplicaKey& key) { parts_->context.table.all().erase(key); }
+void Replicator::remove(const ReplicaKey& key) {
+  parts_->context.files.drop_copy(key);
+  parts_->context.table.all().erase(key);
+}
 
 std::vector<ReplicaProposal> Replicator::take_proposals(std::size_t count_max) {
   ReplicatorContext& context = parts_->context;
@@ -327,6 +333,10 @@ void Replicator::progressed(storage::LogPosition written, storage::LogPosition s
 
 void Replicator::read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results) {
   parts_->shipper.read_finished(read_id, results);
+}
+
+void Replicator::files_finished(const ReplicaKey& key, const ReplacedFrom& outcome) {
+  if (TrackedReplica* replica = parts_->context.table.find(key)) parts_->follower.files_finished(*replica, outcome);
 }
 
 bool Replicator::damaged(const ReplicaKey& key, storage::Offset offset) {

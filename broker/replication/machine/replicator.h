@@ -18,7 +18,8 @@ namespace braid::broker {
 class Replicator {
  public:
   /// `epoch` is that of this process's committed registration. The ports must outlive this object.
-  Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicatorHost& host, const BrokerStatuses& brokers);
+  Replicator(BrokerId self, BrokerEpoch epoch, ReplicaLogs& logs, ReplicaFiles& files, ReplicatorHost& host,
+             const BrokerStatuses& brokers);
   ~Replicator();
 
   void configure(const ReplicatorSettings& settings);
@@ -58,6 +59,8 @@ class Replicator {
   void progressed(storage::LogPosition written, storage::LogPosition synced);
   /// There is one result for each range.
   void read_finished(std::uint64_t read_id, std::span<const CatchUpBatches> results);
+  /// Ends an install or a set_aside() of ReplicaFiles. The log's changes are fsynced.
+  void files_finished(const ReplicaKey& key, const ReplacedFrom& outcome);
   /// The batch that holds `offset` is corrupt. The replica copies its log again once enough others are in sync.
   /// Returns false if no further repair is needed for it.
   bool damaged(const ReplicaKey& key, storage::Offset offset);

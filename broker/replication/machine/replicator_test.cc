@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/replication/machine/catch_up_throttle.h"
+#include "storage/errors.h"
 
 namespace braid::broker::replicator_test {
 
@@ -23,10 +24,12 @@ constexpr LeaderEpoch kEpoch{5};
 constexpr ReplicaSession kSession{{}, kEpoch.value, 1};
 
 /// One replica of [0, 10) whose changes are only counted, and durable at once.
-struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
+struct Fixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, BrokerStatuses {
   std::vector<EpochStart> epochs{{kEpoch, Offset{0}}};
   Offset end{10};
   int changes = 0;
+  int copies = 0;
+  protocol::Result<void> copy_outcome = protocol::ok();
   std::size_t unsent = 0;
   std::uint64_t last_read = 0;
   bool closed = false;
@@ -36,7 +39,7 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   FeatureLevel level = kSupportedFeatureLevel;
   Offset high_watermark;
   protocol::Instant now{1h};
-  Replicator replicator{kSelf, 1, *this, *this, *this};
+  Replicator replicator{kSelf, 1, *this, *this, *this, *this};
 
   void start(BrokerId leader, const BrokerIds& isr = {kSelf, kPeer}) {
     replicator.connected(kPeer, 1);
@@ -73,6 +76,12 @@ struct Fixture final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   Change install_producers(const ReplicaKey&, protocol::ByteView) override { return change(); }
   LogPosition sync() override { return {}; }
   void start_read(std::uint64_t id, std::vector<CatchUpRange>, std::size_t) override { last_read = id; }
+  void begin_copy(const ReplicaSession&, EpochStart, bool) override { ++copies; }
+  protocol::Result<void> extend_copy(const ReplicaKey&, const StreamMessage&) override { return copy_outcome; }
+  void drop_copy(const ReplicaKey&) override {}
+  void install_copy(const ReplicaKey&) override {}
+  bool resume_install(const ReplicaKey&) override { return false; }
+  void set_aside(const ReplicaKey&, Offset) override {}
   void send(BrokerId, const StreamMessage& message) override { sent.push_back(message); }
   std::size_t unsent_bytes(BrokerId) const override { return unsent; }
   void close(BrokerId, std::string_view) override { closed = true; }
@@ -169,6 +178,29 @@ TEST(Replicator, AFollowerKeepsItsCompactedLogUntilTheLeaderHasReadAllOfItsOwn) 
   finish_read(first);
   EXPECT_EQ(broker.count_sent(StreamReset{}), 1);
   EXPECT_EQ(broker.count_sent(StreamAppend{}), 1);
+}
+
+TEST(Replicator, ARecoveringFollowerDiscardsItsLogOnlyIfThereIsNoSpaceForACopy) {
+  for (const storage::StorageErrc error : {storage::StorageErrc::failed, storage::StorageErrc::disk_full}) {
+    Fixture broker;
+    broker.replicator.connected(kPeer, 1);
+    broker.replicator.update({}, {.replicas = {kSelf, kPeer},
+                                  .isr = {kPeer},
+                                  .recovering = {kSelf},
+                                  .broker_epoch = 1,
+                                  .leader = kPeer,
+                                  .leader_epoch = kEpoch.value,
+                                  .purge_end = 20});
+    broker.copy_outcome = make_error_code(error);
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      EXPECT_EQ(broker.changes, 0);
+      broker.deliver(StreamOpen{kSession, Offset{0}, Offset{20}, broker.epochs});
+      broker.deliver(StreamReset{kSession, {kEpoch, Offset{0}}});
+      broker.deliver(StreamAppend{kSession, {Offset{0}, Offset{1}, kEpoch}});
+    }
+    EXPECT_EQ(broker.copies, error == storage::StorageErrc::disk_full ? 1 : 2);
+    EXPECT_EQ(broker.changes > 0, error == storage::StorageErrc::disk_full);
+  }
 }
 
 TEST(Replicator, ASlowPeerIsServedFromTheLogAndThenLiveAgain) {

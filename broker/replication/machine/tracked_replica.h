@@ -50,6 +50,13 @@ struct FollowerProgress {
 /// The replication state of one partition on this broker.
 struct TrackedReplica {
   enum class Role : std::uint8_t { kNone, kLeader, kFollower, kVoter };
+  /// How a follower replaces records that it already has (rule 11).
+  enum class Copy : std::uint8_t {
+    kNone,
+    kReceiving,  // the session's messages go to a copy, and `end` and `log_epoch` describe that
+    kInstalling,
+    kInPlace,  // there was no space for a copy
+  };
 
   /// What is forgotten when the leader epoch changes.
   struct Term {
@@ -79,6 +86,8 @@ struct TrackedReplica {
     bool reopen_due = true;
     bool reset_due = false;
     bool ack_due = false;
+    bool has_set_aside = false;
+    Copy copy = Copy::kNone;
   };
 
   /// What is forgotten when the state changes in any way.
@@ -98,7 +107,8 @@ struct TrackedReplica {
   storage::Offset purge_wanted = kNoReplicaOffset;  // the cleaner waits for `state.purge_end` to reach it
   storage::LeaderEpoch lossy_epoch{-1};             // that the last lossy election started
   std::optional<protocol::Instant> resigned_at;
-  std::uint8_t lists = 0;  // one bit for each list of the ReplicaTable that it is in
+  bool awaits_files = false;  // it has no role until ReplicaFiles has finished
+  std::uint8_t lists = 0;     // one bit for each list of the ReplicaTable that it is in
 
   ReplicaSession session(std::uint32_t number) const { return {key, state.leader_epoch, number}; }
   storage::LeaderEpoch epoch() const { return storage::LeaderEpoch{state.leader_epoch}; }

@@ -27,6 +27,11 @@ bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLo
   return follower.is_compacted && common_end < leader.end && (recovering || has_broker(state.adding, self));
 }
 
+bool must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,
+                   bool rewrites_records) {
+  return has_broker(state.recovering, self) && log.start < log.end && (from < log.end || rewrites_records);
+}
+
 bool needs_verification(const PartitionState& state, const BrokerStatus& status) {
   return state.replicas.size() > 1 && status.crash_epoch > state.broker_epoch;
 }
@@ -52,6 +57,13 @@ bool leader_lost_records(const ReplicaLogView& follower, const ReplicaLogView& l
   if (high_watermark <= follower.start) return high_watermark > leader.end;
   const auto common_end = common_log_end(follower, leader);
   return !common_end || *common_end < high_watermark;
+}
+
+bool drops_acknowledged_records(const ReplicaLogView& follower, const ReplicaLogView& leader,
+                                storage::Offset high_watermark, storage::LeaderEpoch lossy_epoch) {
+  const auto common_end = common_log_end(follower, leader);
+  if (std::max(common_end.value_or(follower.start), leader.start) >= follower.end) return false;
+  return lossy_epoch > follower.last_epoch() || (common_end && *common_end < high_watermark);
 }
 
 bool lacks_lost_records(const ReplicaLogView& log, const LeaderRefusal& refusal) {

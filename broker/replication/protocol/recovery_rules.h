@@ -17,6 +17,11 @@ bool may_raise_purge_end(const PartitionState& state);
 bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLogView& follower,
                      const ReplicaLogView& leader, storage::Offset common_end);
 
+/// Rule 11: whether the log must stay until a complete copy can replace its records from `from` on. The leader has
+/// deleted those below a higher offset, unless it `rewrites_records` before it deletes them.
+bool must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,
+                   bool rewrites_records);
+
 /// Rule 12: whether a broker has restarted after a crash that the state does not account for. Its disk may be a
 /// snapshot, which only a comparison with other replicas can show.
 bool needs_verification(const PartitionState& state, const BrokerStatus& status);
@@ -31,6 +36,10 @@ bool awaits_more_voters(const PartitionState& state, const BrokerStatuses& broke
 /// `lossy_epoch` is the one that the last lossy election started.
 bool leader_lost_records(const ReplicaLogView& follower, const ReplicaLogView& leader, storage::Offset high_watermark,
                          storage::LeaderEpoch lossy_epoch);
+
+/// Rule 12: whether following the leader removes records that a client may have been told are stored.
+bool drops_acknowledged_records(const ReplicaLogView& follower, const ReplicaLogView& leader,
+                                storage::Offset high_watermark, storage::LeaderEpoch lossy_epoch);
 
 /// Rule 12: whether a log has moved on to a later epoch without the records that a refused leader lost. That leader's
 /// own log may not show this epoch, if it wrote nothing in it.

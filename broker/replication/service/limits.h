@@ -41,6 +41,24 @@ inline constexpr std::chrono::milliseconds kVerifyRetryDelay{200};
 inline constexpr int kVerifyRetriesMax = 3000;
 inline constexpr std::chrono::seconds kVerifyProgressInterval{10};
 
+/// Copies of logs and discarded records are read in chunks, and fsynced often enough that no fsync looks like a hang.
+inline constexpr std::size_t kSideFileChunkBytes = std::size_t{1} << 20;
+inline constexpr std::uint64_t kSideFileSyncBytes = std::uint64_t{16} << 20;
+/// They leave this part of the volume free, up to the maximum.
+inline constexpr std::uint64_t kSideFileHeadroomDivisor = 20;
+inline constexpr std::uint64_t kSideFileHeadroomBytesMax = std::uint64_t{2} << 30;
+
+/// The messages of all copies that are not written yet.
+inline constexpr std::size_t kCopyBufferBytesMax = std::size_t{16} << 20;
+inline constexpr std::size_t kConcurrentInstallsMax = 8;
+inline constexpr std::chrono::milliseconds kCopyRetryDelay{100};
+inline constexpr std::chrono::seconds kInstallSpaceWaitMax{30};
+inline constexpr std::chrono::seconds kCopyProgressInterval{10};
+
+/// The size of a shard's directory of discarded records. Only the operator deletes from it.
+inline constexpr std::uint64_t kDiscardedBytesMax = std::uint64_t{1} << 30;
+inline constexpr int kDiscardedRetriesMax = 300;
+
 /// Enough for two million partitions.
 inline constexpr std::uint64_t kHighWatermarkFileBytesMax = std::uint64_t{64} << 20;
 

@@ -59,6 +59,11 @@ ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog&
               replicator_->read_finished(read_id, results);
               flush_soon();
             }),
+      copies_(registry, logs_, workers, files,
+              [this](const ReplicaKey& key, const ReplacedFrom& outcome) {
+                replicator_->files_finished(key, outcome);
+                flush_soon();
+              }),
       damage_watch_(registry, workers),
       timer_(registry.lane().loop()),
       save_soon_(registry.lane().loop()) {
@@ -73,7 +78,8 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
     log(LogLevel::kWarning, "replication", "unsupported replica.selector.class; consumers fetch from leaders",
         {{"supported", std::string(kRackAwareSelector)}});
   const ReplicatorSettings settings = replicator_settings(config);
-  replicator_.emplace(self_, epoch, logs_, static_cast<ReplicatorHost&>(*this), static_cast<BrokerStatuses&>(*this));
+  replicator_.emplace(self_, epoch, logs_, copies_, static_cast<ReplicatorHost&>(*this),
+                      static_cast<BrokerStatuses&>(*this));
   replicator_->configure(settings);
   streams_.emplace(lane_, peers_, *replicator_,
                    PeerStreams::Options{.cluster_id = std::string(metadata_.state().cluster_id()),
@@ -86,7 +92,9 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
   flush();  // gives the Replicator the time
   follow_brokers();
   load_watermarks();
+  copies_.find_existing();
   for (const auto& topic : image_->by_id) follow_topic(nullptr, *topic);
+  copies_.remove_unclaimed();
   remembered_.clear();
   std::vector<ReplicaKey> hosted;
   hosted.reserve(replicas_.size());

@@ -16,6 +16,7 @@
 #include "broker/replication/machine/replicator.h"
 #include "broker/replication/service/damage_watch.h"
 #include "broker/replication/service/high_watermark_file.h"
+#include "broker/replication/service/log_copies.h"
 #include "broker/replication/service/peer_streams.h"
 #include "broker/replication/service/shard_logs.h"
 #include "broker/runtime/trigger.h"
@@ -86,6 +87,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
 
   std::shared_ptr<const MetadataImage> image_;
   ShardLogs logs_;
+  LogCopies copies_;
   DamageWatch damage_watch_;
   std::optional<Replicator> replicator_;  // these two exist once started
   std::optional<PeerStreams> streams_;

@@ -5,7 +5,10 @@
 #include <string>
 #include <vector>
 
+#include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/high_watermark_file.h"
+#include "broker/replication/service/limits.h"
+#include "broker/replication/service/side_files.h"
 #include "storage/env/file_text.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
@@ -15,6 +18,38 @@ namespace {
 
 using storage::LeaderEpoch;
 using storage::Offset;
+
+TEST(SideFiles, ACompleteCopySurvivesAPowerLossAndIsReadInWholeFrames) {
+  storage::MemoryFileSystem files;
+  const std::string path = copy_path({protocol::uuid_from_halves(1, 2), 3});
+  std::vector<std::size_t> sizes;
+  std::uint64_t end = 0;
+  for (const std::size_t bytes : {std::size_t{10}, 2 * kSideFileChunkBytes, std::size_t{20}}) {
+    const protocol::Bytes snapshot(bytes);
+    const StreamMessage message = StreamProducers{{}, snapshot};
+    protocol::Bytes frame(sizes.emplace_back(stream_frame_bytes(message)));
+    encode_stream_frame(message, frame);
+    storage::expect_ok(extend_side_file(files, path + ".part", end, frame));
+    end += frame.size();
+  }
+  storage::expect_ok(complete_side_file(files, path + ".part", path));
+  files.restart({storage::CutVariant::kDropUnsynced, 0});
+  EXPECT_EQ(list_copies(files).value(), std::set{path});
+  EXPECT_EQ(tree_bytes(files, std::string(kCopyDirectory)).value(), end);
+
+  std::uint64_t position = 0;
+  for (const std::size_t size : sizes) {
+    EXPECT_EQ(read_frames(files, path, position).value().size(), size);
+    position += size;
+  }
+  EXPECT_TRUE(read_frames(files, path, end).value().empty());
+  storage::expect_ok(storage::opened(files, path, {.mode = storage::OpenMode::kWrite})->truncate(end - 1));
+  EXPECT_EQ(read_frames(files, path, end - sizes.back()).error(), make_error_code(storage::StorageErrc::corrupt));
+
+  storage::expect_ok(remove_side_file(files, path));
+  files.restart({storage::CutVariant::kDropUnsynced, 0});
+  EXPECT_TRUE(list_copies(files).value().empty());
+}
 
 TEST(HighWatermarkFile, SurvivesAPowerLossAndDetectsDamageToAnyByte) {
   storage::MemoryFileSystem files;

@@ -24,14 +24,15 @@ constexpr BrokenRule kEarlyLogStart{8, "a follower applies the log start while c
 constexpr BrokenRule kIsrTombstones{8, "tombstones wait for the ISR only"};
 constexpr BrokenRule kPartialRepair{11, "a repair keeps the log before the damage"};
 constexpr BrokenRule kOldLogCatchesUp{11, "an old directory catches up past removed tombstones and markers"};
+constexpr BrokenRule kEarlyDiscard{11, "a follower discards its log before the new copy is complete"};
 constexpr BrokenRule kTrustSnapshot{12, "a replica that crashed leads without a comparison"};
 constexpr BrokenRule kSilentTruncation{12, "a follower truncates below its high watermark"};
 constexpr BrokenRule kDivergentVotes{12, "the election after a refusal counts the refused leader's epochs"};
-constexpr std::array kBrokenRules{&kNoTruncation,  &kEarlyShrink,      &kLateExpansion, &kNoBrokerEpoch,
-                                  &kNoMinimum,     &kTrustNewStore,    &kTrustUnsynced, &kMinorityElects,
-                                  &kLongestWins,   &kNoDrain,          &kAsyncFailover, &kResumeEpoch,
-                                  &kEarlyLogStart, &kIsrTombstones,    &kPartialRepair, &kOldLogCatchesUp,
-                                  &kTrustSnapshot, &kSilentTruncation, &kDivergentVotes};
+constexpr std::array kBrokenRules{&kNoTruncation,  &kEarlyShrink,   &kLateExpansion,    &kNoBrokerEpoch,
+                                  &kNoMinimum,     &kTrustNewStore, &kTrustUnsynced,    &kMinorityElects,
+                                  &kLongestWins,   &kNoDrain,       &kAsyncFailover,    &kResumeEpoch,
+                                  &kEarlyLogStart, &kIsrTombstones, &kPartialRepair,    &kOldLogCatchesUp,
+                                  &kEarlyDiscard,  &kTrustSnapshot, &kSilentTruncation, &kDivergentVotes};
 
 const BrokenRule* active_fault = nullptr;
 
@@ -60,6 +61,7 @@ BRAID_WRAP(accounts_for, "_ZN5braid6broker12accounts_forERKNS0_14PartitionStateE
 BRAID_WRAP(may_follow_log_start, "_ZN5braid6broker20may_follow_log_startERKNS0_14ReplicaLogViewENS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
 BRAID_WRAP(must_hold_tombstones, "_ZN5braid6broker20must_hold_tombstonesERKNS0_14PartitionStateEi");
 BRAID_WRAP(must_copy_whole, "_ZN5braid6broker15must_copy_wholeERKNS0_14PartitionStateEiRKNS0_14ReplicaLogViewES6_NS_8protocol9StrongIntINS_7storage9OffsetTagElEE");
+BRAID_WRAP(must_keep_log, "_ZN5braid6broker13must_keep_logERKNS0_14PartitionStateEiRKNS0_14ReplicaLogViewENS_8protocol9StrongIntINS_7storage9OffsetTagElEEb");
 BRAID_WRAP(needs_verification, "_ZN5braid6broker18needs_verificationERKNS0_14PartitionStateERKNS0_12BrokerStatusE");
 BRAID_WRAP(leader_lost_records, "_ZN5braid6broker19leader_lost_recordsERKNS0_14ReplicaLogViewES3_NS_8protocol9StrongIntINS_7storage9OffsetTagElEENS5_INS6_14LeaderEpochTagEiEE");
 BRAID_WRAP(is_divergent, "_ZN5braid6broker12is_divergentERKNS0_14PartitionStateERKNS0_11ReplicaVoteE");
@@ -126,6 +128,11 @@ bool broken_must_copy_whole(const PartitionState& state, BrokerId self, const Re
   const bool repairs = common_end != real_common_log_end(follower, leader);
   if (active_fault == (repairs ? &kPartialRepair : &kOldLogCatchesUp)) return false;
   return real_must_copy_whole(state, self, follower, leader, common_end);
+}
+
+bool broken_must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,
+                          bool rewrites_records) {
+  return active_fault != &kEarlyDiscard && real_must_keep_log(state, self, log, from, rewrites_records);
 }
 
 bool broken_needs_verification(const PartitionState& state, const BrokerStatus& status) {

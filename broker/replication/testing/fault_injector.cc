@@ -31,6 +31,12 @@ std::vector<FaultInjector::Fault> FaultInjector::process_faults() {
       {"kill", 3, [](FaultInjector& self, const Target& t) { self.crash(t.broker, Exit::kKill, t.until); }},
       {"power loss", 4, [](FaultInjector& self, const Target& t) { self.crash(t.broker, Exit::kPowerLoss, t.until); }},
       {"disk loss", 3, [](FaultInjector& self, const Target& t) { self.crash(t.broker, Exit::kDiskLoss, t.until); }},
+      {"disk loss of the leader while a replica recovers", 2,
+       [](FaultInjector& self, const Target& t) {
+         const PartitionState& state = self.cluster_.state(t.partition);
+         if (state.leader != kNoBroker && !state.recovering.empty())
+           self.crash(self.cluster_.broker(state.leader), Exit::kDiskLoss, t.until);
+       }},
       {"power loss everywhere", 1,
        [](FaultInjector& self, const Target& t) {
          for (SimulatedBroker& each : self.cluster_.brokers)

@@ -37,7 +37,7 @@ void SimulatedBroker::start() {
   ReplicaLogs& logs = *this;
   ReplicatorHost& host = *this;
   const BrokerStatuses& brokers = *this;
-  replicator_.emplace(id_, epoch_, logs, host, brokers);
+  replicator_.emplace(id_, epoch_, logs, files_, host, brokers);
   replicator_->configure(world_.settings);
   replicator_->progressed(disk_.written().position, disk_.synced().position);
   apply_metadata(world_.metadata.size() - 1);
@@ -51,10 +51,16 @@ void SimulatedBroker::exit(Exit how) {
         world_.random.percent(50) ? safe.position.value : world_.random.between(safe.position.value, kept.value);
   advance_disk(kept, kept);
   disk_.drop_unsynced();
-  if (how == Exit::kDiskLoss) disk_ = {};
+  files_.end_process();
+  if (how >= Exit::kDiskLoss) kept_ends_ = {};
+  if (how == Exit::kDiskLoss) {
+    disk_ = {};
+    files_.durable() = {};
+  }
   if (how == Exit::kRestore) {
     disk_ = backup_->disk;
     disk_.drop_unsynced();
+    files_.durable() = backup_->copies;
     damaged_at_ = backup_->damaged_at;
     saved_watermarks_ = backup_->saved_watermarks;
   }
@@ -95,8 +101,11 @@ void SimulatedBroker::step() {
   if (version_ < newest && world_.now >= stalls_.metadata && random.percent(60))
     apply_metadata(random.between(version_ + 1, newest));
   step_disk();
+  note_kept_ends();
+  if (files_.step(*replicator_)) flush_at_ = world_.now;
   if (random.percent(10)) save_watermarks();
-  if (world_.has_faults && random.between(0, 150) == 0) backup_ = {disk_, damaged_at_, saved_watermarks_, epoch_};
+  if (world_.has_faults && random.between(0, 150) == 0)
+    backup_ = {disk_, files_.durable(), damaged_at_, saved_watermarks_, epoch_};
   for (BrokerId peer = 0; peer < world_.broker_count; ++peer) receive_from(peer);
   if (!reads_.empty() && random.percent(70)) finish_read();
   for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
@@ -138,6 +147,26 @@ void SimulatedBroker::check_discard(std::size_t partition) {
   const bool leader_lacks_committed = std::exchange(replicas_[partition].leader_lacks_committed, false);
   world_.checkers[partition].insist(!leader_lacks_committed || loss_is_known,
                                     "a follower silently dropped committed records that its leader lacks");
+  world_.checkers[partition].insist(
+      !leader_lacks_committed || files_.set_aside_epoch(partition) == log(partition).epochs.last(),
+      "a follower dropped committed records without setting them aside");
+}
+
+void SimulatedBroker::note_kept_ends() {
+  if (disk_.synced().position != disk_.current().position) return;
+  for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
+    const storage::Offset held = std::min(watermarks(partition).high_watermark, log(partition).end);
+    kept_ends_[partition] = std::max(kept_ends_[partition], held);
+  }
+}
+
+/// If the other replicas lose their disks, this vote is all that is left. Only an earlier loss excuses a lower one.
+void SimulatedBroker::check_vote(const ReplicaProposal& proposal) {
+  const std::size_t partition = partition_of(proposal.key);
+  SafetyChecker& checker = world_.checkers[partition];
+  checker.insist(proposal.vote.end_offset >= kept_ends_[partition].value || checker.had_rollback() ||
+                     world_.metadata.back().lossy_epochs[partition].has_value(),
+                 "a replica gave up committed records before it had their new copies");
 }
 
 void SimulatedBroker::apply_metadata(std::size_t version) {
@@ -149,8 +178,9 @@ void SimulatedBroker::apply_metadata(std::size_t version) {
       replicas_[partition].assigned = true;
       replicator_->update(key_of(partition), state, load_watermark(partition),
                           world_.metadata[version].lossy_epochs[partition].value_or(storage::LeaderEpoch{-1}));
-    } else if (replicas_[partition].assigned || log(partition).end.value > 0) {
+    } else if (replicas_[partition].assigned || log(partition).end.value > 0 || files_.is_installing(partition)) {
       replicator_->remove(key_of(partition));
+      kept_ends_[partition] = {};
       replicas_[partition] = {};
       submit({Operation::kRemove, partition});
     }
@@ -247,7 +277,7 @@ BatchContent SimulatedBroker::random_content(std::size_t partition) {
 }
 
 void SimulatedBroker::clean(std::size_t partition) {
-  if (!world_.has_clients) return;
+  if (!world_.has_clients || files_.is_installing(partition)) return;
   flush_at_ = world_.now;
   const bool overlooks_damage = world_.has_faults && !world_.has_retention && world_.random.percent(95);
   if (is_damaged(partition) && !overlooks_damage) replicator_->damaged(key_of(partition), *damaged_at_[partition]);
@@ -276,6 +306,7 @@ void SimulatedBroker::compact_log(std::size_t partition, storage::Offset end) {
 void SimulatedBroker::submit_proposals() {
   for (ReplicaProposal& proposal : replicator_->take_proposals(1)) {
     ++world_.work_count;
+    if (proposal.kind == ReplicaProposal::Kind::kVote) check_vote(proposal);
     if (world_.has_faults && world_.random.percent(3)) continue;
     const int delay_ms_max = world_.has_faults && world_.random.percent(15) ? 2000 : 40;
     const std::chrono::milliseconds delay{world_.random.between(0, delay_ms_max)};

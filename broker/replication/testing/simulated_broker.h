@@ -10,12 +10,13 @@
 
 #include "broker/replication/machine/replicator.h"
 #include "broker/replication/testing/simulated_disk.h"
+#include "broker/replication/testing/simulated_files.h"
 #include "broker/replication/testing/simulated_world.h"
 
 namespace braid::broker {
 
 /// The real Replicator with a simulated disk, network, metadata watch, clients and cleaner.
-class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
+class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, SimulatedFiles::Owner {
  public:
   enum class Exit : std::uint8_t { kClean, kKill, kPowerLoss, kDiskLoss, kRestore };
   /// Each activity is suspended until the given time.
@@ -33,10 +34,10 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   bool is_running() const { return replicator_.has_value(); }
   bool is_responsive() const { return is_running() && world_.now >= stalls_.process; }
   bool is_down_with_loss() const { return !is_running() && last_exit_ >= Exit::kPowerLoss; }
-  bool is_full() const { return world_.now < stalls_.batches; }
+  bool is_full() const override { return world_.now < stalls_.batches; }
   bool is_isolated() const { return is_running() && replicator_->contacts().is_isolated(); }
   Stalls& stalls() { return stalls_; }
-  const SimulatedDisk& disk() const { return disk_; }
+  const SimulatedDisk& disk() const override { return disk_; }
   const SimulatedLog& log(std::size_t partition) const { return disk_.current().logs[partition]; }
   const ReplicaWatermarks& watermarks(std::size_t partition) const { return replicas_[partition].watermarks; }
   bool is_damaged(std::size_t partition) const { return damaged_at_[partition].has_value(); }
@@ -75,6 +76,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   };
   struct Backup {
     SimulatedDisk disk;
+    SimulatedFiles::Durable copies;
     PerPartition<std::optional<storage::Offset>> damaged_at;
     PerPartition<SavedWatermark> saved_watermarks;
     BrokerEpoch epoch = 0;
@@ -83,7 +85,10 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   void save_watermarks();
   storage::Offset load_watermark(std::size_t partition) const;
   void note_open(const StreamOpen& open);
-  void check_discard(std::size_t partition);
+  void check_discard(std::size_t partition) override;
+  void lacked_space(std::size_t partition) override { kept_ends_[partition] = {}; }
+  void note_kept_ends();
+  void check_vote(const ReplicaProposal& proposal);
   BatchContent random_content(std::size_t partition);
   void compact_log(std::size_t partition, storage::Offset end);
   void apply_metadata(std::size_t version);
@@ -94,7 +99,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   void serve_clients(std::size_t partition);
   void clean(std::size_t partition);
   void submit_proposals();
-  storage::LogPosition submit(const LogOperation& operation);
+  storage::LogPosition submit(const LogOperation& operation) override;
   Change try_submit(const LogOperation& operation);
 
   ReplicaLogView view(const ReplicaKey& key) const override;
@@ -123,6 +128,8 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses {
   const BrokerId id_;
   Stalls stalls_;
   SimulatedDisk disk_;
+  SimulatedFiles files_{world_, *this};
+  PerPartition<storage::Offset> kept_ends_;  // how far this disk has durably held the committed records
   PerPartition<std::optional<storage::Offset>> damaged_at_;
   PerPartition<SavedWatermark> saved_watermarks_;
   std::optional<Backup> backup_;
