@@ -9,7 +9,6 @@
 #include <thread>
 #include <utility>
 
-#include "broker/api/cluster/features.h"
 #include "broker/broker_wiring.h"
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/config/endpoint.h"

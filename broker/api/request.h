@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/api/reply.h"
+#include "broker/metadata/features.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/security/acl/permissions.h"
 #include "protocol/base/arena.h"
@@ -30,14 +31,6 @@ class SaslSession;
 struct LoopTools;
 struct Node;
 struct ServedApi;
-
-/// One feature level, as ApiVersions lists it.
-struct Feature {
-  std::string_view name;
-  std::int16_t level_min = 0;
-  std::int16_t level_max = 0;
-  std::int16_t finalized_level = 0;  // 0: not finalized
-};
 
 /// Where clients of one listener are told to connect.
 struct AdvertisedAddress {

@@ -40,6 +40,10 @@
 #include "protocol/messages/35_describe_log_dirs.h"
 #include "protocol/messages/36_sasl_authenticate.h"
 #include "protocol/messages/37_create_partitions.h"
+#include "protocol/messages/38_create_delegation_token.h"
+#include "protocol/messages/39_renew_delegation_token.h"
+#include "protocol/messages/40_expire_delegation_token.h"
+#include "protocol/messages/41_describe_delegation_token.h"
 #include "protocol/messages/42_delete_groups.h"
 #include "protocol/messages/43_elect_leaders.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
@@ -116,6 +120,10 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<DescribeLogDirsRequest, DescribeLogDirsResponse>(node, asked);
   ask_each_version<SaslAuthenticateRequest, SaslAuthenticateResponse>(node, asked);
   ask_each_version<CreatePartitionsRequest, CreatePartitionsResponse>(node, asked);
+  ask_each_version<CreateDelegationTokenRequest, CreateDelegationTokenResponse>(node, asked);
+  ask_each_version<RenewDelegationTokenRequest, RenewDelegationTokenResponse>(node, asked);
+  ask_each_version<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse>(node, asked);
+  ask_each_version<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse>(node, asked);
   ask_each_version<DeleteGroupsRequest, DeleteGroupsResponse>(node, asked);
   ask_each_version<ElectLeadersRequest, ElectLeadersResponse>(node, asked);
   ask_each_version<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(node, asked);

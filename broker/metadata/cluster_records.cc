@@ -10,10 +10,12 @@
 #include <utility>
 
 #include "broker/metadata/limits.h"
+#include "broker/metadata/features.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_broker.h"
 #include "protocol/messages/meta_broker_removed.h"
 #include "protocol/messages/meta_controller.h"
+#include "protocol/messages/meta_feature.h"
 #include "protocol/messages/meta_feature_level.h"
 #include "protocol/messages/meta_partitions.h"
 #include "protocol/messages/meta_replication_defaults.h"
@@ -161,6 +163,10 @@ MetadataRecord record_of_feature_level(FeatureLevel level) {
   return metadata_record(MetadataType::kFeatureLevel, protocol::MetaFeatureLevelData{static_cast<std::int16_t>(level)});
 }
 
+MetadataRecord record_of_feature(std::string_view name, std::int16_t level, std::int64_t update_count) {
+  return metadata_record(MetadataType::kFeature, protocol::MetaFeatureData{name, level, update_count});
+}
+
 MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults) {
   return metadata_record(
       MetadataType::kReplicationDefaults,
@@ -186,6 +192,8 @@ void append_partition_records(const protocol::Uuid& topic, const PartitionsByInd
 
 void append_cluster_records(const MetadataImage& image, std::vector<MetadataRecord>& records) {
   if (image.cluster->level != FeatureLevel::kInitial) records.push_back(record_of_feature_level(image.cluster->level));
+  for (const auto& [name, level] : image.cluster->updated_features)
+    records.push_back(record_of_feature(name, level, image.cluster->feature_update_count));
   if (image.clustered()) records.push_back(record_of_controller(*image.cluster, image.cluster->controller));
   for (const auto& entry : image.cluster->brokers) records.push_back(record_of_broker(entry.second));
   if (image.replication_defaults) records.push_back(record_of_replication_defaults(*image.replication_defaults));
@@ -215,6 +223,13 @@ protocol::Result<void> replay_membership(MetadataType type, protocol::Reader& in
     TRY(const auto stored, decode_cluster_record<protocol::MetaFeatureLevelData>(in, arena));
     cluster->level = std::max(cluster->level, FeatureLevel{stored.level});
     if (cluster->level > kSupportedFeatureLevel) return make_error_code(protocol::Errc::unsupported_version);
+  } else if (type == MetadataType::kFeature) {
+    TRY(const auto stored, decode_cluster_record<protocol::MetaFeatureData>(in, arena));
+    const Feature* const feature = find_feature(stored.name);
+    if (feature == nullptr || stored.level < feature->level_min || stored.level > feature->level_max)
+      return make_error_code(protocol::Errc::unsupported_version);
+    cluster->updated_features.insert_or_assign(std::string(stored.name), stored.level);
+    cluster->feature_update_count = stored.update_count;
   } else {
     TRY(const auto defaults, decode_cluster_record<protocol::MetaReplicationDefaultsData>(in, arena));
     TRY(const ReplicationMode mode, decode_enumerator(defaults.mode, ReplicationMode::kMajority));

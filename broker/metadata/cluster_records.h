@@ -20,6 +20,7 @@ MetadataRecord record_of_broker(const BrokerRegistration& broker);
 MetadataRecord record_of_broker_removal(BrokerId broker);
 MetadataRecord record_of_controller(const ClusterImage& cluster, BrokerId controller);
 MetadataRecord record_of_feature_level(FeatureLevel level);
+MetadataRecord record_of_feature(std::string_view name, std::int16_t level, std::int64_t update_count);
 MetadataRecord record_of_replication_defaults(const ReplicationPolicy& defaults);
 
 using PartitionsByIndex = std::map<std::int32_t, PartitionTable::Pointer>;

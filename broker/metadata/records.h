@@ -23,6 +23,7 @@ enum class MetadataType : std::int16_t {
   kReplicationDefaults = 9,
   kPartitions = 10,  // the assignment and leadership of some partitions of a topic
   kFeatureLevel = 11,
+  kFeature = 13,  // the finalized level of one of Kafka's features
   kAcl = 16,
   kQuota = 17,
   kScramCredential = 18,

@@ -83,6 +83,7 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
     case MetadataType::kBroker:
     case MetadataType::kBrokerRemoved:
     case MetadataType::kController:
+    case MetadataType::kFeature:
     case MetadataType::kFeatureLevel:
     case MetadataType::kReplicationDefaults:
       return replay_membership(type, in, changed_image());

@@ -2,7 +2,7 @@
 
 from of_configs import APPEND, BROKER, DELETE, SET, SUBTRACT, changed, described
 from of_records import written
-from steps import call, every_version, made, records
+from steps import Step, call, every_version, made, records, until
 
 TOPICS = made({"name": "t", "num_partitions": 2}, {"name": "u"})
 PARTITIONS = {"those there are": [("t", [0, 1])], "some there are not": [("t", [0, 2, -1]), ("missing", [0])], "none": [], "one twice": [("t", [1, 1])], "of no name": [("", [0])]}
@@ -71,6 +71,14 @@ def altered(keys):
         call("describe_configs", 4, described(BROKER, "1", key)))]
 
 
+SOFTWARE = {"client_software_name": "side", "client_software_version": "1"}
+
+
+def finalized(feature: str, is_on: bool) -> Step:
+    """Waits until the broker lists the feature as finalized, or no longer does."""
+    return until(lambda response: (feature in response["finalized_features"]) == is_on, call("api_versions", 4, SOFTWARE))
+
+
 SCENARIOS = {
     "directories are described": [
         TOPICS,
@@ -110,6 +118,23 @@ SCENARIOS = {
             levels(), levels(("metadata.version", 33), ("no.such.feature", 1))),
         call("update_features", 2, levels(("metadata.version", 33))),
         call("update_features", 2, levels(("metadata.version", 32, 3))),
+    ],
+    "features are lowered and raised": [
+        *every_version("update_features", *(levels((feature, level, kind, allowed)) for feature, highest in (("group.version", 1), ("transaction.version", 2))
+                                            for level, kind, allowed in ((0, 1, False), (-1, 2, True), (0, 2, True), (0, 3, True), (highest, 2, True),
+                                                                         (highest + 1, 1, False), (1, 1, False), (highest, 1, False)))),
+        call("update_features", 2, levels(("group.version", 0, 2), ("transaction.version", 3))),
+        call("update_features", 2, levels(("group.version", 0, 2), validate_only=True)), call("api_versions", 4, SOFTWARE),
+        call("update_features", 2, levels(("group.version", 0, 2), ("transaction.version", 1, 3))), finalized("group.version", False),
+        call("consumer_group_heartbeat", 1, group_id="g", member_id="m", member_epoch=1), call("consumer_group_describe", 1, group_ids=["g"]),
+        call("update_features", 2, levels(("group.version", 1), ("transaction.version", 2))), finalized("group.version", True),
+    ],
+    "delegation tokens without a login": [
+        *every_version("create_delegation_token", {}, {"renewers": [{"principal_type": "Group", "principal_name": "g"}], "max_lifetime_ms": 5}),
+        call("create_delegation_token", 3, owner_principal_type="User", owner_principal_name="ann"),
+        call("create_delegation_token", 3, owner_principal_type=None, owner_principal_name=None),
+        *every_version("renew_delegation_token", {}), *every_version("expire_delegation_token", {}),
+        *every_version("describe_delegation_token", {"owners": None}, {"owners": []}),
     ],
     "a broker is altered while it runs": altered(ALTERED),
     "a broker gets other threads": altered(THREADS),

@@ -169,6 +169,7 @@ TESTS = {
                                             "Reassignment of partition T-0 is completed", file=assigned(0))],
     "reassign-list": [Step("reassign.ReassignPartitionsCommand", "--bootstrap-server B --list", "No partition reassignments found")],
     "features-describe": [Step("FeatureCommand", "--bootstrap-server B describe", "Feature: metadata.version")],
+    "delegation-tokens": [Step("DelegationTokenCommand", "--bootstrap-server B --describe --command-config F", "not allowed on PLAINTEXT")],
     "quorum-status": [Step("MetadataQuorumCommand", "--bootstrap-server B describe --status", r"LeaderId:\s+1")],
     "quorum-replication": [Step("MetadataQuorumCommand", "--bootstrap-server B describe --replication", r"1\s+\S+\s+\d+\s+0\s+.*Leader")],
     "cluster-id": [Step("ClusterTool", "cluster-id --bootstrap-server B", r"Cluster ID: \S{22}")],
@@ -234,7 +235,7 @@ TESTS |= {
 }
 
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
-LATER = ("delegation-tokens", "share-console-consumer", "share-consumer-perf", "share-group-config",
+LATER = ("share-console-consumer", "share-consumer-perf", "share-group-config",
          "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer")
 
 

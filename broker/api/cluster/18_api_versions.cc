@@ -16,6 +16,7 @@
 #include <string_view>
 
 #include "broker/api/api_table.h"
+#include "broker/api/node.h"
 #include "broker/limits.h"
 #include "protocol/messages/18_api_versions.h"
 
@@ -86,17 +87,19 @@ void list_features(const RequestContext& context, ApiVersionsResponse& response)
   const std::span<const Feature> features = context.broker.features;
   const auto supported = context.arena.array<ApiVersionsResponse::SupportedFeatureKey>(features.size());
   const auto finalized = context.arena.array<ApiVersionsResponse::FinalizedFeatureKey>(features.size());
+  const auto image = context.node.metadata.image();
   std::size_t supported_count = 0;
   std::size_t finalized_count = 0;
   for (const Feature& feature : features.first(supported.size())) {
+    if (feature.level_max == 0) continue;
     if (feature.level_min > 0 || context.version() >= kFeaturesWithLevelZeroFrom)
       supported[supported_count++] = {feature.name, feature.level_min, feature.level_max};
-    if (feature.finalized_level > 0)
-      finalized[finalized_count++] = {feature.name, feature.finalized_level, feature.finalized_level};
+    if (const std::int16_t level = finalized_level(*image, feature); level > 0)
+      finalized[finalized_count++] = {feature.name, level, level};
   }
   response.supported_features = supported.first(supported_count);
   response.finalized_features = finalized.first(finalized_count);
-  if (finalized_count > 0) response.finalized_features_epoch = 0;
+  if (finalized_count > 0) response.finalized_features_epoch = finalized_features_epoch(*image);
 }
 
 }  // namespace

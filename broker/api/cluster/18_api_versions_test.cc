@@ -4,7 +4,6 @@
 #include <string>
 
 #include "broker/api/api_table.h"
-#include "broker/api/cluster/features.h"
 #include "broker/api/dispatch.h"
 #include "broker/testing/test_node.h"
 #include "protocol/base/hex.h"
@@ -18,7 +17,7 @@ using protocol::ApiVersionsResponse;
 using protocol::Bytes;
 using protocol::ErrorCode;
 
-constexpr std::array<Feature, 2> kFeatures = {Feature{"from.zero", 0, 2, 2}, Feature{"from.seven", 7, 33, 0}};
+constexpr std::array<Feature, 2> kFeatures = {Feature{"from.zero", 0, 2}, Feature{"from.seven", 7, 33}};
 
 /// Sends one request through dispatch to this API alone.
 class ApiVersions : public testing::Test {
@@ -160,7 +159,7 @@ TEST_F(ApiVersions, LeavesOutFeaturesFromLevelZeroForClientsThatCantReadThem) {
   ASSERT_EQ(recent.supported_features.size(), 2U);
   EXPECT_EQ(recent.supported_features[0].name, "from.zero");
   EXPECT_EQ(recent.supported_features[0].max_version, 2);
-  ASSERT_EQ(recent.finalized_features.size(), 1U);
+  ASSERT_EQ(recent.finalized_features.size(), 2U);
   EXPECT_EQ(recent.finalized_features[0].name, "from.zero");
   EXPECT_EQ(recent.finalized_features[0].max_version_level, 2);
   EXPECT_GE(recent.finalized_features_epoch, 0);
@@ -173,16 +172,11 @@ TEST_F(ApiVersions, ListsNoEpochWithoutAFeature) {
   EXPECT_TRUE(response.supported_features.empty());
 }
 
-// UpdateFeatures stores no level, so it can accept no other.
-TEST_F(ApiVersions, ListsOnlyTheFinalizedLevelOfEachFeature) {
-  for (const Feature& feature : served_features()) {
-    EXPECT_EQ(feature.level_min, feature.finalized_level) << feature.name;
-    EXPECT_EQ(feature.level_max, feature.finalized_level) << feature.name;
-  }
+TEST_F(ApiVersions, ListsTheMetadataVersionOfKafka44) {
   facts_.features = served_features();
   for (std::int16_t version = 3; version <= 5; ++version) {
     const ApiVersionsResponse response = exchange(named(), version);
-    ASSERT_EQ(response.finalized_features.size(), 3U);
+    ASSERT_FALSE(response.finalized_features.empty());
     EXPECT_EQ(response.finalized_features[0].name, "metadata.version") << "by which tools know Kafka's version";
     EXPECT_EQ(response.finalized_features[0].max_version_level, 33);
   }

@@ -1,67 +1,123 @@
-// UpdateFeatures, key 57, versions 0-2: levels of features are raised or lowered, all of them or none.
+// UpdateFeatures, key 57, versions 0-2: raises or lowers feature levels, all of them or none.
 //
-// - Every feature has one level here (docs/decisions/metadata.md): an update to it succeeds and changes nothing.
-// - Else INVALID_UPDATE_VERSION for the whole, with why: an unknown feature or upgrade type, another level.
-// - 0 has no upgrade type: it raises. Up to 1 a success names each feature.
+// - The response is sent once the levels are durable and in force on this broker. validate_only changes nothing.
+// - INVALID_UPDATE_VERSION for the whole request, with the reason: an unknown feature or upgrade type, an unsupported
+//   level, a direction that contradicts the type, or a cluster in which a broker cannot read the record.
+// - No level of Braid loses data when it is lowered, so a safe and an unsafe downgrade are the same.
+// - 0 has no type and only raises: Kafka ignores its allow_downgrade too. Up to 1 a success names each feature.
 #include "broker/api/handlers.h"
 
-#include <algorithm>
+#include <fmt/format.h>
+
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/api/denials.h"
-#include "broker/api/request.h"
+#include "broker/api/later.h"
 #include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/cluster_records.h"
+#include "broker/metadata/features.h"
 #include "protocol/messages/57_update_features.h"
 
 namespace braid::broker {
 namespace {
+namespace update_features_api {
 
-using protocol::UpdateFeaturesRequest;
-using protocol::UpdateFeaturesResponse;
-using Update = UpdateFeaturesRequest::FeatureUpdateKey;
+using protocol::ErrorCode;
+using Request = KeptRequest<protocol::UpdateFeaturesRequest>;
+using Response = protocol::UpdateFeaturesResponse;
+using Update = protocol::UpdateFeaturesRequest::FeatureUpdateKey;
 
 /// By Kafka's numbers; a client may send others.
 enum class UpgradeType : std::int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
 
-std::optional<std::string> objection(const Update& update, std::span<const Feature> features) {
-  const auto type = static_cast<UpgradeType>(update.upgrade_type);
-  if (type < UpgradeType::kUpgrade || type > UpgradeType::kUnsafeDowngrade)
-    return "The controller does not support the given upgrade type.";
-  const auto feature = std::ranges::find(features, update.feature, &Feature::name);
-  if (feature == features.end()) return "This broker does not support this feature.";
-  if (update.max_version_level != feature->finalized_level)
-    return "This broker only supports version " + std::to_string(feature->finalized_level) + ".";
-  return std::nullopt;
+struct Plan {
+  std::string error = {};  // empty: the records may be committed
+  MetadataDecision records = {};
+  std::string changes = {};  // for the log
+};
+
+std::string_view why_not_served(std::string_view name) {
+  if (name == "kraft.version") return "Braid has no KRaft quorum.";
+  if (name == "eligible.leader.replicas.version") return "Braid always tracks eligible leader replicas.";
+  return "This broker does not support this feature.";
 }
 
+/// Why the update is invalid, or nothing.
+std::string defect_of(const Update& update, const MetadataImage& image) {
+  const auto type = UpgradeType{update.upgrade_type};
+  if (type < UpgradeType::kUpgrade || type > UpgradeType::kUnsafeDowngrade) return "The upgrade type is unknown.";
+  const Feature* const feature = find_feature(update.feature);
+  if (feature == nullptr) return std::string(why_not_served(update.feature));
+  const std::int16_t level = update.max_version_level;
+  if (level < feature->level_min || level > feature->level_max)
+    return fmt::format("This broker only supports versions {}-{}.", feature->level_min, feature->level_max);
+
+  const std::int16_t current = finalized_level(image, *feature);
+  if (level < current && type == UpgradeType::kUpgrade) return "Lowering a level needs a safe or unsafe downgrade.";
+  if (level > current && type != UpgradeType::kUpgrade) return "A downgrade cannot raise a level.";
+  const bool is_default = level == current && level == feature->level_max;
+  if (!is_default && !all_brokers_support(image, FeatureLevel::kFaultRecovery))
+    return "A registered broker runs an earlier release. Upgrade or unregister it first.";
+  return {};
+}
+
+Plan plan_updates(std::span<const Update> updates, const MetadataImage& image) {
+  std::map<std::string_view, std::int16_t> levels;  // the last update of a feature wins
+  for (const Update& update : updates) {
+    if (const std::string defect = defect_of(update, image); !defect.empty()) {
+      return {
+          fmt::format("The update failed for all features since the following feature had an error: "
+                      "Invalid update version {} for feature {}. {}",
+                      update.max_version_level, excerpt(update.feature), defect)};
+    }
+    levels[update.feature] = update.max_version_level;
+  }
+  Plan plan;
+  for (const auto& [name, level] : levels) {
+    if (level == finalized_level(image, *find_feature(name))) continue;
+    plan.records.push_back(record_of_feature(name, level, image.cluster->feature_update_count + 1));
+    plan.changes += fmt::format("{}{}={}", plan.changes.empty() ? "" : ",", name, level);
+  }
+  return plan;
+}
+
+boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
+  if (!request->client.permissions.authorize(AclOperation::kAlter, kClusterResource))
+    co_return request->reply(Response{0, ErrorCode::kClusterAuthorizationFailed, kClusterDenied});
+  Plan plan;
+  const auto decide = [&] {
+    plan = plan_updates(request->message.feature_updates, *node.metadata.state().image());
+    if (request->message.validate_only) plan.records.clear();
+    return plan.records;
+  };
+  auto committing = node.metadata.commit(decide);
+  const auto committed = co_await std::move(committing);
+  if (committed.has_error()) {
+    const std::string message = commit_error_message(committed.error());
+    co_return request->reply(Response{0, commit_error_code(committed.error()), message});
+  }
+  if (!plan.error.empty()) co_return request->reply(Response{0, ErrorCode::kInvalidUpdateVersion, plan.error});
+
+  if (!plan.records.empty()) {
+    log(LogLevel::kInfo, "metadata", "changed feature levels",
+        {{"levels", plan.changes}, {"principal", excerpt(request->client.principal)}});
+  }
+  std::vector<Response::UpdatableFeatureResult> results;
+  for (const Update& update : request->message.feature_updates)
+    results.push_back({update.feature, ErrorCode::kNone, "NONE"});  // the message that Kafka sends
+  request->reply(Response{0, ErrorCode::kNone, std::nullopt, results});
+}
+
+}  // namespace update_features_api
 }  // namespace
 
 protocol::Result<Answer> answer_update_features(RequestContext& context) {
-  UpdateFeaturesRequest request;
-  protocol::Reader in(context.body);
-  TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  UpdateFeaturesResponse response;
-  if (!context.client.permissions.authorize(AclOperation::kAlter, kClusterResource)) {
-    response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
-    response.error_message = kClusterDenied;
-    return Answer(make_reply(context.head, response));
-  }
-  response.error_message = std::nullopt;
-  std::vector<UpdateFeaturesResponse::UpdatableFeatureResult> results;
-  for (const Update& update : request.feature_updates) {
-    if (const auto why = objection(update, context.broker.features)) {
-      response.error_code = protocol::ErrorCode::kInvalidUpdateVersion;
-      response.error_message = context.arena.copy(
-          "The update failed for all features since the following feature had an error: Invalid update version " +
-          std::to_string(update.max_version_level) + " for feature " + excerpt(update.feature) + ". " + *why);
-      return Answer(make_reply(context.head, response));
-    }
-    results.push_back({update.feature, protocol::ErrorCode::kNone, "NONE"});  // as Kafka has it
-  }
-  response.results = results;
-  return Answer(make_reply(context.head, response));
+  return answer_later<protocol::UpdateFeaturesRequest>(context, update_features_api::serve);
 }
 
 }  // namespace braid::broker

@@ -7,13 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/cluster/features.h"
 #include "broker/logging/log.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/33_alter_configs.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
-#include "protocol/messages/57_update_features.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "storage/memory_store.h"
 
@@ -334,40 +332,6 @@ TEST(AlteredLogger, ChangesWhatIsLogged) {
   EXPECT_EQ(replace(node, ConfigResource::kBrokerLogger, "1", {{"root", "INFO"}}), ErrorCode::kInvalidRequest);
   EXPECT_FALSE(log_is_on(LogLevel::kWarning));
   set_log_level(before);
-}
-
-struct FeatureCase {
-  std::string_view feature;
-  std::int16_t level;
-  std::int8_t type;
-  ErrorCode error;
-};
-
-TEST(UpdateFeatures, TakesTheLevelsThatThereAreAndNoOthers) {
-  TestNode node;
-  node.facts().features = served_features();
-  constexpr ErrorCode kFailed = ErrorCode::kInvalidUpdateVersion;
-  for (const FeatureCase& given : {FeatureCase{"metadata.version", 33, 1, ErrorCode::kNone},
-                                   {"metadata.version", 33, 2, ErrorCode::kNone},
-                                   {"metadata.version", 32, 2, kFailed},
-                                   {"metadata.version", 34, 1, kFailed},
-                                   {"metadata.version", 33, 0, kFailed},
-                                   {"metadata.version", 33, 4, kFailed},
-                                   {"transaction.version", 2, 1, ErrorCode::kNone},
-                                   {"transaction.version", 1, 2, kFailed},
-                                   {"share.version", 1, 1, kFailed}}) {
-    for (std::int16_t version = 0; version <= 2; ++version) {
-      if (version == 0 && given.type != 1) continue;  // it has no types
-      const protocol::UpdateFeaturesRequest::FeatureUpdateKey update{given.feature, given.level, false, given.type};
-      protocol::UpdateFeaturesRequest request;
-      request.feature_updates = {&update, 1};
-      const auto response = node.ask<protocol::UpdateFeaturesResponse>(request, version);
-      EXPECT_EQ(response.error_code, given.error) << given.feature << " " << given.level;
-      EXPECT_EQ(response.error_message.has_value(), given.error != ErrorCode::kNone);
-      EXPECT_EQ(response.results.size(), version < 2 && given.error == ErrorCode::kNone ? 1U : 0U);
-      for (const auto& told : response.results) EXPECT_EQ(told.error_message, "NONE") << "as Kafka has it";
-    }
-  }
 }
 
 }  // namespace

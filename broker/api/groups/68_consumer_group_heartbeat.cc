@@ -20,6 +20,7 @@
 #include "broker/api/later.h"
 #include "broker/config/value.h"
 #include "broker/coordinator/consumer/limits.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/security_image.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/security/acl/authorizer.h"
@@ -68,11 +69,13 @@ bool is_too_large(const Request& request, const GroupSettings& settings) {
 }
 
 /// The checks that need no group.
-ConsumerHeartbeatResult validate(const Request& request, const GroupSettings& settings) {
+ConsumerHeartbeatResult validate(const Request& request, const GroupSettings& settings, const MetadataImage& image) {
   const Message& message = request.message;
   const Permissions& permissions = request.client.permissions;
   if (!settings.consumer.enabled)
     return {ErrorCode::kUnsupportedVersion, "group.coordinator.rebalance.protocols does not include consumer."};
+  if (finalized_level(image, KafkaFeature::kGroup) == 0)
+    return {ErrorCode::kUnsupportedVersion, "The consumer protocol is disabled, because group.version is 0."};
   if (!permissions.authorize(AclOperation::kRead, group_resource(message.group_id)))
     return {ErrorCode::kGroupAuthorizationFailed};
   if (is_too_large(request, settings))
@@ -175,7 +178,7 @@ void respond(Request& request, const ConsumerHeartbeatResult& result, std::strin
 }
 
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
-  ConsumerHeartbeatResult result = validate(*request, node.groups.settings());
+  ConsumerHeartbeatResult result = validate(*request, node.groups.settings(), *node.metadata.image());
   if (result.error != ErrorCode::kNone) co_return respond(*request, result, {});
   ConsumerHeartbeat heartbeat = heartbeat_of(*request);
   if (request->arena.exhausted()) co_return request->refuse_as_too_large();

@@ -16,6 +16,7 @@
 #include "broker/api/denials.h"
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/metadata/features.h"
 #include "protocol/messages/69_consumer_group_describe.h"
 
 namespace braid::broker {
@@ -93,7 +94,8 @@ class Describer {
 boost::asio::awaitable<Description> describe(Node& node, Request& request, std::string_view id,
                                              protocol::Instant deadline) {
   const Permissions& permissions = request.client.permissions;
-  if (!node.groups.settings().consumer.enabled) co_return Description{ErrorCode::kUnsupportedVersion};
+  if (!node.groups.settings().consumer.enabled || finalized_level(*node.metadata.image(), KafkaFeature::kGroup) == 0)
+    co_return Description{ErrorCode::kUnsupportedVersion};
   if (!permissions.authorize(AclOperation::kDescribe, group_resource(id)))
     co_return Description{ErrorCode::kGroupAuthorizationFailed};
   if (id.empty()) co_return Description{ErrorCode::kInvalidGroupId};

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -32,6 +34,9 @@ struct ClusterImage final : BrokerStatuses {
   BrokerId controller = kNoBroker;
   BrokerEpoch last_broker_epoch = 0;  // the highest ever registered
   FeatureLevel level = FeatureLevel::kInitial;
+  /// The levels that UpdateFeatures has set, also on a single broker. Read them with finalized_level().
+  std::map<std::string, std::int16_t, std::less<>> updated_features;
+  std::int64_t feature_update_count = 0;
 
   BrokerStatus status(BrokerId broker) const override;
   FeatureLevel feature_level() const override { return level; }
