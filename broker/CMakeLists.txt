@@ -96,7 +96,7 @@ set(folders
   peer replication/service cluster/service
   indexing
   cleaner
-  coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions
+  coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   api api/cluster api/configs api/data api/groups api/replicas api/security api/topics api/transactions
   net
   http http/explorer

@@ -110,6 +110,10 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kConsumerGroupDescribe, needs(kDescribe, kGroup), answer_consumer_group_describe),
       whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
       whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
+      whole(ApiKey::kStreamsGroupHeartbeat, needs(kRead, kGroup), answer_streams_group_heartbeat),
+      whole(ApiKey::kStreamsGroupDescribe, needs(kDescribe, kGroup), answer_streams_group_describe),
+      whole(ApiKey::kStreamsGroupTopologyDescriptionUpdate, needs(kRead, kGroup),
+            answer_streams_group_topology_description_update),
   };
   return kApis;
 }

@@ -66,5 +66,8 @@ protocol::Result<Answer> answer_consumer_group_heartbeat(RequestContext& context
 protocol::Result<Answer> answer_consumer_group_describe(RequestContext& context);
 protocol::Result<Answer> answer_list_config_resources(RequestContext& context);
 protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& context);
+protocol::Result<Answer> answer_streams_group_heartbeat(RequestContext& context);
+protocol::Result<Answer> answer_streams_group_describe(RequestContext& context);
+protocol::Result<Answer> answer_streams_group_topology_description_update(RequestContext& context);
 
 }  // namespace braid::broker

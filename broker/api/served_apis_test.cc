@@ -65,6 +65,9 @@
 #include "protocol/messages/69_consumer_group_describe.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
+#include "protocol/messages/88_streams_group_heartbeat.h"
+#include "protocol/messages/89_streams_group_describe.h"
+#include "protocol/messages/93_streams_group_topology_description_update.h"
 #include "protocol/wire/writer.h"
 
 namespace braid::broker::served_apis_test {
@@ -145,6 +148,10 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);
   ask_each_version<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>(node, asked);
+  ask_each_version<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse>(node, asked);
+  ask_each_version<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>(node, asked);
+  ask_each_version<StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse>(node,
+                                                                                                                asked);
   for (const ServedApi& served : served_apis())
     EXPECT_TRUE(asked.contains(static_cast<std::int16_t>(served.api->key))) << "add it here: " << served.api->name;
 }

@@ -11,6 +11,7 @@
 #include "broker/coordinator/groups/durable_groups.h"
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/groups/group_value.h"
+#include "broker/coordinator/streams/streams_records.h"
 #include "protocol/base/printable.h"
 #include "protocol/records/control_batch.h"
 #include "protocol/records/record_scanner.h"
@@ -48,6 +49,8 @@ class GroupReport {
   void print(const DurableGroups::DurableGroup& group) {
     if (group.kind() == nullptr) {
       print_classic(group.metadata);
+    } else if (group.kind()->type == GroupType::kStreams) {
+      print_streams(read_streams_group(id_, group.stored_records()));
     } else {
       print_consumer(read_consumer_group(id_, group.stored_records()));
     }
@@ -89,6 +92,24 @@ class GroupReport {
                      {"assigned", std::ssize(member.current.assigned)},
                      {"revoking", std::ssize(member.current.revoking)},
                      {"target", std::ssize(member.target)}});
+  }
+
+  void print_streams(const StoredStreamsGroup& group) {
+    row("group", {{"type", name_of(GroupType::kStreams)},
+                  {"epoch", group.epoch},
+                  {"members", std::ssize(group.members)},
+                  {"assignment_epoch", group.target_epoch},
+                  {"topology_epoch", group.topology.epoch},
+                  {"subtopologies", std::ssize(group.topology.subtopologies)}});
+    for (const auto& [id, member] : group.members)
+      row("member", {{"member_id", id},
+                     {"client_id", member.profile.client_id},
+                     {"epoch", member.current.epoch},
+                     {"assigned", std::ssize(member.current.assigned.active)},
+                     {"revoking", std::ssize(member.current.revoking.active)},
+                     {"target", std::ssize(member.target.active)},
+                     {"standby", std::ssize(member.current.assigned.standby)},
+                     {"process_id", member.profile.process_id}});
   }
 
   void row(std::string_view kind, std::initializer_list<Field> fields) {

@@ -41,6 +41,7 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kDeleteGroups, 0, 2},
     {ApiKey::kIncrementalAlterConfigs, 0, 1},
     {ApiKey::kConsumerGroupDescribe, 0, 1},
+    {ApiKey::kStreamsGroupDescribe, 0, 1},
 };
 
 }  // namespace

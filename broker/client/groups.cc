@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "protocol/messages/08_offset_commit.h"
@@ -11,6 +12,7 @@
 #include "protocol/messages/16_list_groups.h"
 #include "protocol/messages/42_delete_groups.h"
 #include "protocol/messages/69_consumer_group_describe.h"
+#include "protocol/messages/89_streams_group_describe.h"
 #include "protocol/messages/data_consumer_protocol_assignment.h"
 
 namespace braid::client {
@@ -84,6 +86,35 @@ Outcome<MaybeGroup> describe_consumer_group(Connection& coordinator, std::string
   return MaybeGroup(std::move(description));
 }
 
+/// A member's assignment is the input partitions of its active tasks. None also for a group of another type.
+Outcome<MaybeGroup> describe_streams_group(Connection& coordinator, std::string_view group, const Deadline& deadline) {
+  if (coordinator.version_of(protocol::ApiKey::kStreamsGroupDescribe).has_error()) return MaybeGroup();
+  const protocol::StreamsGroupDescribeRequest request{.group_ids = {&group, 1}};
+  TRY(const auto response, coordinator.call<protocol::StreamsGroupDescribeResponse>(request, deadline));
+  if (response.groups.size() != 1) return Failure{"a StreamsGroupDescribe response lacks the group"};
+  const auto& found = response.groups.front();
+  if (found.error_code == ErrorCode::kGroupIdNotFound || found.error_code == ErrorCode::kUnsupportedVersion)
+    return MaybeGroup();
+  TRY_DO(require_no_error(fmt::format("describe group {}", group), found.error_code, found.error_message));
+  std::map<std::string_view, std::vector<std::string>> inputs;  // by subtopology
+  if (found.topology && found.topology->subtopologies) {
+    for (const auto& part : *found.topology->subtopologies) {
+      std::vector<std::string>& topics = inputs[part.subtopology_id];
+      topics.assign(part.source_topics.begin(), part.source_topics.end());
+      for (const auto& topic : part.repartition_source_topics) topics.emplace_back(topic.name);
+    }
+  }
+  GroupDescription description{{std::string(group), "streams", "streams", std::string(found.group_state)},
+                               std::string(found.assignor_name.value_or(""))};
+  for (const auto& member : found.members) {
+    auto& assignment = description.members.emplace_back(to_member(member, member.instance_id)).assignment;
+    for (const auto& tasks : member.assignment.active_tasks)
+      for (const std::string& topic : inputs[tasks.subtopology_id])
+        assignment[topic].assign(tasks.partitions.begin(), tasks.partitions.end());
+  }
+  return MaybeGroup(std::move(description));
+}
+
 }  // namespace
 
 Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline) {
@@ -112,6 +143,8 @@ Outcome<MaybeGroup> describe_group(Cluster& cluster, const std::string& group, c
     TRY(Connection* const coordinator, cluster.coordinator(KeyType::kGroup, group, deadline));
     const Deadline limit = deadline.within(kRequestSecondsMax);
     TRY(MaybeGroup found, describe_consumer_group(*coordinator, group, limit));
+    if (found) return found;
+    TRY(found, describe_streams_group(*coordinator, group, limit));
     if (found) return found;
     return describe_classic_group(*coordinator, group, limit);
   });

@@ -41,9 +41,11 @@ void reject_zero_retention(const Config& config, ConfigProblems& problems) {
 }
 
 void warn_of_late_heartbeats(const Config& config, ConfigNotices& notices) {
-  constexpr std::string_view kKey = "group.consumer.heartbeat.interval.ms";
-  if (config.integer(kKey) >= config.integer("group.consumer.session.timeout.ms"))
-    notices.add({true, std::string(kKey), "is not below group.consumer.session.timeout.ms, so members will time out"});
+  for (const std::string prefix : {"group.consumer.", "group.streams."}) {
+    const std::string key = prefix + "heartbeat.interval.ms";
+    if (config.integer(key) >= config.integer(prefix + "session.timeout.ms"))
+      notices.add({true, key, "is not below " + prefix + "session.timeout.ms, so members will time out"});
+  }
 }
 
 std::map<std::string, std::int64_t, std::less<>> address_overrides(const Config& config, ConfigProblems& problems) {

@@ -9,8 +9,8 @@
 #include <unordered_map>
 #include <utility>
 
-#include "broker/metadata/limits.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/limits.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_broker.h"
 #include "protocol/messages/meta_broker_removed.h"

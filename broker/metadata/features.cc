@@ -17,8 +17,7 @@ constexpr std::array kServedFeatures = {
     Feature{"group.version", 0, 1},
     Feature{"transaction.version", 0, 2},
     Feature{"share.version", 0, 0, FeatureLevel::kFaultRecovery},
-    // Off until its APIs are served.
-    Feature{"streams.version", 0, 0, FeatureLevel::kFaultRecovery},
+    Feature{"streams.version", 0, 1, FeatureLevel::kFaultRecovery},
 };
 
 FeatureLevel common_feature_level(const MetadataImage& image) {

@@ -59,6 +59,12 @@ def add_partitions(f: Fixture) -> Fields:
     return {"transactions": [fields]} | {f"v3_and_below_{key}": value for key, value in fields.items()}
 
 
+def join_streams_group(f: Fixture) -> Fields:
+    topology = {"subtopologies": [{"subtopology_id": "0", "source_topics": [f.name]}]}
+    return {"group_id": f.name, "member_id": "member", "rebalance_timeout_ms": 60_000, "process_id": "process", "topology": topology,
+            "active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
+
+
 def join_consumer_group(f: Fixture) -> Fields:
     return {"group_id": f.name, "member_id": "member", "rebalance_timeout_ms": 60_000, "subscribed_topic_names": [f.name], "topic_partitions": []}
 
@@ -133,6 +139,10 @@ CASES = [
     Case("delete_groups", "Delete Group", lambda f: {"groups_names": [f.name]}),
     Case("consumer_group_describe", "Describe Group, Describe Topic", lambda f: {"group_ids": [f.name], "include_authorized_operations": True},
          setup=("consumer_group_heartbeat", 1, join_consumer_group)),
+    Case("streams_group_heartbeat", "Read Group, Describe Topic", join_streams_group),
+    Case("streams_group_describe", "Describe Group, Describe Topic", lambda f: {"group_ids": [f.name], "include_authorized_operations": True},
+         setup=("streams_group_heartbeat", 1, join_streams_group)),
+    Case("streams_group_topology_description_update", "Read Group", lambda f: {"group_id": f.name, "member_id": "member", "topology_description": {}}),
     Case("init_producer_id", "Write TransactionalId", lambda f: {"transactional_id": f.name, "transaction_timeout_ms": 60_000}),
     Case("init_producer_id", "IdempotentWrite Cluster", lambda f: {"transactional_id": None}, "idempotent"),
     Case("init_producer_id", "Write Topic", lambda f: {"transactional_id": None}, "any topic"),

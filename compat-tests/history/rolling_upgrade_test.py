@@ -20,6 +20,7 @@ from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr
 from harness.cluster_faults import FAULTS, Fault
 from harness.odd_batches import batch, record
+from harness.schema_client import call
 from harness.server_process import wait_until
 from harness.transaction_calls import Session, sized
 from rules import findings
@@ -48,6 +49,12 @@ def previous_program():
     return str(source / "build/release/braid")
 
 
+def streams_versions(cluster):
+    software = {"client_software_name": "test", "client_software_version": "1"}
+    responses = [call(broker.port, "api_versions", 4, software) for broker in cluster.brokers.values()]
+    return {sum(each["max_version_level"] for each in response["finalized_features"] if each["name"] == "streams.version") for response in responses}
+
+
 class RollingUpgrade(unittest.TestCase):
     def put(self, key, value):
         data = [{"index": 0, "records": batch(record(0, sized(key), sized(value), b"\0"), 1)}]
@@ -67,6 +74,7 @@ class RollingUpgrade(unittest.TestCase):
         def inject(cluster, _victim):
             self.delete_a_key(cluster)
             self.assertFalse(any(LEVEL_RAISED in broker.log() for broker in cluster.brokers.values()), "the level rose in a mixed cluster")
+            self.assertEqual(streams_versions(cluster), {0}, "streams groups are on in a mixed cluster")
             self.assertEqual(cluster.brokers[node].stop(), 0)
             cluster.brokers[node].program = program
         return Fault(f"{name} of broker {node}", inject, stays_writable=True)
@@ -80,6 +88,7 @@ class RollingUpgrade(unittest.TestCase):
     def await_level(self, cluster, _victim):
         for broker in cluster.brokers.values():
             broker.logged(LEVEL_RAISED)
+        wait_until(lambda: streams_versions(cluster) == {1}, "streams groups to be on")
         self.delete_a_key(cluster)
 
     def steps(self, previous):

@@ -1,5 +1,5 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, compaction, relocation, retention, tags, views and the key index.
+group offsets, a streams group, compaction, relocation, retention, tags, views and the key index.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -28,6 +28,7 @@ from harness.cluster_faults import FAULTS, repair
 from harness.faults import Faults
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
+from harness.streams_member import keep_rebalancing
 from harness.transaction_calls import Session
 from transaction_rules import findings
 from transaction_workload import Workload
@@ -41,6 +42,7 @@ SETTINGS = TLS | SASL | AUTHORIZER | {
     "commitlog.file.bytes": 1 << 20, "commitlog.relocate.after.ms": 2000,
     "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200,
     "disk.stall.timeout.ms": 3000,
+    "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog"}, 3: {"storage.layout": "partition"}}
 EXPIRING = "expiring"
@@ -138,8 +140,8 @@ class Soak(unittest.TestCase):
 
     def soak(self):
         table = CompactedTable(self.ports, SEED)
-        with Workload(self.ports, SEED) as workload, concurrent.futures.ThreadPoolExecutor(2) as pool:
-            writers = [pool.submit(table.run), pool.submit(self.write_expiring_records)]
+        with Workload(self.ports, SEED) as workload, concurrent.futures.ThreadPoolExecutor(3) as pool:
+            writers = [pool.submit(table.run), pool.submit(self.write_expiring_records), pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped)]
             try:
                 count = self.inject_faults(workload, table, writers)
             finally:

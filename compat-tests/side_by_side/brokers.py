@@ -108,7 +108,8 @@ class Brokers:
         """Their members leave, also those that were only told their ids, and they go with what they have committed."""
         end = time.monotonic() + PATIENCE_SECONDS
         while True:
-            groups = [list(answer["groups"]) for answer in self._everywhere(Call("list_groups", 0, {}, "cleaner"))]
+            listings = self._everywhere(Call("list_groups", 0, {}, "cleaner"))
+            groups = [list(answer["groups"]) for answer in listings]
             if not any(groups):
                 return
             if time.monotonic() > end:
@@ -118,6 +119,9 @@ class Brokers:
                        for symbols, (answer,) in zip(self._symbols, described)]
             self._exchange([[Call("leave_group", 3, {"group_id": name, "members": [{"member_id": member} for member in sorted(ids)]}, "cleaner") for name in names]
                             for names, ids in zip(groups, members)])
+            self._exchange([[Call("streams_group_heartbeat", 0, {"group_id": name, "member_id": member, "member_epoch": -1}, "cleaner")
+                             for name in names if listed["groups"][name]["protocol_type"] == "streams" for member in sorted(ids)]
+                            for names, ids, listed in zip(groups, members, listings)])
             self._exchange([[Call("delete_groups", 0, {"groups_names": names}, "cleaner")] for names in groups])
             threading.Event().wait(POLL_SECONDS)
 

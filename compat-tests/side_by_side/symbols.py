@@ -48,13 +48,15 @@ UNORDERED = {
     "offset_fetch": ("groups", "topics", "partitions"),
     "offset_for_leader_epoch": ("topics", "partitions"),
     "produce": ("responses", "partition_responses"),
+    "streams_group_describe": ("groups", "active_tasks", "standby_tasks", "subtopologies"),
+    "streams_group_heartbeat": ("active_tasks", "standby_tasks"),
 }
 LABELS = ("name", "topic", "topic_name", "topic_id", "group_id", "index", "partition_index", "partition_id", "partition", "api_key", "resource_type", "resource_name",
-          "producer_id")
+          "producer_id", "subtopology_id")
 NONE = ("", 0, -1, None, "AAAAAAAAAAAAAAAAAAAAAA")  # no id
 UNKNOWN_NUMBER = 987_654_321
 VARYING = ("finalized_features_epoch", "usable_bytes", "crc")  # these go on while nothing happens; times are under a checksum
-TEXTS = re.compile(r"(.*_)?(error_message|documentation)")
+TEXTS = re.compile(r"(.*_)?(error_message|documentation|status_detail)")
 PLACES = ((re.compile(r"127\.0\.0\.1:\d+"), "127.0.0.1:(port)"), (re.compile(r"/\S*/node-1\b"), "(folder)"))  # in values of configuration
 SKEW_MS = 60_000
 STARTED_MS = int(time.time() * 1000)
@@ -79,8 +81,10 @@ class Symbols:
         if isinstance(answer, dict):
             return {name: self.told(api, value, name) for name, value in answer.items()}
         if isinstance(answer, list):
-            if field == "partitions" and api.startswith("consumer_group_"):  # a set of numbers
+            if field == "partitions" and api.startswith(("consumer_group_", "streams_group_")):  # a set of numbers
                 return sorted(answer)
+            if field == "partitions_by_user_endpoint":
+                answer = sorted(answer, key=lambda each: each["user_endpoint"]["host"])
             if field in UNORDERED.get(api, ()):
                 return {label: self.told(api, value) for label, value in self._labelled(answer)}
             return [self.told(api, value, field) for value in (sorted(answer, key=self._of_member) if field == "members" else answer)]

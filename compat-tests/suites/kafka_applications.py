@@ -9,7 +9,7 @@ import pathlib
 import re
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from exactly_once import CheckFailed, Pipeline, kcat, lines_of, produce, run_with_kills
@@ -66,10 +66,16 @@ class Workspace:
 
 
 @contextlib.contextmanager
-def streams(work: Workspace) -> Iterator[Pipeline]:
+def streams(work: Workspace, protocol: str = "classic") -> Iterator[Pipeline]:
     source, output = work.topic("in"), work.topic("out")
-    command = java("streams", HERE / "applications/CountOnce.java", work.broker, source, output, work.folder)
-    yield Pipeline(command, work.broker, output, functools.partial(produce, work.broker, source))
+    command = java("streams", HERE / "applications/CountOnce.java", work.broker, source, output, work.folder, protocol)
+
+    def uses_the_protocol() -> bool:
+        coordinator = call(work.port, "find_coordinator", 3, {"key": source})
+        groups = [] if coordinator["error_code"] else call(coordinator["port"], "list_groups", 5, {})["groups"]
+        return (source, protocol) in [(group["group_id"], group["group_type"].lower()) for group in groups]
+
+    yield Pipeline(command, work.broker, output, functools.partial(produce, work.broker, source), is_complete=uses_the_protocol)
 
 
 @contextlib.contextmanager
@@ -146,13 +152,16 @@ def mirror_maker(work: Workspace) -> Iterator[Pipeline]:
         servers.stop(work.folder / "kafka")
 
 
-TESTS = {"streams-exactly-once-v2": streams, "transactional-message-copier": copier, "connect-exactly-once-source": connect, "mirror-maker-2": mirror_maker}
+TESTS: dict[str, Callable[[Workspace], contextlib.AbstractContextManager[Pipeline]]] = {
+    "streams-exactly-once-v2": streams, "streams-exactly-once-streams-protocol": functools.partial(streams, protocol="streams"),
+    "transactional-message-copier": copier, "connect-exactly-once-source": connect, "mirror-maker-2": mirror_maker}
 
 
 class KafkaApplications(Suite):
     name = "kafka-applications"
     version = "4.4.0, Connect 4.3.1"
-    settings = {"auto.create.topics.enable": "false"}
+    settings = {"auto.create.topics.enable": "false", "group.streams.min.session.timeout.ms": "6000", "group.streams.session.timeout.ms": "10000",
+                "group.streams.min.heartbeat.interval.ms": "1000", "group.streams.heartbeat.interval.ms": "1000"}
 
     def prepare(self) -> None:
         fetched.needs("kcat", "kcat")

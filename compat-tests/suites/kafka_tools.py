@@ -1,5 +1,6 @@
 """Kafka's own command-line tools. A test is a few calls, each with a text that its output must have."""
 
+import contextlib
 import dataclasses
 import itertools
 import json
@@ -7,6 +8,8 @@ import pathlib
 import re
 
 from harness import kafka
+from harness.streams_member import StreamsMember
+from harness.transaction_calls import Session
 from suite import FAIL, PASS, Suite, call
 
 TOOLS = "org.apache.kafka.tools."
@@ -169,6 +172,7 @@ TESTS = {
                                             "Reassignment of partition T-0 is completed", file=assigned(0))],
     "reassign-list": [Step("reassign.ReassignPartitionsCommand", "--bootstrap-server B --list", "No partition reassignments found")],
     "features-describe": [Step("FeatureCommand", "--bootstrap-server B describe", "Feature: metadata.version")],
+    "features-downgrade": [Step("FeatureCommand", "--bootstrap-server B downgrade --feature streams.version=0 --dry-run", "can be downgraded to 0")],
     "delegation-tokens": [Step("DelegationTokenCommand", "--bootstrap-server B --describe --command-config F", "not allowed on PLAINTEXT")],
     "quorum-status": [Step("MetadataQuorumCommand", "--bootstrap-server B describe --status", r"LeaderId:\s+1")],
     "quorum-replication": [Step("MetadataQuorumCommand", "--bootstrap-server B describe --replication", r"1\s+\S+\s+\d+\s+0\s+.*Leader")],
@@ -194,7 +198,6 @@ TESTS = {
     "transactions-describe-producers": [*FILLED, transactions("describe-producers --topic T --partition 2", r"^\d+\s+0\s+-1\s+2\s+\d+\s+None")],
     "transactions-find-hanging": [*FILLED, transactions("find-hanging --broker-id 1", r"^Topic\s+Partition\s+ProducerId.*\s*\Z")],
     "share-groups-list": [*READ, Step("consumer.group.ShareGroupCommand", "--bootstrap-server B --list", NOTHING)],
-    "streams-groups-list": [*READ, Step("streams.StreamsGroupCommand", "--bootstrap-server B --list", NOTHING)],
 }
 
 ON_FIRST = topics("--create --topic T --replica-assignment 1", "Created topic T")
@@ -234,6 +237,29 @@ TESTS |= {
     "configs-scram-describe": [SCRAM_SET, configs("--describe --entity-type users --entity-name T", "SCRAM-SHA-256=iterations=8192")],
 }
 
+
+def streams_groups(words, expected):
+    return Step("streams.StreamsGroupCommand", f"--bootstrap-server B {words}", expected)
+
+
+def start_streams_group(broker, topic, group, stays):
+    """Its one member gets both tasks."""
+    with contextlib.closing(Session(int(broker.rpartition(":")[2]))) as session:
+        session.create(topic, 2)
+        member = StreamsMember(session, group, "member", topic)
+        member.await_tasks()
+        if not stays:
+            member.leave()
+
+
+# These begin with start_streams_group().
+TESTS |= {
+    "streams-groups-list": [streams_groups("--list", "^G$")],
+    "streams-groups-describe": [streams_groups("--describe --group G --members", r"ACTIVE: 0:\[0,1\]")],
+    "streams-groups-reset": [streams_groups("--reset-offsets --group G --input-topic T --to-earliest --execute", r"G +T +1 +0")],
+    "streams-groups-delete": [streams_groups("--delete --group G", "was successful"), streams_groups("--list", r"\A(?![\s\S]*G)")],
+}
+
 # Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
 LATER = ("share-console-consumer", "share-consumer-perf", "share-group-config",
          "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer")
@@ -261,6 +287,8 @@ class KafkaTools(Suite):
         run = next(self.runs)  # a test that runs again finds nothing of its first time
         topic, group = f"tools-{test}-{run}", f"group-{test}-{run}"
         names = {"T": topic, "G": group, "B": broker, "P": str(partition_of(group))}
+        if test.startswith("streams-groups-"):
+            start_streams_group(broker, topic, group, stays=test.endswith("describe"))
         for number, step in enumerate(TESTS[test]):
             expected = re.sub(r"\b[TG]\b", lambda name: re.escape(names[name[0]]), step.expected)
             for _ in range(step.attempts):

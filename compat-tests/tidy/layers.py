@@ -35,7 +35,7 @@ ORDER = {
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition", "etcd", "metadata", "metadata/shared",
                "peer", "replication/service", "cluster/service", "indexing", "cleaner",
-               "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups",
+               "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions",
                "coordinator/share", "coordinator/group_kinds",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/transactions", "api/replicas", "api/security", "api/cluster",

@@ -24,6 +24,7 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/throttling.h"
+#include "broker/api/topics/creation_access.h"
 #include "broker/api/topics/named_topics.h"
 #include "broker/api/unsupported.h"
 #include "broker/config/excerpt.h"
@@ -143,16 +144,6 @@ Told told_of(const TopicOutcome& outcome, std::string_view name) {
   return told;
 }
 
-std::optional<TopicOutcome> denial(const Permissions& permissions, const NewTopic& topic) {
-  if (!permissions.allows(AclOperation::kCreate, kClusterResource) &&
-      !permissions.authorize(AclOperation::kCreate, topic_resource(topic.name)))
-    return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
-  const auto source = topic.configs.find("view.source");
-  if (source != topic.configs.end() && !may_define_view(permissions, source->second))
-    return refused(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
-  return std::nullopt;
-}
-
 void withhold_configs(Told& result) {
   result.topic_config_error_code = ErrorCode::kTopicAuthorizationFailed;
   result.num_partitions = -1;
@@ -172,7 +163,7 @@ boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissio
   const std::int64_t partitions = requested_partitions(node, *creation.asked);
   if (!creation.named_once) {
     creation.outcome = refused(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
-  } else if (auto denied = denial(permissions, wish.topic)) {
+  } else if (auto denied = creation_denial(permissions, wish.topic)) {
     creation.outcome = *std::move(denied);
   } else if (wish.objection) {
     creation.outcome = node.topics.name_objection(wish.topic.name).value_or(*wish.objection);
@@ -220,6 +211,16 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
 
 }  // namespace create_topics_api
 }  // namespace
+
+std::optional<TopicOutcome> creation_denial(const Permissions& permissions, const NewTopic& topic) {
+  if (!permissions.allows(AclOperation::kCreate, kClusterResource) &&
+      !permissions.authorize(AclOperation::kCreate, topic_resource(topic.name)))
+    return create_topics_api::refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
+  const auto source = topic.configs.find("view.source");
+  if (source != topic.configs.end() && !may_define_view(permissions, source->second))
+    return create_topics_api::refused(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
+  return std::nullopt;
+}
 
 protocol::Result<Answer> answer_create_topics(RequestContext& context) {
   return answer_later<CreateTopicsRequest>(context, create_topics_api::create_topics);

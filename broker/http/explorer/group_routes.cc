@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/streams/streams_group.h"
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
@@ -12,6 +13,8 @@
 
 namespace braid::broker {
 namespace {
+
+constexpr std::size_t kMembersShownMax = 1'000;
 
 /// Returns the lag on one topic, and adds its partitions to `page` if there is one.
 std::int64_t topic_lag(const ExplorerSources& sources, const HighWatermarks& watermarks, const std::string& name,
@@ -68,7 +71,6 @@ boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sour
 
 /// The epochs of a consumer group, and how far its first members are from their targets.
 json::object reconciliation_json(const ConsumerGroup& group) {
-  constexpr std::size_t kMembersShownMax = 1'000;
   json::array members;
   for (const auto& [id, member] : group.stored().members) {
     if (members.size() == kMembersShownMax) break;
@@ -85,6 +87,32 @@ json::object reconciliation_json(const ConsumerGroup& group) {
           {"assignment_epoch", group.stored().target_epoch},
           {"assignor", group.assignor().name},
           {"members", std::move(members)}};
+}
+
+/// The same for a streams group, in active tasks. The status names topics, so it needs the right to describe them.
+json::object reconciliation_json(const ExplorerSources& sources, StreamsGroup& group) {
+  const StoredStreamsGroup& stored = group.stored();
+  json::array members;
+  for (const auto& [id, member] : stored.members) {
+    if (members.size() == kMembersShownMax) break;
+    members.push_back(json::object{{"id", id},
+                                   {"client_id", member.profile.client_id},
+                                   {"type", name_of(GroupType::kStreams)},
+                                   {"epoch", member.current.epoch},
+                                   {"assigned", member.current.assigned.active.size()},
+                                   {"revoking", member.current.revoking.active.size()},
+                                   {"target", member.target.active.size()},
+                                   {"standby", member.current.assigned.standby.size()}});
+  }
+  json::object result{{"group_epoch", stored.epoch},
+                      {"assignment_epoch", stored.target_epoch},
+                      {"assignor", kStickyAssignorName},
+                      {"members", std::move(members)}};
+  const TopologyPlan& plan = group.plan();
+  const auto is_visible = [&](std::string_view topic) { return sources.may_describe(topic_resource(topic)); };
+  if (!plan.is_ready() && std::ranges::all_of(stored.topology.topics(), is_visible))
+    result["status"] = plan.obstacle ? plan.obstacle->detail : plan.defect;
+  return result;
 }
 
 bool groups_are_loading(const ExplorerSources& sources) {
@@ -149,6 +177,8 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
     body["group"] = std::move(summary);
     if (const ConsumerGroup* const group = group_log->machine().find_consumer_group(name))
       body["reconciliation"] = reconciliation_json(*group);
+    if (StreamsGroup* const group = group_log->machine().groups().find_as<StreamsGroup>(name))
+      body["reconciliation"] = reconciliation_json(sources, *group);
     co_return page.finish(std::move(body));
   }
   if (groups_are_loading(sources))

@@ -7,7 +7,7 @@ import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.state.Stores;
 
-/** Emits the running count of its input, through a repartition topic and a changelog. Arguments: broker, input, output, state directory. */
+/** Emits the running count of its input, through a repartition topic and a changelog. Arguments: broker, input, output, state directory, group protocol. */
 public class CountOnce {
     public static void main(String[] arguments) {
         StreamsBuilder builder = new StreamsBuilder();
@@ -27,7 +27,8 @@ public class CountOnce {
         settings.put("default.value.serde", Serdes.StringSerde.class);
         settings.put("statestore.cache.max.bytes", 0);  // every count is emitted
         settings.put("commit.interval.ms", 2000);  // a kill is likely to interrupt a transaction
-        settings.put("consumer.session.timeout.ms", 6000);
+        settings.put("group.protocol", arguments[4]);
+        if (arguments[4].equals("classic")) settings.put("consumer.session.timeout.ms", 6000);
         new KafkaStreams(builder.build(), settings).start();
     }
 }

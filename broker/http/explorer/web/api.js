@@ -28,8 +28,9 @@
  * @typedef {{topic: string, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   batch: Batch, record: KafkaRecord}} Trace
  * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number}} Group
- * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number}} GroupMember
- * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[]}} Reconciliation
+ * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,
+ *   standby?: number}} GroupMember
+ * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[], status?: string}} Reconciliation
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: {topic: string, partition: number}[]}} Transaction

@@ -26,15 +26,19 @@ export async function groupsPage(query) {
     pager("groups", query, page))];
 }
 
-/** @param {Reconciliation} group */
-const membersCard = (group) => card("Members",
-  `The group is in epoch ${group.group_epoch}. The ${group.assignor} assignor computed the target partitions for epoch ${group.assignment_epoch}.`,
+/**
+ * @param {Reconciliation} group
+ * @param {boolean} hasTasks
+ */
+const membersCard = (group, hasTasks) => card("Members",
+  `The group is in epoch ${group.group_epoch}. The ${group.assignor} assignor computed the target ${hasTasks ? "tasks" : "partitions"} for epoch ${group.assignment_epoch}.`
+  + (group.status ? ` ${group.status}` : ""),
   table(group.members, [
     ["Member", (member) => member.id],
     ["Client", (member) => member.client_id],
     ["Protocol", (member) => member.type],
     ["Epoch", (member) => String(member.epoch), "number"],
-    ["Assigned", (member) => count(member.assigned), "number"],
+    ["Assigned", (member) => count(member.assigned) + (member.standby ? ` + ${count(member.standby)} standby` : ""), "number"],
     ["Revoking", (member) => count(member.revoking), "number"],
     ["Target", (member) => count(member.target), "number"],
   ], "This group has no members."));
@@ -47,7 +51,7 @@ export async function offsetsPage(query) {
   return [
     html("h1", {}, name),
     stats({ Protocol: type, State: state, Members: count(members), Partitions: count(page.total), Lag: count(lag) }),
-    ...(page.reconciliation ? [membersCard(page.reconciliation)] : []),
+    ...(page.reconciliation ? [membersCard(page.reconciliation, type === "streams")] : []),
     card("Committed offsets", "Select an offset to see the records that follow it.",
       table(page.items, [
         ["Topic", (item) => topicLink(item.topic)],
