@@ -61,6 +61,7 @@ Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config
         return made;
       }()),
       admission(settings.limits, raise_descriptor_limit() - segment_descriptors_max(settings.storage) -
+                                     MappedReads::extra_descriptors(loops.size()) -
                                      kDescriptorsPerLoop * static_cast<std::int64_t>(loops.size())),
       drain_timer(loops.front()->context()),
       signals(loops.front()->context(), [this](int times) { asked_to_stop(times); }) {}

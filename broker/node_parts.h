@@ -8,6 +8,7 @@
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/indexing/indexer.h"
 #include "broker/partition/fetch_session.h"
+#include "broker/partition/mapped_reads.h"
 #include "broker/partition/producer_expiry.h"
 #include "broker/partition/store_set.h"
 #include "broker/peer/peers.h"
@@ -52,6 +53,7 @@ struct NodeParts {
   ProducerIds producer_ids;
   FetchSessions fetch_sessions;
   Workers workers;
+  MappedReads mapped_reads;
   Indexer indexer;
   GroupCoordinator groups;
   TransactionCoordinator transactions;

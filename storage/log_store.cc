@@ -16,6 +16,7 @@ void apply_budget(ReadBatches& read, std::size_t partition_bytes_max, ReadBudget
   if (count == read.batches.size()) return;
   if (count == 0) read = {};
   read.batches.resize(count);
+  if (!read.offsets.empty()) read.offsets.resize(count);
   read.limited = true;
 }
 

@@ -12,6 +12,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/result.h"
+#include "storage/env/mapping_set.h"
 #include "storage/file_position.h"
 #include "storage/read_budget.h"
 #include "storage/reservation.h"
@@ -28,6 +29,7 @@ using protocol::Result;
 
 class BackgroundWork;
 class LogStore;
+class MappingCache;
 
 /// Who a partition is. The id, never the name, decides: a topic made again under an old name is another one.
 struct PartitionSpec {
@@ -106,14 +108,25 @@ struct ReadPlan {
   bool from_memory = false;                 // as it looks now, the read does not wait for the disk
   std::shared_ptr<const void> source = {};  // the implementation's
   LogStore* store = nullptr;                // set by a caller that mixes the plans of several stores
+  MappingCache* mappings = nullptr;         // set by a caller that accepts batches in file mappings
+  bool avoids_disk = false;  // set by a caller that cannot wait: stale_read if from_memory no longer holds
 };
 
-/// Whole batches in offset order; the first may begin before the requested offset. They point into `memory`.
+/// The offsets [base, end) of a batch.
+struct BatchOffsets {
+  Offset base;
+  Offset end;
+};
+
+/// Whole batches in offset order; the first may begin before the requested offset. They point into `memory`, or, if
+/// `files` is not empty, into those mappings, which user space may read only as mapped_file.h says.
 /// Offsets may have gaps (compaction): the first batch is the first that ends after the requested offset.
 struct ReadBatches {
   protocol::RecycledBytes memory;
   protocol::RecycledVector<ByteView> batches;
   bool limited = false;  // read_many() left batches out to stay within a limit
+  MappingSet files = {};
+  protocol::RecycledVector<BatchOffsets> offsets = {};  // of each batch, if they are mapped
 };
 using ReadResults = protocol::RecycledVector<Result<ReadBatches>>;
 

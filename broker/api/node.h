@@ -20,6 +20,7 @@ class ClientQuotas;
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
+class MappedReads;
 class Peers;
 class StoreSet;
 class TransactionCoordinator;
@@ -42,6 +43,7 @@ struct Node {
   ProducerIds& producer_ids;
   FetchSessions& fetch_sessions;
   Workers& workers;
+  MappedReads& mapped_reads;
   Indexer& indexer;
   GroupCoordinator& groups;
   TransactionCoordinator& transactions;

@@ -70,6 +70,7 @@ void recycle(Reply&& reply) {
   over.frame.clear();
   over.holes.clear();
   over.memory.clear();
+  over.files = {};
   over.errors = {};
   over.throttle_ms = 0;
   over.share.reset();

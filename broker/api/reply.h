@@ -16,10 +16,12 @@
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/strong_int.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/mapping_set.h"
 
 namespace braid::broker {
 
-/// A whole frame, ready to be sent. Record batches are not copied into it: they are holes that lie in `memory`.
+/// A whole frame, ready to be sent. Record batches are not copied into it: they are holes that lie in `memory` or in
+/// `files`. Each hole in a file consists of whole batches.
 struct Reply {
   protocol::Bytes frame;              // own bytes
   std::vector<protocol::Hole> holes;  // by rising place
@@ -27,6 +29,7 @@ struct Reply {
   ErrorTally errors{};           // that it tells, for the metrics
   ByteShare share{};             // of the memory for fetches
   std::int32_t throttle_ms = 0;  // the connection is muted for this long once the reply is ready
+  storage::MappingSet files{};
 
   bool empty() const { return frame.empty(); }
   std::size_t size_bytes() const;
@@ -102,6 +105,8 @@ class ReplyPromise {
   void complete(Completion completion);
   /// The connection is gone: nobody would read the answer. Any thread.
   bool is_pointless() const { return address_.sink.expired(); }
+  /// The loop of the connection.
+  boost::asio::io_context* loop() const { return address_.loop; }
   /// For a request that holds back those behind it.
   EffectNotice effect_notice() const { return {address_, slot_}; }
 

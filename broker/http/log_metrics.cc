@@ -23,6 +23,28 @@ void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels
            layout);
 }
 
+void add_sent_bytes(const char* name, const char* help, const SentBytes::Totals& totals, MetricFamilies& page) {
+  page.counter(name, help);
+  for (std::size_t path = 0; path < totals.size(); ++path)
+    page.add(totals[path], {{"path", std::string(kSendPathNames[path])}});
+}
+
+void add_mapped_reads(const MappedReadStatistics& reads, MetricFamilies& page) {
+  add_sent_bytes("braid_fetch_sent_bytes_total", "record bytes of Fetch responses, by the path that sent them",
+                 reads.fetch_bytes, page);
+  add_sent_bytes("braid_replication_catch_up_sent_bytes_total",
+                 "record bytes that lagging replicas were sent from file mappings, by path", reads.catch_up_bytes,
+                 page);
+  page.counter("braid_fetch_prefetched_bytes_total",
+               "record bytes that were ready before their Fetch request was served")
+      .add(reads.prefetched_bytes);
+  page.gauge("braid_file_mappings", "log files that are mapped for reading")
+      .add(reads.active_mappings, {{"state", "active"}})
+      .add(reads.idle_mappings, {{"state", "idle"}});
+  page.counter("braid_file_mapping_reloads_total", "times that evicted pages were read again during a send")
+      .add(reads.reloads);
+}
+
 void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const bool is_hung = snapshot.disk == DiskState::kHung;
   const bool is_unwritable = snapshot.disk == DiskState::kUnwritable;
@@ -74,6 +96,7 @@ void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(snapshot.request_memory.waiting, {{"of", "requests"}})
       .add(snapshot.fetch_memory.waiting, {{"of", "fetches"}});
   page.gauge("braid_fetch_sessions", "open fetch sessions").add(snapshot.fetch_sessions);
+  add_mapped_reads(snapshot.mapped_reads, page);
   page.gauge("braid_produce_waiting_for_room", "Produce requests waiting for log space").add(snapshot.waiting_for_room);
   page.gauge("kafka_network_requestchannel_requestqueuesize", "requests waiting for memory or log space")
       .add(snapshot.request_memory.waiting + snapshot.waiting_for_room);

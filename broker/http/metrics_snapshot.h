@@ -15,6 +15,7 @@
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
+#include "broker/metrics/sent_bytes.h"
 #include "broker/partition/disk_health.h"
 #include "broker/partition/log_figures.h"
 #include "broker/partition/topic_counters.h"
@@ -124,6 +125,7 @@ struct MetricsSnapshot {
   std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition
   std::int64_t queue_units = 0;
   std::size_t fetch_sessions = 0;
+  MappedReadStatistics mapped_reads;
   std::size_t waiting_for_room = 0;
   MemoryFigures request_memory;
   MemoryFigures fetch_memory;

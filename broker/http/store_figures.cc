@@ -15,6 +15,7 @@
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/log_figures.h"
+#include "broker/partition/mapped_reads.h"
 
 namespace braid::broker {
 namespace {
@@ -176,6 +177,7 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   snapshot->transactions = transaction_figures(node);
   snapshot->all_topics = node.registry.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
+  snapshot->mapped_reads = node.mapped_reads.statistics();
   snapshot->waiting_for_room = node.stores.room_waiter_count();
   snapshot->request_memory = figures_of(node.request_bytes);
   snapshot->fetch_memory = figures_of(node.fetch_bytes);

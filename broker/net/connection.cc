@@ -16,9 +16,12 @@
 
 #include "broker/api/node.h"
 #include "broker/limits.h"
+#include "broker/logging/log.h"
+#include "broker/partition/mapped_reads.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/workers.h"
 #include "broker/security/sasl/authentication.h"
+#include "broker/transport/mapped_write.h"
 
 namespace braid::broker {
 namespace {
@@ -57,6 +60,7 @@ Connection::Connection(asio::ip::tcp::socket socket, Peer peer, const Connection
       request_bytes_(dispatcher.request_bytes()),
       fetch_bytes_(dispatcher.fetch_bytes()),
       peers_(dispatcher.node().peers),
+      mapped_reads_(dispatcher.node().mapped_reads),
       session_(settings, dispatcher, clock.now()) {}
 
 void Connection::identify(asio::io_context& loop) {
@@ -204,7 +208,7 @@ void Connection::settle() {
     hand_over();
   } else if (session_.ending() || session_.drained()) {
     finish();
-  } else if (!all_sent) {
+  } else if (!all_sent && !is_reloading_) {
     send_when_writable();
   }
 }
@@ -217,9 +221,8 @@ void Connection::hand_over() {
 
 bool Connection::send_ready() {
   while (session_.replies().has_output()) {
-    std::array<protocol::ByteView, kGatheredRepliesMax> ready;
-    const std::size_t count = session_.replies().gather(ready);
-    const protocol::Result<std::size_t> bytes = stream_.try_write(std::span(ready).first(count));
+    const protocol::Result<std::size_t> bytes =
+        session_.replies().first_files().empty() ? write_from_memory() : write_from_files();
     if (bytes.has_error()) {
       session_.end({false, bytes.error().message()});
       return true;
@@ -228,6 +231,52 @@ bool Connection::send_ready() {
     session_.sent(*bytes, clock_.now());
   }
   return true;
+}
+
+protocol::Result<std::size_t> Connection::write_from_memory() {
+  std::array<protocol::ByteView, kGatheredRepliesMax> ready;
+  const std::size_t count = session_.replies().gather(ready);
+  return stream_.try_write(std::span(ready).first(count));
+}
+
+protocol::Result<std::size_t> Connection::write_from_files() {
+  if (!stream_.is_open()) return error_code(asio::error::operation_aborted);
+  if (is_reloading_) return std::size_t{0};
+  std::array<protocol::ByteView, kMappedPiecesMax> ready;
+  const std::size_t count = session_.replies().gather(ready);
+  const storage::MappingSet& files = session_.replies().first_files();
+  const Residency residency =
+      std::exchange(has_reloaded_, false) ? Residency::kAssumed : residency_of(files, clock_.now());
+  const protocol::Result<MappedWrite> written =
+      write_mapped(stream_.channel(), std::span(ready).first(count), files, residency, mapped_reads_.fetch_bytes());
+  if (written.has_error()) {
+    if (is_unreadable(written.error())) give_up_unreadable(written.error().message());
+    return written.error();
+  }
+  if (written->needs_reload) reload();
+  return written->bytes;
+}
+
+void Connection::reload() {
+  is_reloading_ = true;
+  const ReplyQueue& replies = session_.replies();
+  mapped_reads_.reload(replies.first_files(), replies.next_holes(kMappedWriteBytesMax), *loop_,
+                       [weak = weak_from_this()](bool is_intact) {
+                         const auto self = weak.lock();
+                         if (!self) return;
+                         if (!is_intact) return self->give_up_unreadable("a batch is corrupt or unreadable");
+                         self->is_reloading_ = false;
+                         self->has_reloaded_ = true;
+                         self->settle_soon();
+                       });
+}
+
+// The response's size has been sent, so it cannot carry an error any more. The client's next fetch gets one.
+void Connection::give_up_unreadable(const std::string& cause) {
+  log(LogLevel::kError, "net", "cannot send records from their file; closing the connection",
+      {{"peer", peer_.address + ":" + std::to_string(peer_.port)}, {"cause", cause}});
+  session_.end({false, cause});
+  close();
 }
 
 void Connection::send_when_writable() {

@@ -18,6 +18,7 @@
 
 namespace braid::broker {
 
+class MappedReads;
 class Peers;
 class Workers;
 
@@ -72,6 +73,11 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   void hand_over();
   /// False: the socket takes no more for now.
   bool send_ready();
+  protocol::Result<std::size_t> write_from_memory();
+  /// Also returns 0 while a worker reloads evicted pages.
+  protocol::Result<std::size_t> write_from_files();
+  void reload();
+  void give_up_unreadable(const std::string& cause);
   void send_when_writable();
   /// Closes once the client has what was sent, or at once when it has.
   void finish();
@@ -90,6 +96,7 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   ByteBudget& request_bytes_;
   ByteBudget& fetch_bytes_;
   Peers& peers_;
+  MappedReads& mapped_reads_;
   boost::asio::io_context* loop_ = nullptr;
   std::unique_ptr<boost::asio::steady_timer> pause_;  // created for a throttle or a failed login
   const TlsContext* pending_tls_ = nullptr;           // set until the handshake is over
@@ -98,6 +105,8 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   std::atomic<bool> closes_after_worker_ = false;
   bool waits_for_memory_ = false;
   bool waits_for_writable_ = false;
+  bool is_reloading_ = false;
+  bool has_reloaded_ = false;  // the next write proceeds unchecked, so that it makes progress however short memory is
   bool finishing_ = false;
   bool settles_soon_ = false;
   Session session_;

@@ -44,10 +44,22 @@ std::size_t ReplyQueue::gather(std::span<protocol::ByteView> out) const {
   std::size_t already_sent = sent_of_first_;
   SentHoles sent_holes = sent_holes_of_first_;
   for (const Slot& slot : slots_) {
-    if (!slot.ready || count == out.size()) break;
+    const bool is_mapped = !slot.reply.files.empty();
+    if (!slot.ready || count == out.size() || (is_mapped && count > 0)) break;
     count += pieces_of(slot.reply, std::exchange(already_sent, 0), out.subspan(count), std::exchange(sent_holes, {}));
+    if (is_mapped) break;
   }
   return count;
+}
+
+std::vector<protocol::ByteView> ReplyQueue::next_holes(std::size_t bytes) const {
+  std::vector<protocol::ByteView> holes;
+  for (const protocol::Hole& hole : std::span(slots_.front().reply.holes).subspan(sent_holes_of_first_.count)) {
+    if (!holes.empty()) bytes -= std::min(bytes, hole.bytes.size());
+    holes.push_back(hole.bytes);
+    if (bytes == 0) break;
+  }
+  return holes;
 }
 
 std::size_t ReplyQueue::sent(std::size_t bytes, Instant now) {

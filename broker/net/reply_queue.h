@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "broker/api/reply.h"
 #include "broker/metrics/request_counters.h"
@@ -29,10 +30,15 @@ class ReplyQueue {
   void skip(ReplySlot slot, protocol::Instant now = {});
 
   /// Bytes that may leave now, in order, as at most `out.size()` buffers; how many were set. Valid until the next call
-  /// that is not const.
+  /// that is not const. A reply with mapped files is gathered alone.
   std::size_t gather(std::span<protocol::ByteView> out) const;
   /// So many of the gathered bytes have left. Returns how many replies are now complete.
   std::size_t sent(std::size_t bytes, protocol::Instant now = {});
+
+  /// The files of the reply that gather() begins with. Requires has_output().
+  const storage::MappingSet& first_files() const { return slots_.front().reply.files; }
+  /// That reply's first hole that is not wholly sent, and those that begin within `bytes` after it.
+  std::vector<protocol::ByteView> next_holes(std::size_t bytes) const;
 
   bool has_output() const;
   std::size_t in_flight() const { return slots_.size(); }         // reserved and not yet sent whole

@@ -7,11 +7,22 @@
 #include <functional>
 #include <utility>
 
+#include "broker/partition/lane_services.h"
 #include "broker/partition/partition_registry.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
+
+class MappedReads;
+
+/// Whole batches that lie in file mappings.
+struct MappedRecords {
+  protocol::RecycledVector<protocol::ByteView> ranges = {};  // adjacent batches share one
+  storage::MappingSet files = {};
+  std::size_t bytes = 0;
+  storage::Offset end = {};  // after the last batch
+};
 
 /// Reads the records of one Fetch request. Partitions go to the store together, so that it can merge their I/O.
 ///
@@ -24,6 +35,9 @@ class FetchReader {
     protocol::RecycledBytes records = {};  // whole batches, back to back
     bool has_more = true;                  // visible records were left unread
     bool stale = false;                    // the partition was truncated during the read: read again
+    MappedRecords mapped = {};             // in place of `records`, after allow_mappings()
+
+    std::size_t bytes() const { return records.size() + mapped.bytes; }
   };
 
   /// Reads a partition of a view, and later passes the outcome to its last argument on the lane.
@@ -32,6 +46,13 @@ class FetchReader {
 
   /// The registry and the workers must outlive this object.
   FetchReader(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
+
+  /// Lets reads from files leave their batches in the page cache. `mapped` must outlive this object.
+  void allow_mappings(MappedReads& mapped) { mapped_reads_ = &mapped; }
+  /// Moves copies from memory off the lane, to the loop that will send them.
+  void copy_on(boost::asio::io_context& loop) { copying_loop_ = &loop; }
+  /// For a read that nobody has requested yet: it runs on workers only, and does not report errors.
+  void make_speculative() { is_speculative_ = true; }
 
   /// Adds a read of offsets within [log start, high watermark). Returns its index for outcome().
   std::size_t add(const Partition& partition, const storage::ReadRequest& request);
@@ -43,6 +64,12 @@ class FetchReader {
   /// Reduces a response of `requested` bytes to the preferred size, and returns that. Called after the last add().
   std::size_t shrink(std::size_t requested, std::int64_t bytes_min);
 
+  /// Whether the first reads of both are at the same place. `other` may be running.
+  bool begins_like(const FetchReader& other) const;
+  /// Takes over the leading outcomes of a finished reader, as far as they answer the same reads and are still valid.
+  /// Called before read(), with the same `bytes_max`.
+  void adopt(FetchReader& earlier, std::size_t bytes_max);
+
   /// Reads up to `bytes_max` in all, then calls `done` on the lane, possibly before returning. `done` must keep this
   /// object alive, and no other function may be called in between.
   template <class Done>
@@ -50,6 +77,9 @@ class FetchReader {
 
   Outcome& outcome(std::size_t index) { return reads_[index].outcome; }
   std::size_t read_bytes() const { return totals_.read_bytes; }
+  std::size_t mapped_bytes() const { return totals_.mapped_bytes; }
+  /// What the outcomes count against fetch.memory.bytes.
+  std::size_t memory_bytes() const;
   /// What counts towards min_bytes. Kafka sends partial batches, so a partition that has more counts with its limit.
   std::size_t available_bytes() const { return totals_.available_bytes; }
   /// Whether to respond regardless of min_bytes: the response is full, or the consumer is a segment behind.
@@ -57,17 +87,26 @@ class FetchReader {
   void clear();
 
  private:
+  /// Changes when records of a partition are truncated or compacted.
+  struct Version {
+    std::uint64_t generation = 0;
+    storage::LeaderEpoch epoch = {};
+    storage::Offset compacted_end = {};
+    bool operator==(const Version&) const = default;
+  };
   struct Read {
     storage::TopicId topic;  // not a pointer: the partition may be deleted between rounds
     std::int32_t partition = 0;
     storage::ReadRequest request;
     Outcome outcome;
     FilteredRead filtered = {};
+    Version version = {};  // when it was planned
   };
   struct Totals {
     std::size_t requested_bytes = 0;
     std::size_t slice_bytes = SIZE_MAX;  // no partition gets more
     std::size_t read_bytes = 0;
+    std::size_t mapped_bytes = 0;
     std::size_t available_bytes = 0;
     std::size_t partition_bytes_max = 0;
     std::size_t large_reads = 0;  // expected to fill a slice
@@ -75,9 +114,13 @@ class FetchReader {
     bool full = false;
     bool lagging = false;
   };
-  enum class Round : std::uint8_t { kNone, kOnLane, kOnWorker, kFiltered };
+  enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnWorker, kFiltered };
 
   Round plan_round(std::size_t bytes_max);
+  Round place_round(std::size_t expected_bytes);
+  bool can_adopt(const Read& wanted, const Read& earlier) const;
+  /// Calls `next` on the lane after a round on the copying loop.
+  void read_round_on_loop(std::function<void()> next);
   /// Runs on any thread.
   void read_round();
   void finish_round(std::size_t bytes_max);
@@ -87,6 +130,9 @@ class FetchReader {
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
   Workers& workers_;
+  MappedReads* mapped_reads_ = nullptr;
+  boost::asio::io_context* copying_loop_ = &lane_.loop();
+  bool is_speculative_ = false;
   protocol::RecycledVector<Read> reads_;
   Totals totals_;
 
@@ -95,6 +141,7 @@ class FetchReader {
   std::size_t round_end_ = 0;
   protocol::RecycledVector<storage::ReadPlan> plans_;
   storage::ReadBudget budget_;
+  std::function<void()> after_loop_round_;
 };
 
 template <class Done>
@@ -113,6 +160,12 @@ void FetchReader::read(std::size_t bytes_max, Done done) {
                            finish_round(bytes_max);
                            read(bytes_max, std::move(later));
                          });
+  }
+  if (round == Round::kOnLoop) {
+    return read_round_on_loop([this, bytes_max, later = std::move(done)]() mutable {
+      finish_round(bytes_max);
+      read(bytes_max, std::move(later));
+    });
   }
   workers_.run([this, bytes_max, on_worker = std::move(done)]() mutable {
     read_round();

@@ -20,6 +20,7 @@
 
 namespace braid::broker {
 
+class FetchPrefetch;
 class FetchSession;
 
 /// Which partition a fetch means: by its topic's id, or by name where the client's version has no ids.
@@ -107,7 +108,8 @@ class FetchSession {
   /// Called, until it is set anew, when something gets news.
   std::function<void(std::size_t bytes)> on_news;
 
-  bool busy = false;  // a fetch of it is on its way
+  bool busy = false;                        // a fetch of it is on its way
+  std::shared_ptr<FetchPrefetch> prefetch;  // of the next response
   protocol::Instant used_at{};
   std::string principal;  // of its creator; ids are predictable, so no other principal may use it
 

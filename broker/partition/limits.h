@@ -5,8 +5,23 @@
 
 namespace braid::broker {
 
-/// A fetch copies at most about this much from memory on the lane. More would delay appends, and goes to a worker.
-inline constexpr std::size_t kFetchOnLaneBytesMax = std::size_t{2} << 20;
+/// A fetch copies at most about this much from memory on its connection's loop. More would delay the loop's other
+/// connections, and goes to a worker.
+inline constexpr std::size_t kFetchOnLoopBytesMax = std::size_t{2} << 20;
+
+/// The lane copies this much itself, in a microsecond. Waking another thread to do it would cost the lane more.
+inline constexpr std::size_t kFetchOnLaneBytesMax = std::size_t{8} << 10;
+
+/// Mapped bytes count against fetch.memory.bytes divided by this, which covers their views and page tables.
+inline constexpr std::size_t kMappedBytesPerMemoryByte = 16;
+
+/// The next response is prefetched after one with at least this many mapped bytes, and kept for this long.
+inline constexpr std::size_t kFetchPrefetchAfterBytes = std::size_t{128} << 10;
+inline constexpr std::chrono::seconds kFetchPrefetchLifetime{2};
+
+/// Files that are mapped at a time. Reads of further ones replace an unused mapping, or copy.
+inline constexpr std::size_t kMappingsMax = 1024;
+inline constexpr std::chrono::milliseconds kMappingSweepInterval{250};
 
 /// In a fetch session, a response is cut to this size unless min_bytes or one partition's limit is larger. Larger
 /// responses are slower, because they leave the CPU caches before they are sent, and socket buffers hold no more

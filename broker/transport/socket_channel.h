@@ -42,6 +42,7 @@ class SocketChannel {
   /// Sends TLS's close_notify, if that is possible without waiting.
   void announce_close();
 
+  bool is_encrypted() const { return tls_ != nullptr; }
   int descriptor() const { return descriptor_; }
 
  private:

@@ -235,7 +235,7 @@ class IdleConnections(unittest.TestCase):
                 client.close()
 
     def test_ten_thousand_hurt_nobody(self):
-        spare = 500
+        spare = 700
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
         wanted = 1000 if SANITIZED else 10_000
         if hard != resource.RLIM_INFINITY and hard < wanted + spare:

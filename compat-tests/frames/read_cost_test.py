@@ -20,6 +20,7 @@ BATCH = record_batch(value=b"x" * 954)  # 1 KiB
 LONG_MS = 600_000  # a fetch that waits this long fails the test by timeout
 CORRUPT_MESSAGE = 2
 LARGE_RESPONSES = {"fetch.memory.bytes": 128 * MIB}
+COPYING = {"fetch.zero.copy.enable": "false"}  # rchar does not count mapped reads
 
 
 def io_counter(broker, name):
@@ -101,7 +102,7 @@ class ReadCost(unittest.TestCase):
         rounds = max(2, int(total_bytes) // len(BATCH) // partitions)
         idempotent = record_batch(value=b"x" * 954, producer=7, sequence=0)
         with tempfile.TemporaryDirectory(prefix="braid-") as directory:
-            settings = {"log.dirs": directory, "flush.mode": "async", **LARGE_RESPONSES}
+            settings = {"log.dirs": directory, "flush.mode": "async", **LARGE_RESPONSES, **COPYING}
             with Broker(settings) as broker, Client(broker.port) as client:
                 create_topic(broker.port, "t", partitions)
                 interleave(broker, partitions, rounds)
@@ -142,7 +143,8 @@ class ReadCost(unittest.TestCase):
         self.check_interleaved_log(2000, 22e6 * SCALE)
 
     def test_appends_below_min_bytes_do_not_make_a_waiting_fetch_read_again(self):
-        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async"}) as broker, Client(broker.port) as consumer, Client(broker.port) as producer:
+        settings = {"commitlog.tail.bytes": MIB, "flush.mode": "async", **COPYING}
+        with Broker(settings) as broker, Client(broker.port) as consumer, Client(broker.port) as producer:
             create_topic(broker.port, "t", 1)
             interleave(broker, 1, 8 * 1024)
             before = io_counter(broker, "rchar")

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -70,6 +71,24 @@ extern "C" ssize_t pread(int descriptor, void* into, size_t count, off_t at) {
 extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {
   static const auto real = next<int (*)(int, int, off_t, off_t)>("fallocate");
   return has("over-quota") ? fail(EDQUOT) : real(descriptor, mode, at, bytes);
+}
+
+extern "C" void* mmap(void* address, size_t bytes, int protection, int flags, int descriptor, off_t at) noexcept {
+  static const auto real = next<void* (*)(void*, size_t, int, int, int, off_t)>("mmap");
+  if ((flags & MAP_SHARED) == 0 || !has("no-shared-mmap"))
+    return real(address, bytes, protection, flags, descriptor, at);
+  errno = ENODEV;
+  return MAP_FAILED;
+}
+
+extern "C" ssize_t sendfile(int to, int from, off_t* at, size_t bytes) noexcept {
+  static const auto real = next<ssize_t (*)(int, int, off_t*, size_t)>("sendfile");
+  return has("no-sendfile-or-vmsplice") ? fail(EINVAL) : real(to, from, at, bytes);
+}
+
+extern "C" ssize_t vmsplice(int pipe, const iovec* pieces, size_t count, unsigned flags) {
+  static const auto real = next<ssize_t (*)(int, const iovec*, size_t, unsigned)>("vmsplice");
+  return has("no-sendfile-or-vmsplice") ? fail(ENOSYS) : real(pipe, pieces, count, flags);
 }
 
 extern "C" int clock_gettime(clockid_t clock, timespec* now) noexcept {

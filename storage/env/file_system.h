@@ -82,6 +82,8 @@ class File {
   virtual void read_ahead(std::uint64_t at, std::uint64_t bytes) = 0;
   /// Hints that these scattered ranges are about to be read, so that the disk can work on them in parallel.
   virtual void prefetch(std::span<const FileRange> /*ranges*/) {}
+  /// For MappedFile. Negative unless this is a file of the operating system.
+  virtual int descriptor() const { return -1; }
 
   /// Direct I/O was asked for and given, so alignment is due.
   bool direct() const { return direct_; }

@@ -23,6 +23,7 @@ class PassingFile : public File {
   Result<std::uint64_t> size() override { return below_->size(); }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { below_->read_ahead(at, bytes); }
   void prefetch(std::span<const FileRange> ranges) override { below_->prefetch(ranges); }
+  int descriptor() const override { return below_->descriptor(); }
 
  protected:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override { return below_->read(at, into); }

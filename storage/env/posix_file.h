@@ -28,6 +28,7 @@ class PosixFile final : public File {
   Result<std::uint64_t> size() override;
   void prefetch(std::span<const FileRange> ranges) override;
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override;
+  int descriptor() const override { return descriptor_.number(); }
 
  private:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override;

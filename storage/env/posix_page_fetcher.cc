@@ -24,15 +24,15 @@ void read_pages(int descriptor, std::uint64_t begin, std::uint64_t end, int nowh
     continue;
 }
 
-/// Where the machine has a file of that name instead, it would be filled with what is read.
-Descriptor open_nowhere() {
+}  // namespace
+
+// Where the machine has a file of that name instead, it would be filled with what is read.
+Descriptor open_null_device() {
   Descriptor nowhere(::open("/dev/null", O_WRONLY | O_CLOEXEC));
   struct stat status{};
   const bool is_device = nowhere.number() >= 0 && ::fstat(nowhere.number(), &status) == 0 && S_ISCHR(status.st_mode);
   return is_device ? std::move(nowhere) : Descriptor();
 }
-
-}  // namespace
 
 PosixPageFetcher::~PosixPageFetcher() {
   {
@@ -75,7 +75,7 @@ bool PosixPageFetcher::has_thread() {
 
 void PosixPageFetcher::run() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-fetch"));  // without its name it works as well
-  const Descriptor nowhere = open_nowhere();
+  const Descriptor nowhere = open_null_device();
   std::unique_lock lock(mutex_);
   while (true) {
     changed_.wait(lock, [this] { return stopping_ || !parts_.empty(); });

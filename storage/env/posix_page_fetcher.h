@@ -6,7 +6,12 @@
 #include <mutex>
 #include <thread>
 
+#include "storage/env/descriptor.h"
+
 namespace braid::storage {
+
+/// /dev/null, for writing. Its number is negative if there is no such device.
+Descriptor open_null_device();
 
 /// Reads parts of files into the page cache on a thread of its own, as one stream: in the order in which they were
 /// asked for, as far ahead as the kernel does on this disk, and without copying a byte. Any thread; nobody waits for

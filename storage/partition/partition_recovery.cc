@@ -9,6 +9,7 @@
 #include "storage/errors.h"
 #include "storage/partition/partition_directory.h"
 #include "storage/segment/set_aside.h"
+#include "storage/segment/shrink_log.h"
 
 namespace braid::storage {
 namespace {
@@ -65,6 +66,7 @@ class DirectoryRecovery {
       return refuse(report_, entry_.directory + kPartitionMetadataName, "the topic id differs from the catalog",
                     StorageErrc::foreign);
     for (const DirectoryEntry& file : *names) {
+      if (file.name.ends_with(kShrinkingSuffix)) TRY_DO(files_.remove_file(entry_.directory + "/" + file.name));
       const std::optional<Offset> base = segment_base_of(file.name);
       if (base) unused_.insert(*base);
       if (base && file.name.ends_with(kLogSuffix)) logs_.insert(*base);

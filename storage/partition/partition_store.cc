@@ -272,7 +272,7 @@ Result<ReadPlan> PartitionStore::plan_read(PartitionId partition, const ReadRequ
 Result<ReadBatches> PartitionStore::read(const ReadPlan& plan) {
   const Read& source = *static_cast<const Read*>(plan.source.get());
   Result<ReadBatches> result =
-      source.files == nullptr ? copy_batches(source.recent) : read_segments(*source.files, plan.request);
+      source.files == nullptr ? copy_batches(source.recent) : read_segments(*source.files, plan.request, plan.mappings);
   if (source.log->generation != plan.generation) return make_error_code(StorageErrc::stale_read);
   if (source.files != nullptr && result.has_value()) served_bytes_ += result->memory.size();
   return result;

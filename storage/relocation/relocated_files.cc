@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/base/hex.h"
+#include "storage/segment/shrink_log.h"
 
 namespace braid::storage {
 namespace {
@@ -62,10 +63,10 @@ std::shared_ptr<Segment> RelocatedFiles::reader_of(const std::string& stem, cons
 }
 
 Result<ReadBatches> RelocatedFiles::read(const PartitionKey& key, const RelocatedSegment& segment,
-                                         const ReadRequest& request) {
+                                         const ReadRequest& request, MappingCache* mappings) {
   if (request.from >= request.end) return ReadBatches{};
   const std::shared_ptr<Segment> reader = reader_of(relocated_stem(key, segment), segment.info);
-  TRY(ReadBatches found, read_segments({&reader, 1}, request));
+  TRY(ReadBatches found, read_segments({&reader, 1}, request, mappings));
   if (!found.batches.empty() || !request.timestamp_min) return found;
   // No batch here is late enough. The last one tells the caller where to continue.
   return read_segments({&reader, 1}, {Offset{segment.info.end.value - 1}, request.end, request.bytes_max});
@@ -82,7 +83,25 @@ Result<SegmentInfo> RelocatedFiles::prefix(const PartitionKey& key, const Reloca
   TRY(const SegmentInfo kept, reader_of(stem, segment.info)->prefix(end));
   const std::lock_guard lock(mutex_);
   readers_.erase(stem);  // it remembers a position beyond the prefix
+  shortened_.insert(stem);
   return kept;
+}
+
+Result<void> RelocatedFiles::shrink(const PartitionKey& key, const RelocatedSegment& segment) {
+  const std::string stem = relocated_stem(key, segment);
+  TRY(const std::unique_ptr<File> file, files_.open(stem + kLogSuffix, {.mode = OpenMode::kWrite}));
+  TRY(const std::uint64_t size, file->size());
+  const auto committed = static_cast<std::uint64_t>(segment.info.bytes);
+  if (size <= committed) return protocol::ok();
+  decltype(readers_)::node_type closed;  // outside the lock, as in remove_unlisted()
+  std::unique_lock lock(mutex_);
+  const DroppedBytes dropped = shortened_.contains(stem) ? DroppedBytes::kSent : DroppedBytes::kMaybeSent;
+  lock.unlock();
+  TRY_DO(shrink_log(files_, stem + kLogSuffix, committed, dropped));
+  lock.lock();
+  shortened_.erase(stem);
+  closed = readers_.extract(stem);
+  return protocol::ok();
 }
 
 Result<void> RelocatedFiles::sync(const PartitionKey& key, std::span<const RelocatedSegment> segments) {
@@ -117,13 +136,9 @@ Result<void> RelocatedFiles::remove_unlisted(const PartitionKey& key, std::span<
     decltype(readers_)::node_type closed;  // outside the lock: the last close of a deleted file frees its blocks
     const std::lock_guard lock(mutex_);
     closed = readers_.extract(stem);
+    shortened_.erase(stem);
   }
-  if (listed.empty()) return remove_tree(files_, directory);
-  TRY(const std::unique_ptr<File> last,
-      files_.open(relocated_stem(key, listed.back()) + kLogSuffix, {.mode = OpenMode::kWrite}));
-  TRY(const std::uint64_t size, last->size());
-  const auto committed = static_cast<std::uint64_t>(listed.back().info.bytes);
-  return size > committed ? last->truncate(committed) : protocol::ok();
+  return listed.empty() ? remove_tree(files_, directory) : shrink(key, listed.back());
 }
 
 }  // namespace braid::storage

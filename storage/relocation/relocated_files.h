@@ -44,12 +44,16 @@ class RelocatedFiles {
   FileCache& cache() { return cache_; }
   /// The partitions that have a directory.
   Result<std::set<PartitionKey>> list_partitions();
-  Result<ReadBatches> read(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
+  /// `mappings` is as in ReadPlan.
+  Result<ReadBatches> read(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request,
+                           MappingCache* mappings = nullptr);
   /// Where a read() that failed with corrupt met the damage.
   FilePosition find_damage(const PartitionKey& key, const RelocatedSegment& segment, const ReadRequest& request);
   /// What remains of the segment without the batches that end after `end`. Changes no file.
   Result<SegmentInfo> prefix(const PartitionKey& key, const RelocatedSegment& segment, Offset end);
 
+  /// Removes the bytes that the segment's .log file has beyond its end.
+  Result<void> shrink(const PartitionKey& key, const RelocatedSegment& segment);
   /// Makes the segments and the directories above them durable.
   Result<void> sync(const PartitionKey& key, std::span<const RelocatedSegment> segments);
   /// Deletes the partition's other files, and bytes beyond the end of its last segment. If a listed segment is missing,
@@ -64,6 +68,9 @@ class RelocatedFiles {
   std::mutex mutex_;
   /// Recently read segments by stem. They keep the position and the read-ahead of a sequential reader.
   std::map<std::string, std::shared_ptr<Segment>> readers_;
+  /// The stems of segments that prefix() has shortened and shrink() has not. Responses may refer to their dropped
+  /// bytes.
+  std::set<std::string> shortened_;
 };
 
 }  // namespace braid::storage

@@ -48,6 +48,7 @@ Result<void> RelocatedWriter::open_segment(const BatchSummary& first) {
   // A segment that retention has reached must be able to expire, and a compacted one must stay clean.
   if (open_ == nullptr && !segments_.empty() && fits_last_segment(first) &&
       segments_.back().info.base >= std::max(entry_.start, entry_.compaction.clean_end)) {
+    TRY_DO(files_.shrink(entry_.key, segments_.back()));
     open_ =
         std::make_shared<Segment>(files_.cache(), relocated_stem(entry_.key, segments_.back()), segments_.back().info);
     TRY_DO(open_->recover());

@@ -159,7 +159,8 @@ void RelocatingStore::report_if_corrupt(const ReadPlan& plan, const Result<ReadB
 
 Result<ReadBatches> RelocatingStore::read_relocated(const ReadPlan& plan) {
   const auto& planned = *static_cast<const RelocatedRead*>(plan.source.get());
-  Result<ReadBatches> result = files_.read(planned.entry->key, segment_to_read(plan, *planned.entry), plan.request);
+  Result<ReadBatches> result =
+      files_.read(planned.entry->key, segment_to_read(plan, *planned.entry), plan.request, plan.mappings);
   if (planned.segment_truncations != segment_truncations_.load()) return make_error_code(StorageErrc::stale_read);
   if (result.has_value()) return result;
   // Compaction or retention may have deleted the segment after the plan.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -50,12 +51,15 @@ class CachedFile {
   const std::string& path() const { return path_; }
   /// The file stays open while the result is held, even if the cache evicts it.
   Result<std::shared_ptr<File>> open();
+  /// Afterwards open() never returns a file that was opened before, so the path may get another file.
   void close();
 
  private:
   FileCache& cache_;
   const std::string path_;
-  std::optional<std::list<FileCache::Slot>::iterator> slot_;  // guarded by the cache's mutex
+  std::optional<std::list<FileCache::Slot>::iterator> slot_;  // guarded by the cache's mutex, as are the next two
+  std::weak_ptr<File> last_;  // a mapping may keep it open after its eviction, and is found by it
+  std::uint64_t closes_ = 0;
 };
 
 }  // namespace braid::storage

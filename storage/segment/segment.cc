@@ -6,6 +6,7 @@
 #include "protocol/base/check.h"
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
+#include "storage/segment/shrink_log.h"
 
 namespace braid::storage {
 
@@ -16,7 +17,8 @@ Segment::Segment(FileCache& cache, const std::string& stem, const SegmentInfo& k
       offsets_(files_, stem + kOffsetIndexSuffix, SparseIndex::Kind::kOffset, known.offset_entries),
       times_(files_, stem + kTimeIndexSuffix, SparseIndex::Kind::kTime, known.time_entries),
       info_(known),
-      last_read_{known.base, 0} {}
+      last_read_{known.base, 0},
+      inherited_bytes_(known.bytes) {}
 
 Result<std::shared_ptr<Segment>> Segment::create(FileCache& cache, const std::string& stem, Offset base) {
   auto segment = std::make_shared<Segment>(cache, stem, SegmentInfo{.base = base, .end = base});
@@ -110,8 +112,14 @@ Result<void> Segment::truncate(const SegmentInfo& kept) {
   publish(kept);
   TRY_DO(offsets_.truncate(kept.offset_entries));
   TRY_DO(times_.truncate(kept.time_entries));
-  TRY(const std::shared_ptr<File> file, open_log());
-  TRY_DO(file->truncate(static_cast<std::uint64_t>(kept.bytes)));
+  DroppedBytes dropped = kept.bytes < inherited_bytes_ ? DroppedBytes::kMaybeSent : DroppedBytes::kNeverSent;
+  if (const std::lock_guard lock(mutex_); kept.bytes < mapped_end_) dropped = DroppedBytes::kSent;
+  const Result<void> shrunk = shrink_log(files_, log_path(), static_cast<std::uint64_t>(kept.bytes), dropped);
+  log_.close();
+  TRY_DO(shrunk);
+  const std::lock_guard lock(mutex_);
+  inherited_bytes_ = std::min(inherited_bytes_, kept.bytes);
+  mapped_end_ = std::min(mapped_end_, kept.bytes);
   ++version_;
   return protocol::ok();
 }

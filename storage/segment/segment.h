@@ -77,7 +77,7 @@ class Segment {
   void seal();
   /// What info() would be without the batches that end after `end`.
   Result<SegmentInfo> prefix(Offset end);
-  /// Shrinks the files to a result of prefix(), or to an earlier info().
+  /// Shrinks the files to a result of prefix(), or to an earlier info(). May copy the .log file; see shrink_log().
   Result<void> truncate(const SegmentInfo& kept);
   /// Unlinks the files. Later reads fail with stale_read.
   Result<void> remove();
@@ -107,6 +107,9 @@ class Segment {
   std::int64_t find_damage(const ReadRequest& request);
   /// Adds verified batches to `out`, up to request.bytes_max in all; the first may be larger.
   Result<SegmentRead> read(const ReadRequest& request, protocol::RecycledBytes& out);
+  /// Like read(), but leaves the batches in the page cache. request.bytes_max does not include those already in `out`.
+  /// After any problem it returns nullopt, and `out` must be discarded.
+  std::optional<SegmentRead> read_mapped(const ReadRequest& request, MappingCache& mappings, ReadBatches& out);
 
  private:
   /// A batch boundary: all batches before `position` end at or below `offset`.
@@ -139,6 +142,8 @@ class Segment {
   SegmentInfo info_;
   Cursor last_read_;  // a sequential reader continues here without an index lookup
   std::uint64_t truncations_ = 0;
+  std::int64_t mapped_end_ = 0;   // read_mapped() has returned no bytes from here on
+  std::int64_t inherited_bytes_;  // an earlier process may have sent these; used by the modifying thread
 
   std::mutex sync_mutex_;  // the kernel reports a writeback error to only one of several concurrent fsyncs
   std::uint64_t synced_version_ = 0;
@@ -150,8 +155,13 @@ class Segment {
 using SegmentList = std::vector<std::shared_ptr<Segment>>;
 
 /// Reads whole batches, starting with the first that ends after request.from. Fails only if that batch is unreadable; a
-/// later problem ends the read. Any thread.
-Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request);
+/// later problem ends the read. With `mappings` it tries map_segments() first. Any thread.
+Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request,
+                                  MappingCache* mappings = nullptr);
+/// Like read_segments(), but the batches point into mappings of the files. Returns nullopt if the read is too small for
+/// that or meets any problem; a copying read then serves it, or finds the error. Any thread.
+std::optional<ReadBatches> map_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request,
+                                        MappingCache& mappings);
 /// The file and position at which read_segments() failed with corrupt. Waits for the disk.
 std::optional<FilePosition> find_damage_in(std::span<const std::shared_ptr<Segment>> segments,
                                            const ReadRequest& request);

@@ -116,7 +116,11 @@ Result<SegmentRead> Segment::read(const ReadRequest& request, protocol::Recycled
   return at.position == state.bytes ? SegmentRead::kReachedEnd : SegmentRead::kStopped;
 }
 
-Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request) {
+Result<ReadBatches> read_segments(std::span<const std::shared_ptr<Segment>> segments, const ReadRequest& request,
+                                  MappingCache* mappings) {
+  if (mappings != nullptr) {
+    if (auto mapped = map_segments(segments, request, *mappings)) return *std::move(mapped);
+  }
   ReadBatches result;
   auto segment =
       std::ranges::partition_point(segments, [&](const auto& each) { return each->info().end <= request.from; });

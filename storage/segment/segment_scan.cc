@@ -5,6 +5,7 @@
 #include "storage/segment/limits.h"
 #include "storage/segment/segment.h"
 #include "storage/segment/set_aside.h"
+#include "storage/segment/shrink_log.h"
 
 namespace braid::storage {
 namespace {
@@ -119,7 +120,13 @@ Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSum
       TRY(result.copy_path, copy_tail_aside(files_, log_path(), static_cast<std::uint64_t>(state.bytes)));
     }
   }
-  if (result.truncated_bytes > 0) TRY_DO(file->truncate(static_cast<std::uint64_t>(state.bytes)));
+  if (result.truncated_bytes > 0) {
+    // Bytes that cannot be adopted are no valid batches, and were never sent.
+    TRY_DO(shrink_log(files_, log_path(), static_cast<std::uint64_t>(state.bytes),
+                      adopted ? DroppedBytes::kNeverSent : DroppedBytes::kMaybeSent));
+    log_.close();
+  }
+  inherited_bytes_ = state.bytes;
   publish(state);
   return result;
 }

@@ -10,7 +10,9 @@
 #include "broker/indexing/view_read.h"
 #include "broker/limits.h"
 #include "broker/partition/epoch_end.h"
+#include "broker/partition/fetch_prefetch.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/mapped_reads.h"
 #include "broker/partition/partition_errc.h"
 #include "protocol/records/record_batch.h"
 
@@ -39,6 +41,11 @@ storage::Offset end_of_batches(protocol::ByteView batches) {
 
 }  // namespace
 
+storage::Offset FetchRun::Found::next_offset() const {
+  if (mapped.bytes > 0) return mapped.end;
+  return memory.empty() ? of->position.from : end_of_batches(memory);
+}
+
 FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSession> session, bool complete,
                    const FetchLimits& limits)
     : node_(serving),
@@ -54,7 +61,10 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       limits_(limits),
       arrived_at_(serving.clock.now()),
       reader_(serving.registry, serving.workers),
-      timer_(serving.lane.loop()) {}
+      timer_(serving.lane.loop()) {
+  reader_.allow_mappings(serving.mapped_reads);
+  if (promise_.loop() != nullptr) reader_.copy_on(*promise_.loop());
+}
 
 void FetchRun::start() {
   session_->busy = true;
@@ -62,6 +72,7 @@ void FetchRun::start() {
 }
 
 void FetchRun::look() {
+  const std::shared_ptr<FetchPrefetch> prefetch = std::exchange(session_->prefetch, nullptr);
   for (FetchedPartition& partition : session_->news()) found_.push_back(look_at(partition));
   changed_during_read_ = false;
   missing_bytes_ = limits_.bytes_min;
@@ -72,8 +83,24 @@ void FetchRun::look() {
     // A change other than an append always needs another look.
     missing_bytes_ = bytes == 0 ? 0 : missing_bytes_ - static_cast<std::int64_t>(bytes);
   };
-  reader_.read(std::min(share_.bytes(), static_cast<std::size_t>(limits_.bytes_max)),
-               [self = shared_from_this()] { self->decide(); });
+  if (prefetch == nullptr || !reader_.begins_like(prefetch->reader())) return read();
+  prefetch->when_finished([self = shared_from_this()](FetchReader& prefetched) {
+    self->reader_.adopt(prefetched, self->read_limit());
+    self->read();
+  });
+}
+
+std::size_t FetchRun::read_limit() const {
+  return std::min(share_.bytes(), static_cast<std::size_t>(limits_.bytes_max));
+}
+
+void FetchRun::read() {
+  reader_.read(read_limit(), [self = shared_from_this()] { self->decide(); });
+}
+
+storage::ReadRequest FetchRun::request_of(const Found& found, storage::Offset from) const {
+  return {from, storage::Offset{limits_.committed_only ? found.last_stable : found.high_watermark},
+          static_cast<std::size_t>(std::max(0, found.of->position.bytes_max))};
 }
 
 void FetchRun::resolve(FetchedPartition& partition) const {
@@ -121,10 +148,8 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   found.last_stable = std::max(partition->last_stable_offset().value, std::min(found.start, found.high_watermark));
   found.compacted_end = view.compacted_end;
   found.epoch = partition->leader_epoch();
-  const storage::Offset end{limits_.committed_only ? found.last_stable : found.high_watermark};
-  if (!found.ends_waiting() && of.position.from < end)
-    found.read =
-        reader_.add(*partition, {of.position.from, end, static_cast<std::size_t>(std::max(0, of.position.bytes_max))});
+  const storage::ReadRequest request = request_of(found, of.position.from);
+  if (!found.ends_waiting() && request.from < request.end) found.read = reader_.add(*partition, request);
   if (found.read && of.view_settings)
     reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.committed_only));
   return found;
@@ -203,11 +228,13 @@ void FetchRun::decide() {
     FetchReader::Outcome& outcome = reader_.outcome(*found.read);
     found.error = to_kafka(outcome.error);
     found.memory = std::move(outcome.records);
+    found.mapped = std::move(outcome.mapped);
     found.held_back = outcome.has_more;
     found.stale = outcome.stale;
-    if (limits_.committed_only && !found.memory.empty()) list_aborted(found);
+    if (limits_.committed_only && found.bytes() > 0) list_aborted(found);
   }
-  share_.become(reader_.read_bytes());
+  granted_bytes_ = read_limit();
+  share_.become(reader_.memory_bytes());
   if (may_answer()) {
     answer();
   } else {
@@ -224,11 +251,12 @@ void FetchRun::list_aborted(Found& found) const {
   };
   if (partition == nullptr || !is_unchanged(partition->view())) {
     found.memory.clear();
+    found.mapped = {};
     found.stale = true;
   } else if (partition->producers().transaction_counts().aborted > 0) {
     // If a listed transaction has lost its marker to compaction, consumers skip its producer's committed records.
     const storage::Offset begin = std::max(from, found.compacted_end);
-    for (const auto& each : partition->producers().find_aborted(begin, end_of_batches(found.memory)))
+    for (const auto& each : partition->producers().find_aborted(begin, found.next_offset()))
       found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
 }
@@ -246,7 +274,7 @@ void FetchRun::wait() {
   // What was looked at and is as the client knows it is no news any more: thousands of quiet partitions cost nothing
   // from here on.
   for (const Found& found : found_)
-    if (found.memory.empty() && !found.held_back && !found.stale && !complete_ && !to_be_told(found)) settle(found);
+    if (found.bytes() == 0 && !found.held_back && !found.stale && !complete_ && !to_be_told(found)) settle(found);
   waiting_ = true;
   node_.fetch_sessions.waits(*this);
   session_->on_news = [this](std::size_t bytes) { got_news(bytes); };
@@ -308,7 +336,7 @@ void FetchRun::end_waiting() {
 }
 
 bool FetchRun::to_be_told(const Found& found) const {
-  return complete_ || !found.memory.empty() || found.ends_waiting() ||
+  return complete_ || found.bytes() > 0 || found.ends_waiting() ||
          found.high_watermark != found.of->told_high_watermark || found.start != found.of->told_start;
 }
 
@@ -327,7 +355,9 @@ protocol::FetchResponsePartitionData FetchRun::told(const Found& found) const {
   data.preferred_read_replica.value = found.preferred_replica;
   const bool is_there = found.of->partition() != nullptr;  // of what is not, Kafka tells an empty list
   if (is_there && !(good && limits_.committed_only)) data.aborted_transactions = std::nullopt;
-  data.records = protocol::ByteView(found.memory);
+  // The encoder only takes the size of mapped records, and leaves a hole that attach_records() fills.
+  data.records = found.mapped.bytes > 0 ? protocol::ByteView(found.mapped.ranges.front().data(), found.mapped.bytes)
+                                        : protocol::ByteView(found.memory);
   return data;
 }
 
@@ -343,7 +373,7 @@ void FetchRun::settle(const Found& found) {
   FetchedPartition& of = *found.of;
   of.told_high_watermark = found.high_watermark;
   of.told_start = found.start;
-  if (!found.memory.empty() || found.ends_waiting()) {
+  if (found.bytes() > 0 || found.ends_waiting()) {
     session_->to_the_end(of);
   } else if (!found.held_back && !found.stale && !is_outdated(found)) {
     session_->no_news(of);
@@ -353,7 +383,7 @@ void FetchRun::settle(const Found& found) {
 void FetchRun::count(const Found& found) const {
   const auto add = [&](TopicCounters& counters) {
     ++counters.fetch_requests;
-    counters.bytes_out += found.memory.size();
+    counters.bytes_out += found.bytes();
     if (found.error != ErrorCode::kNone) ++counters.failed_fetch_requests;
   };
   add(node_.registry.counters());
@@ -391,15 +421,64 @@ void FetchRun::answer() {
   response.throttle_time_ms = quota_.record(static_cast<double>(reader_.read_bytes()));
   Reply reply = make_reply(head_, response);
   reply.throttle_ms = response.throttle_time_ms;
-  for (Found& found : found_) {
+  for (const Found& found : found_) {
     count(found);
     settle(found);
-    if (!found.memory.empty()) reply.memory.push_back(std::move(found.memory));
   }
+  if (reader_.mapped_bytes() >= kFetchPrefetchAfterBytes && reply.throttle_ms == 0) prefetch_next();
+  attach_records(reply);
   reply.share = std::move(share_);
   found_.clear();
   session_->busy = false;
   promise_.complete(std::move(reply));
+}
+
+void FetchRun::attach_records(Reply& reply) {
+  if (reader_.mapped_bytes() > 0) {
+    std::size_t count = reply.holes.size();
+    for (const Found& found : found_) count += found.mapped.ranges.size();
+    std::vector<protocol::Hole> holes;
+    holes.reserve(count);
+    auto encoded = reply.holes.begin();  // one for each partition that has records
+    for (const Found& found : found_) {
+      if (found.bytes() == 0) continue;
+      if (found.mapped.bytes == 0) holes.push_back(*encoded);
+      for (const protocol::ByteView range : found.mapped.ranges) holes.push_back({encoded->at, range});
+      reply.files.add(found.mapped.files);
+      ++encoded;
+    }
+    reply.holes = std::move(holes);
+  }
+  std::size_t copied_bytes = 0;
+  for (Found& found : found_) {
+    copied_bytes += found.memory.size();
+    if (!found.memory.empty()) reply.memory.push_back(std::move(found.memory));
+  }
+  node_.mapped_reads.fetch_bytes().add(SendPath::kCopy, copied_bytes);
+}
+
+// Without a session nobody takes the result, but the next fetch finds its batches loaded and verified.
+void FetchRun::prefetch_next() {
+  const auto continues = [](const Found& found) {
+    return found.read && found.held_back && !found.ends_waiting() && !found.of->view_settings &&
+           found.of->partition() != nullptr;
+  };
+  ByteBudget& budget = node_.fetch_bytes;
+  const bool has_memory = budget.used_bytes() + granted_bytes_ <= budget.limit_bytes() - budget.limit_bytes() / 4;
+  if (!has_memory || std::ranges::none_of(found_, continues) || !budget.try_take(granted_bytes_)) return;
+  const auto prefetch = std::make_shared<FetchPrefetch>(node_.registry, node_.workers, node_.mapped_reads,
+                                                        ByteShare(budget, granted_bytes_));
+  for (const bool was_served : {false, true}) {  // the order that settle() has given the session
+    for (const Found& found : found_)
+      if (continues(found) && (found.bytes() > 0) == was_served)
+        prefetch->reader().add(*found.of->partition(), request_of(found, found.next_offset()));
+  }
+  if (session_->id() != 0) {
+    prefetch->reader().shrink(
+        std::min(static_cast<std::size_t>(limits_.bytes_max), prefetch->reader().requested_bytes()), limits_.bytes_min);
+    session_->prefetch = prefetch;
+  }
+  prefetch->start();
 }
 
 }  // namespace braid::broker

@@ -66,15 +66,22 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     std::int32_t preferred_replica = -1;
     std::optional<std::size_t> read;  // its index in the FetchReader
     protocol::RecycledBytes memory;   // whole batches, one behind the other
+    MappedRecords mapped;             // or in files
     bool held_back = false;           // there is more, but no room for it in this answer
     bool stale = false;               // the partition changed under the read
 
+    std::size_t bytes() const { return memory.size() + mapped.bytes; }
+    /// The offset to fetch next.
+    storage::Offset next_offset() const;
     bool ends_waiting() const {
       return error != protocol::ErrorCode::kNone || diverging.epoch >= 0 || preferred_replica >= 0;
     }
   };
 
   void look();
+  std::size_t read_limit() const;
+  storage::ReadRequest request_of(const Found& found, storage::Offset from) const;
+  void read();
   void resolve(FetchedPartition& partition) const;
   bool authorize(FetchedPartition& fetched) const;
   Found look_at(FetchedPartition& partition);
@@ -95,6 +102,9 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void stop_waiting();
   void got_news(std::size_t bytes);
   void answer();
+  /// Replaces the placeholders of mapped records, and moves all records into the reply.
+  void attach_records(Reply& reply);
+  void prefetch_next();
   bool to_be_told(const Found& found) const;
   protocol::FetchResponsePartitionData told(const Found& found) const;
   bool is_outdated(const Found& found) const;
@@ -115,7 +125,8 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   const protocol::Instant arrived_at_;
   protocol::RecycledVector<Found> found_;
   FetchReader reader_;
-  ByteShare share_;  // of the memory for fetches
+  ByteShare share_;                // of the memory for fetches
+  std::size_t granted_bytes_ = 0;  // the limit of the last read
   bool changed_during_read_ = false;
   bool short_of_memory_ = false;  // this look had to leave something out for that
   bool waits_for_memory_ = false;

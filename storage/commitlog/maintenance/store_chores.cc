@@ -3,6 +3,7 @@
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/env/file_system.h"
+#include "storage/env/mapped_file.h"
 
 namespace braid::storage {
 
@@ -79,13 +80,13 @@ Result<void> RemoveFiles::work() {
   return protocol::ok();
 }
 
-/// Nobody reads it, and all its blocks are there.
+/// Nobody reads it, all its blocks are there, and no socket holds a page that the next writes would change.
 bool RemoveFiles::is_of_use(const std::string& path) {
   if (open_files_.is_used(path)) return false;
   const auto file = files_.open(path, {.mode = OpenMode::kRead});
   if (file.has_error()) return false;
   const auto size = (*file)->size();
-  return size.has_value() && static_cast<std::int64_t>(*size) == options_.file_bytes;
+  return size.has_value() && static_cast<std::int64_t>(*size) == options_.file_bytes && evict_pages(**file, 0);
 }
 
 }  // namespace braid::storage

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/commitlog/read/limits.h"
+#include "storage/errors.h"
 #include "storage/resource_shortage.h"
 
 namespace braid::storage {
@@ -111,6 +112,10 @@ bool EntryLoader::read_file(LogPosition at, MutableBytes into) {
 }
 
 File* EntryLoader::file_at(LogPosition at) {
+  if (avoids_disk_) {
+    shortage_ = make_error_code(StorageErrc::stale_read);
+    return nullptr;
+  }
   if (file_ == nullptr || file_begin_ != geometry_.file_of(at)) {
     file_begin_ = geometry_.file_of(at);
     auto opened = files_.open_to_read(log_file_path(file_begin_));

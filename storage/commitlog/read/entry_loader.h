@@ -26,6 +26,8 @@ class EntryLoader {
   EntryLoader(LogGeometry geometry, LogPosition opened_at, const Tail& tail, OpenFiles& files)
       : geometry_(geometry), opened_at_(opened_at), tail_(tail), files_(files) {}
 
+  /// Makes every entry that has left the tail fail, with stale_read as the shortage().
+  void avoid_disk() { avoids_disk_ = true; }
   /// Hands every entry to its collector, reordering `entries`. One collector's entries must have rising positions.
   void load(std::span<WantedEntry> entries);
 
@@ -50,6 +52,7 @@ class EntryLoader {
   const LogPosition opened_at_;
   const Tail& tail_;
   OpenFiles& files_;
+  bool avoids_disk_ = false;
   std::shared_ptr<File> file_;
   LogPosition file_begin_;
   protocol::RecycledBytes merged_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 namespace braid::storage {
@@ -16,5 +17,15 @@ inline constexpr std::int64_t kMergedPercentMax = 175;
 
 /// An entry of this size is read straight into the response: its own system call costs less than a second copy.
 inline constexpr std::int64_t kUnmergedEntryBytesMin = 32 * 1024;
+
+/// Entries that are smaller on average are copied: the kernel's cost for each piece of a gathered write would be
+/// higher.
+inline constexpr std::size_t kMappedEntryBytesMin = 512;
+
+/// A dense read of this size loads the log in huge pages, which may read 4 MiB.
+inline constexpr std::size_t kBulkReadBytesMin = std::size_t{512} << 10;
+
+/// A mapping reads ahead only this far below the tail, so that it never loads blocks that are about to be written.
+inline constexpr std::int64_t kReadAheadMarginBytes = std::int64_t{32} << 20;
 
 }  // namespace braid::storage

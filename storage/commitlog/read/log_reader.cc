@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/commitlog/format/commit_log_format.h"
+#include "storage/commitlog/read/mapped_loader.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 #include "storage/resource_shortage.h"
@@ -56,17 +57,26 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
   selections.reserve(plans.size());
   collectors.reserve(plans.size());  // the entries point to them
   ReadBudget estimated = budget;     // exact sizes are known only after loading
-  for (const ReadPlan& plan : plans) {
-    const Selection& selection = selections.emplace_back(select(plan, estimated));
-    collectors.emplace_back(*planned_of(plan).identity, selection.from, selection.extents, options_.seed);
-    for (const Extent& extent : selection.extents) entries.push_back({extent, &collectors.back()});
+  for (const ReadPlan& plan : plans) selections.push_back(select(plan, estimated));
+
+  MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
+  if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
+    fetch_ahead(selections);
+    for (std::size_t i = 0; i < plans.size(); ++i)
+      mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);
+    mapped.load();
   }
 
-  if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) fetch_ahead(entries);
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    const std::span<const Extent> copied = mapped.has(i) ? std::span<const Extent>() : selections[i].extents;
+    collectors.emplace_back(*planned_of(plans[i]).identity, selections[i].from, copied, options_.seed);
+    for (const Extent& extent : copied) entries.push_back({extent, &collectors.back()});
+  }
   EntryLoader loader(options_.geometry, options_.opened_at, tail_, log_files_);
+  if (std::ranges::any_of(plans, &ReadPlan::avoids_disk)) loader.avoid_disk();
   loader.load(entries);
-  read_bytes_.fetch_add(loader.read_bytes(), std::memory_order_relaxed);
-  asked_bytes_.fetch_add(loader.wanted_bytes(), std::memory_order_relaxed);
+  read_bytes_.fetch_add(loader.read_bytes() + mapped.loaded_bytes(), std::memory_order_relaxed);
+  asked_bytes_.fetch_add(loader.wanted_bytes() + mapped.loaded_bytes(), std::memory_order_relaxed);
 
   ReadResults results;
   results.reserve(plans.size());
@@ -75,7 +85,9 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
       results.emplace_back(loader.shortage());
       continue;
     }
-    Result<ReadBatches>& result = results.emplace_back(finish(plans[i], selections[i], collectors[i]));
+    ReadBatches found = mapped.has(i) ? mapped.take(i) : collectors[i].take();
+    Result<ReadBatches>& result =
+        results.emplace_back(finish(plans[i], selections[i], collectors[i], std::move(found)));
     if (result.has_value()) apply_budget(*result, plans[i].request.bytes_max, budget);
   }
   return results;
@@ -117,11 +129,11 @@ LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget)
   return selection;
 }
 
-Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& selection, BatchCollector& collector) {
+Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& selection, const BatchCollector& collector,
+                                      ReadBatches found) {
   const PlannedRead& planned = planned_of(plan);
   if (planned.identity->generation.load() != plan.generation) return make_error_code(StorageErrc::stale_read);
   if (collector.suspects_queue()) doubt_unless_trimmed(plan, planned);
-  ReadBatches found = collector.take();
   found.limited = selection.limited;
   if (!found.batches.empty() || !(selection.error || collector.failed())) return found;
   // Trimmed since it was planned: the files that it needs may be gone, and nothing is damaged.
@@ -198,15 +210,17 @@ bool LogReader::is_possible(const QueueUnit& unit) const {
          place >= kSuperblockBytes && unit.size_bytes <= file_bytes - place;
 }
 
-void LogReader::fetch_ahead(std::span<const WantedEntry> entries) {
-  if (entries.empty()) return;
-  Stretch span{entries.front().extent.begin, entries.front().extent.begin};
+void LogReader::fetch_ahead(std::span<const Selection> selections) {
+  Stretch span{LogPosition{INT64_MAX}, LogPosition{0}};
   std::int64_t bytes = 0;
-  for (const WantedEntry& entry : entries) {
-    span.begin = std::min(span.begin, entry.extent.begin);
-    span.end.value = std::max(span.end.value, entry.extent.begin.value + entry.extent.size_bytes);
-    bytes += entry.extent.size_bytes;
+  for (const Selection& selection : selections) {
+    for (const Extent& extent : selection.extents) {
+      span.begin = std::min(span.begin, extent.begin);
+      span.end.value = std::max(span.end.value, extent.begin.value + extent.size_bytes);
+      bytes += extent.size_bytes;
+    }
   }
+  if (bytes == 0) return;
   Stretch next;
   {
     const std::lock_guard lock(ahead_mutex_);

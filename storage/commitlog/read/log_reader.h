@@ -91,7 +91,8 @@ class LogReader {
   /// The plan from where a record with the time that is looked for may be. Times that can't be read say nothing.
   ReadPlan without_earlier(ReadPlan plan, const PlannedRead& planned);
   Selection select(const ReadPlan& plan, ReadBudget& budget);
-  Result<ReadBatches> finish(const ReadPlan& plan, const Selection& selection, BatchCollector& collector);
+  Result<ReadBatches> finish(const ReadPlan& plan, const Selection& selection, const BatchCollector& collector,
+                             ReadBatches found);
   /// What may be handed out: up to the first that exceeds the limit.
   Result<Extents> extents_of(const ReadPlan& plan, const PlannedRead& planned);
   /// The extents of units in the queue's files, from the request on; `complete` if they reach files_end.
@@ -99,7 +100,7 @@ class LogReader {
   /// An entry can lie there.
   bool is_possible(const QueueUnit& unit) const;
   /// Has the disk fetch what readers will come to next, where they take all of the log.
-  void fetch_ahead(std::span<const WantedEntry> entries);
+  void fetch_ahead(std::span<const Selection> selections);
 
   const Options options_;
   const Tail& tail_;

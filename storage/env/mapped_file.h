@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+
+#include "protocol/base/recycled_memory.h"
+#include "storage/env/file_system.h"
+#include "storage/env/verified_ranges.h"
+
+namespace braid::storage {
+
+/// What the kernel reads when a page of a mapping is not in the page cache.
+enum class ReadPattern : std::uint8_t {
+  kScattered,   // that page only, so the reader calls prefetch() first
+  kSequential,  // the device's read-ahead
+  kBulk,        // up to 4 MiB, in huge pages if the file system supports them
+};
+
+/// A read-only mapping of a file from its first byte on. It may extend beyond the end of the file.
+///
+/// Reading a page that is unreadable or beyond the end raises SIGBUS, so user space may access the bytes only inside
+/// access_mapped(). System calls fail with EFAULT instead. Thread-safe. Destruction can take milliseconds and wait for
+/// the disk, which MappingCache keeps off the event loops.
+class MappedFile {
+ public:
+  /// Null if the file cannot be mapped.
+  static std::shared_ptr<MappedFile> map(std::shared_ptr<File> file, std::size_t size_bytes, ReadPattern pattern);
+  ~MappedFile();
+  MappedFile(const MappedFile&) = delete;
+  MappedFile& operator=(const MappedFile&) = delete;
+
+  ByteView bytes() const { return bytes_; }
+  int descriptor() const { return descriptor_; }
+  /// The position in the file of a part of bytes().
+  std::size_t position_of(ByteView part) const { return static_cast<std::size_t>(part.data() - bytes_.data()); }
+
+  /// Those of these parts of bytes() that are not wholly in the page cache, with neighbours merged. Never waits for the
+  /// disk. Parts at rising positions share system calls.
+  protocol::RecycledVector<ByteView> find_missing(std::span<const ByteView> parts) const;
+  /// Starts reading these parts of bytes() from the disk, all at once.
+  void prefetch(std::span<const ByteView> parts) const;
+  /// Unmaps the pages, which stay in the page cache. The next access maps them again.
+  void release_pages() const;
+  bool is_deleted() const;
+
+  VerifiedRanges& verified() { return verified_; }
+
+ private:
+  MappedFile(std::shared_ptr<File> file, ByteView mapped)
+      : file_(std::move(file)), descriptor_(file_->descriptor()), bytes_(mapped) {}
+
+  const std::shared_ptr<File> file_;
+  const int descriptor_;
+  const ByteView bytes_;
+  VerifiedRanges verified_;
+};
+
+/// Calls `function(argument)`. Returns false if SIGBUS ended the call.
+bool call_catching_sigbus(void (*function)(const void*), const void* argument);
+
+/// Runs `access`, which reads mapped bytes, and returns false if one of them was unreadable. It is then abandoned
+/// without unwinding, so it must not allocate, lock, or hold anything that has a destructor.
+template <class Access>
+bool access_mapped(const Access& access) {
+  return call_catching_sigbus([](const void* erased) { (*static_cast<const Access*>(erased))(); }, &access);
+}
+
+/// Drops the file's pages from `position` on out of the page cache, and returns whether all of them went. The kernel
+/// keeps a page that is mapped, or held by a pipe or a socket, even by that of a process that has ended. So
+/// after true, changing these bytes cannot alter data that was sent with sendfile or splice. Always true for a file
+/// that has no descriptor, which is never sent that way. Fsyncs the file first.
+bool evict_pages(File& file, std::uint64_t position);
+
+}  // namespace braid::storage

@@ -1,0 +1,157 @@
+// Mapped reads of a Segment on real files, and truncation while a socket holds its pages.
+#include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <array>
+#include <filesystem>
+
+#include "protocol/records/record_batch.h"
+#include "storage/env/descriptor.h"
+#include "storage/env/file_text.h"
+#include "storage/env/mapping_cache.h"
+#include "storage/env/mapping_limits.h"
+#include "storage/env/page_transfer.h"
+#include "storage/env/posix_file_system.h"
+#include "storage/env/temporary_directory.h"
+#include "storage/segment/segment.h"
+#include "storage/testing/test_batch.h"
+
+namespace braid::storage::segment_map_test {
+namespace {
+
+constexpr std::size_t kBatchBytes = 5000;
+constexpr std::int64_t kCount = 10;
+
+struct SteppedClock final : protocol::Clock {
+  protocol::Instant now() const override { return time; }
+  protocol::WallTime wall_now() const override { return {}; }
+  protocol::Instant time = {};
+};
+
+class SegmentMapTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    expect_ok(files_->make_directory("p"));
+    segment_ = *Segment::create(cache_, stem_, Offset{0});
+    fill(0, 1);
+    original_ = copy_all();
+  }
+  void fill(std::int64_t begin, std::uint64_t seed) {
+    for (std::int64_t base = begin; base < kCount; ++base) {
+      Bytes batch = make_batch({.body_bytes = kBatchBytes - protocol::kBatchHeaderBytes, .seed = seed});
+      protocol::stamp(batch, base, 0);
+      const ByteView view = batch;
+      expect_ok(segment_->append({&view, 1}));
+    }
+  }
+  static ReadRequest request() { return {Offset{0}, Offset{kCount}, 1 << 20}; }
+  Bytes copy_all() {
+    const ReadBatches read = *read_segments({&segment_, 1}, request());
+    return {read.memory.begin(), read.memory.end()};
+  }
+  std::optional<ReadBatches> map_all() { return map_segments({&segment_, 1}, request(), mappings_); }
+  static Bytes bytes_of(const ReadBatches& read) {
+    Bytes bytes;
+    for (const ByteView batch : read.batches) bytes.insert(bytes.end(), batch.begin(), batch.end());
+    return bytes;
+  }
+  void truncate_and_refill() {
+    expect_ok(segment_->truncate(*segment_->prefix(Offset{3})));
+    fill(3, 2);
+  }
+  void corrupt() {
+    const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
+    expect_ok(file->write(2 * kBatchBytes + 100, protocol::as_bytes("corrupt")));
+  }
+
+  TemporaryDirectory directory_;
+  std::unique_ptr<FileSystem> files_ = *open_posix_file_system(directory_.path());
+  SteppedClock clock_;
+  MappingCache mappings_{clock_, 2};
+  FileCache cache_{*files_, 2};
+  const std::string stem_ = segment_stem("p", Offset{0});
+  std::shared_ptr<Segment> segment_;
+  Bytes original_;
+};
+
+TEST_F(SegmentMapTest, VerifiesABatchAgainOnlyAfterTheMappingHasExpired) {
+  EXPECT_EQ(bytes_of(*map_all()), original_);
+  corrupt();
+  EXPECT_TRUE(map_all().has_value());
+  clock_.time += kMappingLifetime;
+  EXPECT_FALSE(map_all().has_value());
+  EXPECT_EQ(copy_all().size(), 2 * kBatchBytes);
+}
+
+TEST_F(SegmentMapTest, VerifiesABatchAgainAfterItsPagesWereEvicted) {
+  ASSERT_TRUE(map_all().has_value());
+  corrupt();
+  clock_.time += kMappingIdleTime;
+  mappings_.sweep();
+  const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
+  expect_ok(file->sync());
+  if (!evict_pages(*file, 0)) GTEST_SKIP() << "this file system keeps its pages";
+  EXPECT_FALSE(map_all().has_value());
+  EXPECT_FALSE(map_all().has_value()) << "the corrupt page is resident now";
+}
+
+TEST_F(SegmentMapTest, TruncationLeavesAnUnsentResponseAsItWas) {
+  const ReadBatches response = *map_all();
+  truncate_and_refill();
+  EXPECT_EQ(bytes_of(response), original_);
+  EXPECT_NE(copy_all(), original_);
+  EXPECT_EQ(copy_all().size(), original_.size());
+  EXPECT_EQ(bytes_of(*map_all()), copy_all());
+  EXPECT_TRUE(segment_->verify().empty());
+}
+
+TEST_F(SegmentMapTest, TruncationAfterARestartLeavesTheBytesInASocketAsTheyWere) {
+  std::array<int, 2> ends{};
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
+  const Descriptor sender(ends[0]);
+  const Descriptor receiver(ends[1]);
+  {
+    const ReadBatches response = *map_all();
+    const ByteView whole(response.batches.front().data(), original_.size());
+    ASSERT_EQ(*send_file_range(sender.number(), *response.files.find(whole), whole), whole.size());
+  }
+  expect_ok(segment_->sync());
+  clock_.time += kMappingLifetime;
+  mappings_.sweep();
+  ASSERT_EQ(mappings_.size(), 0U);
+  segment_ = std::make_shared<Segment>(cache_, stem_, segment_->info());
+  ASSERT_TRUE(segment_->recover().has_value());
+
+  truncate_and_refill();
+  Bytes received(original_.size());
+  ASSERT_EQ(::read(receiver.number(), received.data(), received.size()), std::ssize(received));
+  EXPECT_EQ(received, original_);
+}
+
+TEST_F(SegmentMapTest, TruncationCopiesNothingIfTheDroppedBytesWereNeverMapped) {
+  const std::filesystem::path path = std::filesystem::path(directory_.path()) / segment_->log_path();
+  std::filesystem::create_hard_link(path, path.string() + ".link");
+  truncate_and_refill();
+  EXPECT_TRUE(std::filesystem::equivalent(path, path.string() + ".link"));
+}
+
+TEST_F(SegmentMapTest, AFileThatIsTooShortIsLeftToTheCopyingRead) {
+  expect_ok((*files_->open(segment_->log_path(), {.mode = OpenMode::kWrite}))->truncate(16384));
+  EXPECT_FALSE(map_all().has_value());
+  EXPECT_EQ(copy_all().size(), 3 * kBatchBytes);
+}
+
+TEST_F(SegmentMapTest, TheMappingOfADeletedFileEndsWithItsLastResponse) {
+  std::optional<ReadBatches> response = map_all();
+  expect_ok(segment_->remove());
+  mappings_.sweep();
+  EXPECT_EQ(mappings_.size(), 1U);
+  EXPECT_EQ(bytes_of(*response), original_);
+  response.reset();
+  mappings_.sweep();
+  EXPECT_EQ(mappings_.size(), 0U);
+}
+
+}  // namespace
+}  // namespace braid::storage::segment_map_test

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "storage/env/file_system.h"
+
+namespace braid::storage {
+
+/// The suffix of the copy that shrink_log() makes. After a crash it is left over, and may be deleted.
+inline constexpr const char* kShrinkingSuffix = ".shrinking";
+
+/// Whether sockets or unsent responses may refer to the bytes that a truncation drops.
+enum class DroppedBytes : std::uint8_t {
+  kNeverSent,
+  kMaybeSent,  // by an earlier process, whose sockets can outlive it
+  kSent,
+};
+
+/// Cuts a .log file to `size_bytes`. Truncation zeroes the rest of the last page in place, and later appends overwrite
+/// it, even while a socket holds that page. So if the dropped bytes may be in use, the kept ones are durably copied to
+/// a new file that takes the old one's name. A disk that is too full for the copy is truncated in place, because the
+/// deletions that would free space wait behind the truncation.
+///
+/// Afterwards, also after an error, a File that was open may refer to the old file.
+Result<void> shrink_log(FileSystem& files, const std::string& path, std::uint64_t size_bytes, DroppedBytes dropped);
+
+}  // namespace braid::storage
