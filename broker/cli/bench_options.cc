@@ -132,6 +132,13 @@ std::string finish_workload(const CLI::App& command, bench::Workload& workload) 
   return shape.acks == 0 ? "--mode latency needs --acks 1 or all, because it identifies records by their offsets" : "";
 }
 
+/// Returns a usage error or nothing.
+std::string finish_bench(const CLI::App& command, bench::BenchOptions& options) {
+  if ((options.reads > 1 || options.pause) && options.workload.mode != bench::Mode::kConsume)
+    return "--reads and --pause need --mode consume";
+  return finish_workload(command, options.workload);
+}
+
 void apply_quick_sizes(const CLI::App& command, bench::CompareOptions& options) {
   if (command.count("--partitions") == 0) options.partitions = {1, 128, 1024};
   if (command.count("--seconds") == 0) options.quota.seconds = 0.25;
@@ -181,9 +188,11 @@ CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
   parser.add_flag_callback(
       "--no-verify", [&options] { options.workload.consume.verify = false; },
       "do not compare the records read with those written");
+  add_number(parser, "--reads", options.reads, 1, 1000, "in consume mode, how often to read the records");
+  parser.add_flag("--pause", options.pause, "in consume mode, wait for Enter before and after each read");
   add_run_options(parser, options.quota, options.timeout_seconds, command.json);
   add_workload_options(parser, options.workload);
-  parser.callback([&parser, &command] { command.usage_error = finish_workload(parser, command.options.workload); });
+  parser.callback([&parser, &command] { command.usage_error = finish_bench(parser, command.options); });
   parser.footer(
       "Creates one topic named braid-bench-*, touches no other, and deletes it at the end.\n"
       "Latency mode defaults to 2,000 single records per second on one connection.\n"

@@ -94,6 +94,13 @@ class Workloads(BenchTest):
         self.assertFalse(has_bench_topic(self.broker))
         self.assertEqual(fetch(client, "mine", 0)[0], 3)
 
+    def test_the_records_are_read_again_after_each_pause(self):
+        ended = bench(self.port, *SMALL, "--mode", "consume", "--reads", "3", "--pause", "--format", "json")
+        result = json.loads(ended.stdout)
+        self.assertEqual([read["records"] for read in (result["consumed"], *result["consumed_again"])], [63 * 16] * 3)
+        self.assertEqual(ended.stderr.count("paused"), 4)
+        self.assert_fails(bench(self.port, "--reads", "2"), 2, "need --mode consume")
+
     def test_each_codec_compresses(self):
         for codec in ("gzip", "snappy", "lz4", "zstd"):
             produced = self.measure(self.port, *SMALL, "--compression", codec, "--record-bytes", "2KiB")["produced"]

@@ -109,6 +109,17 @@ Outcome<std::uint64_t> LocalBroker::metric(std::string_view series, const Deadli
   return number_of(page, label);
 }
 
+Outcome<> LocalBroker::wait_until_unmapped(const Deadline& deadline) const {
+  constexpr double kPollSeconds = 0.05;
+  while (column() != kKafkaColumn) {
+    TRY(const std::uint64_t active, metric("braid_file_mappings{state=\"active\"}", deadline));
+    if (active == 0) break;
+    TRY_DO(deadline.check("the broker to unmap its files"));
+    wait_for_events(-1, 0, kPollSeconds);
+  }
+  return {};
+}
+
 Outcome<std::optional<std::uint64_t>> LocalBroker::fsync_count(const Deadline& deadline) const {
   if (column() == kKafkaColumn) return std::optional<std::uint64_t>();
   TRY(const std::uint64_t count, metric("kafka_log_logflushstats_logflushrateandtimems_count", deadline));

@@ -35,6 +35,8 @@ class LocalBroker {
   Outcome<> set_durable(const Topic& topic, bool durable, const Deadline& deadline);
   /// Lets background work finish, so that it is charged to this broker and does not disturb the next measurement.
   Outcome<> settle(const Deadline& deadline);
+  /// Waits until Braid has unmapped the pages that it last read, so that they can be evicted from the page cache.
+  Outcome<> wait_until_unmapped(const Deadline& deadline) const;
   /// Reads one series, given with its labels, from Braid's metrics page.
   Outcome<std::uint64_t> metric(std::string_view series, const Deadline& deadline) const;
   /// The number of log fsyncs so far. None for Kafka, which publishes it only through JMX.

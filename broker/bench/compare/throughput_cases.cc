@@ -92,7 +92,7 @@ Outcome<Samples> measure_bulk_writes(Trial& trial) {
       {"bulk_rate", write.transfer.mib_per_second()},
       {"bulk_write_amplification", write.amplification()},
       {"cpu_per_gb", (write.after.cpu_seconds - write.before.cpu_seconds) / ratio(write.transfer.bytes, kGB)},
-      {"memory", to_mib(write.after.resident_bytes_max)},
+      {"memory", to_mib(write.after.anonymous_bytes)},
       {"descriptors", static_cast<double>(write.after.descriptors)},
       {"files", static_cast<double>(list_files(trial.broker.data_directory()).size())}};
 }

@@ -68,6 +68,7 @@ Outcome<> Trial::warm_up_jvm() {
 }
 
 Outcome<Trial::ColdRead> Trial::read_cold(const ConsumeShape& shape) {
+  TRY_DO(broker.wait_until_unmapped(deadline));
   TRY_DO(evict_from_page_cache(broker.data_directory()));
   const std::uint64_t before = broker.process().statistics().read_bytes;
   TRY(const Transfer read, data_set->consume(shape, deadline));

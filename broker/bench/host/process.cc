@@ -94,6 +94,7 @@ ProcessStatistics Process::statistics() const {
                            .written_bytes = number_of(io, "\nwrite_bytes"),
                            .resident_bytes = number_of(status, "VmRSS") * kKiB,
                            .resident_bytes_max = number_of(status, "VmHWM") * kKiB,
+                           .anonymous_bytes = number_of(status, "RssAnon") * kKiB,
                            .descriptors = list_names(directory + "/fd").size()};
   const std::string threads = directory + "/task/";
   for (const std::string& thread : list_names(threads)) {

@@ -18,6 +18,7 @@ struct ProcessStatistics {
   std::uint64_t written_bytes = 0;
   std::uint64_t resident_bytes = 0;
   std::uint64_t resident_bytes_max = 0;
+  std::uint64_t anonymous_bytes = 0;  // resident, without the pages of mapped files
   std::uint64_t descriptors = 0;
 };
 

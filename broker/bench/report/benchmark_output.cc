@@ -50,6 +50,7 @@ std::string benchmark_text(const BenchOptions& options, const WorkloadResult& re
       fmt::format("Workload: --partitions {} {}\n\n", options.topic.partitions, workload_options(options.workload));
   if (result.produced) text += transfer_text("Produced", *result.produced);
   if (result.consumed) text += transfer_text("Consumed", *result.consumed);
+  for (const Transfer& reread : result.rereads) text += transfer_text("Consumed again", reread);
   if (result.reconnects > 0) text += fmt::format("Reconnected {} time(s) to follow the leaders\n", result.reconnects);
   if (result.reconnects > 0 && result.produced)
     text += fmt::format("The longest pause in the writes to a partition was {} s\n",
@@ -75,6 +76,9 @@ std::string benchmark_json(const BenchOptions& options, const WorkloadResult& re
   if (result.produced) document["produced"] = transfer_json(*result.produced);
   if (result.produced) document["longest_pause_seconds"] = result.produced->longest_pause_seconds;
   if (result.consumed) document["consumed"] = transfer_json(*result.consumed);
+  boost::json::array rereads;
+  for (const Transfer& reread : result.rereads) rereads.push_back(transfer_json(reread));
+  if (!rereads.empty()) document["consumed_again"] = std::move(rereads);
   if (result.end_to_end) document["end_to_end_ms"] = latencies_json(*result.end_to_end);
   return boost::json::serialize(document) + "\n";
 }

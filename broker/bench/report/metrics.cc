@@ -81,7 +81,7 @@ constexpr Metric kMetrics[] = {
      "Separate logs need an open file for each active partition, or must reopen files through a cache. The shared log "
      "appends to one file."},
     {"memory", "bulk", kCause, "Memory", "MiB", kLower,
-     "The peak resident memory of the broker up to the end of the bulk writes, which grows with buffers and "
+     "The anonymous resident memory of the broker at the end of the bulk writes, which grows with buffers and "
      "per-partition state. It excludes the page cache."},
     {"cpu_per_gb", "bulk", kCause, "CPU per GB written", "s/GB", kLower,
      "The shared log combines the batches of many partitions into one system call, where separate logs need one each. "

@@ -1,12 +1,16 @@
 #include "broker/bench/workload/benchmark.h"
 
 #include <fmt/core.h>
+#include <poll.h>
 #include <unistd.h>
 
+#include <utility>
 #include <vector>
 
 namespace braid::bench {
 namespace {
+
+constexpr double kPauseSecondsMax = 3600;
 
 Outcome<> connect_to_any(Admin& admin, const BenchOptions& options) {
   broker::OrProblem<broker::ClientSecurity> security;
@@ -15,6 +19,33 @@ Outcome<> connect_to_any(Admin& admin, const BenchOptions& options) {
   std::vector<Address> servers = options.bootstrap_servers;
   for (Address& address : servers) address.security = *security;
   return admin.connect_to_any(servers, Deadline(options.timeout_seconds));
+}
+
+/// Returns after a line or the end of standard input.
+Outcome<> pause_for_input(const Notify& notify) {
+  notify("paused: press Enter to continue");
+  const Deadline deadline(kPauseSecondsMax);
+  for (char typed = 0; typed != '\n';) {
+    TRY_DO(deadline.check("a line on standard input"));
+    if (wait_for_events(STDIN_FILENO, POLLIN, kWaitSliceSeconds) && ::read(STDIN_FILENO, &typed, 1) != 1) break;
+  }
+  return {};
+}
+
+Outcome<WorkloadResult> write_and_reread(Traffic& traffic, const BenchOptions& options, const Notify& notify) {
+  const double step_seconds = options.quota.seconds + options.timeout_seconds;
+  TRY_DO(traffic.produce(options.workload.produce, options.quota, Deadline(step_seconds)));
+  WorkloadResult result;
+  for (int done = 0;; ++done) {
+    if (options.pause) {
+      TRY_DO(pause_for_input(notify));
+    }
+    if (done == options.reads) break;
+    TRY(Transfer read, traffic.consume(options.workload.consume, Deadline(step_seconds)));
+    (done == 0 ? result.consumed.emplace() : result.rereads.emplace_back()) = std::move(read);
+  }
+  result.reconnects = traffic.reconnects();
+  return result;
 }
 
 Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, const BenchOptions& options,
@@ -40,7 +71,9 @@ Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, con
     TRY_DO(run(warm_up, {.seconds = options.warm_up_seconds, .bytes = options.quota.bytes / 4}));
   }
   notify("measuring");
-  return run(options.workload, options.quota);
+  if (options.reads == 1 && !options.pause) return run(options.workload, options.quota);
+  TRY(Traffic traffic, Traffic::begin(admin, topic, Deadline(options.timeout_seconds), progress));
+  return write_and_reread(traffic, options, notify);
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ struct BenchOptions {
   Quota quota = {.seconds = 10, .bytes = 2048 * kMiB};
   double warm_up_seconds = 1;
   double timeout_seconds = 60;
+  int reads = 1;       // in consume mode, how often the records are read
+  bool pause = false;  // in consume mode, wait for a line on standard input before and after each read
 };
 
 /// Receives lines of progress for the user.

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/bench/client/admin.h"
 #include "broker/bench/client/consumers.h"
@@ -41,7 +42,8 @@ struct WorkloadResult {
   std::optional<Transfer> produced = {};
   std::optional<Transfer> consumed = {};
   std::optional<Latencies> end_to_end = {};
-  std::uint64_t reconnects = 0;  // after a leader moved or a broker failed
+  std::vector<Transfer> rereads = {};  // the reads after `consumed`
+  std::uint64_t reconnects = 0;        // after a leader moved or a broker failed
 };
 
 /// One run of writes to a topic, and any number of reads of those records. Nothing else may write to the topic
@@ -62,6 +64,7 @@ class Traffic {
 
   const Topic& topic() const { return topic_; }
   Ledger& ledger() { return ledger_; }
+  std::uint64_t reconnects() const { return reconnects_; }
 
  private:
   Traffic(Admin& admin, Topic topic, Offsets offsets, Progress progress);
