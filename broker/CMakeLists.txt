@@ -23,9 +23,9 @@ add_custom_command(
   DEPENDS config/generate_key_table.py partition/topic_settings.cc ${key_lists}
   COMMENT "Generating the tables of configuration keys")
 
-# Records of the metadata log, by the generator that makes Kafka's messages.
+# Records of the metadata log and the messages of `braid mirror`, by the generator that makes Kafka's messages.
 set(message_folder ${PROJECT_BINARY_DIR}/generated/protocol/messages)
-file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema)
+file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema mirror/schema/*.schema)
 file(GLOB message_generator CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/protocol/codegen/*.py)
 set(metadata_sources)
 foreach(schema_file ${metadata_schemas})
@@ -72,6 +72,7 @@ braid_embed(braid_explorer_assets
   kExplorerFormat http/explorer/web/format.js
   kExplorerGroups http/explorer/web/groups.js
   kExplorerLogMap http/explorer/web/log_map.js
+  kExplorerMirror http/explorer/web/mirror.js
   kExplorerRecords http/explorer/web/records.js
   kExplorerStorage http/explorer/web/storage.js
   kExplorerTopics http/explorer/web/topics.js
@@ -97,6 +98,7 @@ set(folders
   indexing
   cleaner
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
+  mirror
   api api/cluster api/configs api/data api/groups api/replicas api/security api/topics api/transactions
   net
   http http/explorer
@@ -114,6 +116,7 @@ set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 braid_test(broker_test FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
+braid_fuzzers(FOLDERS mirror DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator

@@ -176,6 +176,7 @@ void Broker::Wiring::log_banner() const {
 int Broker::Wiring::run() {
   log_banner();
   apply_quotas();
+  parts->mirror.start();
   if (cluster != nullptr) {
     disk->on_sample([this] {
       cluster->report_disk(disk->state());

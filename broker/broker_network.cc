@@ -126,6 +126,8 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
   if (replication != nullptr) snapshot->replication.traffic = replication->traffic();
   snapshot->replication.metadata_available = parts->metadata.applied().backend_available();
+  if (config.given("mirror.bootstrap.servers"))
+    snapshot->mirror = std::make_shared<const MirrorReport>(parts->mirror.local_report({}));
   snapshot->growing.at = clock.now();
   asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
                  [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {

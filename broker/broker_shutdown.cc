@@ -79,6 +79,7 @@ void Broker::Wiring::storage_failed() {
 
 void Broker::Wiring::close_storage() {
   cleaner.reset();
+  parts->mirror.stop();
   parts->workers.stop();
   if (replication != nullptr) replication->close();
   parts->indexer.stop();

@@ -45,6 +45,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                    }),
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
+      mirror({registry, metadata, topics, groups, peers, of.config}),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
@@ -65,6 +66,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .indexer = indexer,
            .groups = groups,
            .transactions = transactions,
+           .mirror = mirror,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {}
 

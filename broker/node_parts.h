@@ -7,6 +7,7 @@
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/indexing/indexer.h"
+#include "broker/mirror/mirror.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/partition/mapped_reads.h"
 #include "broker/partition/producer_expiry.h"
@@ -58,6 +59,7 @@ struct NodeParts {
   GroupCoordinator groups;
   TransactionCoordinator transactions;
   ProducerExpiry producer_expiry;
+  Mirror mirror;
   Node node;
 
  private:

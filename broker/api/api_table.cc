@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/api/handlers.h"
+#include "broker/mirror/mirror_report.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -116,6 +117,13 @@ std::span<const ServedApi> served_apis() {
             answer_streams_group_topology_description_update),
   };
   return kApis;
+}
+
+std::span<const ServedApi> private_apis() {
+  static const protocol::Api kMirror{.key = static_cast<ApiKey>(kMirrorApiKey), .name = "Mirror"};
+  static const ServedApi kServed{
+      .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror};
+  return {&kServed, 1};
 }
 
 const ServedApi* find_served(std::span<const ServedApi> apis, std::int16_t key) {

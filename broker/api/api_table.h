@@ -44,6 +44,9 @@ struct ServedApi {
 /// All APIs that this broker serves, by rising key. Any thread.
 std::span<const ServedApi> served_apis();
 
+/// Braid's own APIs, which are neither advertised nor counted in the request metrics. Any thread.
+std::span<const ServedApi> private_apis();
+
 /// Null when `apis` has no such key.
 const ServedApi* find_served(std::span<const ServedApi> apis, std::int16_t key);
 

@@ -53,6 +53,7 @@ Answer Dispatcher::dispatch(const Caller& caller, protocol::MutableBytes frame) 
   if (!start.ok()) return Refusal{"a frame of " + std::to_string(frame.size()) + " bytes has no request header"};
 
   const ServedApi* served = find_served(apis_, key);
+  if (served == nullptr) served = find_served(private_apis(), key);
   if (served == nullptr || served->access.kind == Access::Kind::kUndeclared)
     return refuse("unsupported API", key, version);
   if (!served->serves(version) && !served->answers_any_version) return refuse("unsupported API version", key, version);

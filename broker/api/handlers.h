@@ -69,5 +69,6 @@ protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& contex
 protocol::Result<Answer> answer_streams_group_heartbeat(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_describe(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_topology_description_update(RequestContext& context);
+protocol::Result<Answer> answer_mirror(RequestContext& context);
 
 }  // namespace braid::broker

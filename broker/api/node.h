@@ -21,6 +21,7 @@ class FetchSessions;
 class GroupCoordinator;
 class Indexer;
 class MappedReads;
+class Mirror;
 class Peers;
 class StoreSet;
 class TransactionCoordinator;
@@ -47,6 +48,7 @@ struct Node {
   Indexer& indexer;
   GroupCoordinator& groups;
   TransactionCoordinator& transactions;
+  Mirror& mirror;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches
 };

@@ -9,6 +9,7 @@
 
 #include "broker/cli/client/consume.h"
 #include "broker/cli/client/group_commands.h"
+#include "broker/cli/client/mirror_commands.h"
 #include "broker/cli/client/produce.h"
 #include "broker/cli/client/reset_offsets.h"
 #include "broker/cli/client/topic_commands.h"
@@ -314,6 +315,25 @@ void describe_group_reset(CLI::App& command, ResetOffsetsOptions& options) {
   command.footer("Example:\n  braid group reset-offsets billing --topic orders --to-earliest --execute");
 }
 
+void describe_mirror_status(CLI::App& command, MirrorOptions& options) {
+  command.add_option("TOPIC", options.topics, "the names of the topics; default: all")
+      ->type_name("")
+      ->check([](const std::string& text) {
+        std::string valid;
+        return take_string(valid)(text);
+      });
+}
+
+void describe_mirror_promote(CLI::App& command, MirrorOptions& options) {
+  command.add_flag("--force", options.force,
+                   "do not wait for the source: lose what was not copied, and abort open transactions");
+  CLI::App& topics = *add_choice_group(command, "Topics").require_option(1);
+  describe_mirror_status(topics, options);
+  topics.get_option("TOPIC")->description("the names of the topics");
+  topics.add_flag("--all")->description("all mirrored topics");
+  command.footer("Example:\n  braid mirror promote --bootstrap-server braid:9092 orders payments");
+}
+
 constexpr const char* kClientFooter =
     "Works with any Kafka-compatible cluster. Options follow the subcommand.\n"
     "Exit codes: 0 success, 1 failure, 2 invalid usage, 130 interrupted.";
@@ -342,6 +362,17 @@ void add_group_command(CLI::App& app, ClientCommand& chosen) {
   commands.add("reset-offsets", "move the offsets of an inactive group", describe_group_reset, run_group_reset_offsets);
   commands.add("delete", "delete an inactive group and its offsets", describe_one_group, run_group_delete);
   group.footer(kClientFooter);
+}
+
+void add_mirror_command(CLI::App& app, ClientCommand& chosen) {
+  CLI::App& mirror = *app.add_subcommand("mirror", "show and promote topics that are mirrored from another cluster");
+  ClientSubcommands commands(mirror, chosen);
+  commands.add("status", "show the state, lag and error of each topic", describe_mirror_status, run_mirror_status);
+  commands.add("promote", "wait until topics have caught up, and make them writable", describe_mirror_promote,
+               run_mirror_promote);
+  mirror.footer(
+      "Connect to the Braid that mirrors, not to its source. Options follow the subcommand.\n"
+      "Exit codes: 0 success, 1 failure or refusal, 2 invalid usage, 130 interrupted.");
 }
 
 }  // namespace braid::broker

@@ -14,5 +14,6 @@ using ClientCommand = std::function<int()>;
 /// Parsing one of their subcommands sets `chosen`.
 void add_topic_command(CLI::App& app, ClientCommand& chosen);
 void add_group_command(CLI::App& app, ClientCommand& chosen);
+void add_mirror_command(CLI::App& app, ClientCommand& chosen);
 
 }  // namespace braid::broker

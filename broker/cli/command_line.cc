@@ -132,6 +132,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   ClientCommand client;
   add_topic_command(app, client);
   add_group_command(app, client);
+  add_mirror_command(app, client);
   HealthOptions health_options;
   const CLI::App* const health_command = add_health_command(app, health_options);
   InspectOptions inspect_options;

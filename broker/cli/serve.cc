@@ -27,6 +27,7 @@
 #include "broker/config/settings.h"
 #include "broker/config/suggestion.h"
 #include "broker/limits.h"
+#include "broker/mirror/mirror_settings.h"
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/authentication.h"
@@ -191,6 +192,10 @@ int prepare_and_act(const ServeOptions& options) {
   Authentication authentication(clock);
   if (const auto loaded = authentication.load(prepared.config, prepared.settings.listeners); loaded.has_error()) {
     log(LogLevel::kError, "config", loaded.error().text);
+    return kExitUsage;
+  }
+  if (const auto mirror = load_mirror_settings(prepared.config); mirror.has_error()) {
+    log(LogLevel::kError, "config", mirror.error().text);
     return kExitUsage;
   }
   if (options.check_config && !authentication.provider_problem().empty()) {

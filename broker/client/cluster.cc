@@ -15,10 +15,11 @@ using protocol::ErrorCode;
 namespace {
 
 /// A secured listener accepts a connection from a plaintext client, and then closes it without a reason.
-std::string with_security_hint(const Failure& failure, const Address& address, const Deadline& deadline) {
+std::string with_security_hint(const Failure& failure, const Address& address, const std::string& option,
+                               const Deadline& deadline) {
   const bool plaintext = address.security.tls == nullptr && address.security.sasl == nullptr;
   if (plaintext && failure.retriable && connect_to(address, deadline).has_value())
-    return failure.message + "; a listener with TLS or SASL needs --command-config";
+    return failure.message + "; a listener with TLS or SASL needs " + option;
   return failure.message;
 }
 
@@ -32,11 +33,12 @@ std::vector<std::int32_t> broker_ids(std::span<const protocol::BrokerId> brokers
 Outcome<TopicMetadata> to_metadata(const protocol::MetadataResponseTopic& topic) {
   TopicMetadata metadata{std::string(topic.name.value_or("")), topic.topic_id, topic.is_internal};
   metadata.partitions.resize(topic.partitions.size());
+  metadata.error = topic.error_code;
   for (const auto& partition : topic.partitions) {
     const auto index = static_cast<std::size_t>(partition.partition_index);
     if (index >= metadata.partitions.size()) return Failure{"a Metadata response has an invalid partition index"};
     metadata.partitions[index] = {std::max(partition.leader_id.value, kNoLeader), broker_ids(partition.replica_nodes),
-                                  broker_ids(partition.isr_nodes)};
+                                  broker_ids(partition.isr_nodes), partition.leader_epoch};
   }
   return metadata;
 }
@@ -53,7 +55,8 @@ Outcome<> Cluster::connect(std::span<const Address> bootstrap, const Deadline& d
     current_ = bootstrap[i];
     const auto found = find_brokers(bootstrap[i], limit);
     if (found.has_value()) return require_reachable_broker(deadline);
-    reasons.append(i == 0 ? "" : "; ").append(with_security_hint(found.error(), bootstrap[i], limit));
+    reasons.append(i == 0 ? "" : "; ")
+        .append(with_security_hint(found.error(), bootstrap[i], options_.security_option, limit));
   }
   return Failure{reasons};
 }
@@ -184,6 +187,7 @@ Outcome<std::vector<TopicMetadata>> Cluster::all_topics(const Deadline& deadline
   TRY(Connection* const live, any_broker(deadline));
   const protocol::MetadataRequest request{.topics = std::nullopt};
   TRY(const auto response, live->call<protocol::MetadataResponse>(request, deadline.within(kRequestSecondsMax)));
+  TRY_DO(note_brokers(response));
   std::vector<TopicMetadata> topics;
   for (const auto& listed : response.topics) {
     TRY(TopicMetadata metadata, to_metadata(listed));

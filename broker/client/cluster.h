@@ -20,6 +20,7 @@ struct ClusterOptions {
   std::string client_id = "braid";
   /// Whether it is a retriable failure that no broker responds.
   bool waits_for_restart = true;
+  std::string security_option = "--command-config";  // how the user sets up TLS and SASL, for messages
 };
 
 enum class KeyType : std::int8_t { kGroup = 0, kTransaction = 1 };

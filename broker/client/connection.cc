@@ -71,6 +71,10 @@ Outcome<> Connection::negotiate_versions(const Deadline& deadline) {
       if (static_cast<std::int16_t>(ours.key) == theirs.api_key && ours.first <= theirs.max_version &&
           theirs.min_version <= ours.last)
         versions_[ours.key] = std::min(ours.last, theirs.max_version);
+  fetches_by_topic_id_ = std::ranges::any_of(supported->api_keys, [](const auto& theirs) {
+    return theirs.api_key == static_cast<std::int16_t>(ApiKey::kFetch) && theirs.min_version <= kFetchByIdVersion &&
+           kFetchByIdVersion <= theirs.max_version;
+  });
   return {};
 }
 

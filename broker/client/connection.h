@@ -12,6 +12,8 @@
 
 namespace braid::client {
 
+inline constexpr std::int16_t kFetchByIdVersion = 13;
+
 /// A blocking connection to one broker, with one request in flight. A network error or timeout closes it and is
 /// retriable; it can then be opened again. One thread.
 class Connection {
@@ -29,6 +31,8 @@ class Connection {
   const std::string& client_id() const { return client_id_; }
   /// The newest version that both sides support.
   Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+  /// Whether the broker also has the Fetch version that identifies topics by id.
+  bool fetches_by_topic_id() const { return fetches_by_topic_id_; }
 
   /// Sends a request in that version. The response is valid until the next call.
   template <class Response, class Request>
@@ -40,6 +44,8 @@ class Connection {
   }
   /// Returns the frame of the response without its length prefix. It is valid until the next call.
   Outcome<ByteView> exchange(PreparedRequest request, const Deadline& deadline);
+  /// Exchanges the memory of the last response for `spare`, so that views of that response outlive the next call.
+  void keep_response(protocol::Bytes& spare) { response_.swap(spare); }
 
  private:
   Outcome<> send(const PreparedRequest& request, const Deadline& deadline);
@@ -53,6 +59,7 @@ class Connection {
   broker::SocketChannel channel_;
   std::optional<Inbox> inbox_;
   std::map<protocol::ApiKey, std::int16_t> versions_;
+  bool fetches_by_topic_id_ = false;
   std::uint32_t correlation_id_ = 0;
   protocol::Bytes response_;
   protocol::Arena arena_;

@@ -41,13 +41,14 @@ Deadline Deadline::uninterruptible() const {
 
 Deadline Deadline::within(double seconds) const {
   if (seconds_left() <= seconds) return *this;
-  Deadline shorter(seconds);
+  Deadline shorter(seconds, cancelled_);
   shorter.interruptible_ = interruptible_;
   return shorter;
 }
 
 Outcome<> Deadline::check(std::string_view what) const {
   if (interruptible_ && caught_signal != 0) return Failure{"interrupted"};
+  if (cancelled_ != nullptr && cancelled_->load()) return Failure{"cancelled"};
   if (seconds_left() <= 0) return Failure{fmt::format("timed out after {:.4g} s waiting for {}", seconds_, what)};
   return {};
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string_view>
 
@@ -22,7 +23,9 @@ bool wait_for_events(int descriptor, short events, double seconds);
 /// The bound on a wait. Each `what` below completes the phrase "waiting for" in the message of a timeout.
 class Deadline {
  public:
-  explicit Deadline(double seconds) : seconds_(seconds), end_(seconds_now() + seconds) {}
+  /// Another thread ends the wait early by setting `cancelled`, which must outlive the deadline and its copies.
+  explicit Deadline(double seconds, const std::atomic<bool>* cancelled = nullptr)
+      : seconds_(seconds), end_(seconds_now() + seconds), cancelled_(cancelled) {}
 
   /// The same deadline, for work that must finish even after Ctrl-C.
   Deadline uninterruptible() const;
@@ -41,6 +44,7 @@ class Deadline {
  private:
   double seconds_;
   double end_;
+  const std::atomic<bool>* cancelled_;
   bool interruptible_ = true;
 };
 

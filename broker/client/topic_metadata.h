@@ -17,13 +17,15 @@ struct PartitionMetadata {
   std::int32_t leader = kNoLeader;
   std::vector<std::int32_t> replicas = {};
   std::vector<std::int32_t> isr = {};
+  std::int32_t leader_epoch = -1;
 };
 
 struct TopicMetadata {
   std::string name = {};
   protocol::Uuid id = {};  // unset before Kafka 2.8
   bool internal = false;
-  std::vector<PartitionMetadata> partitions = {};  // by index
+  std::vector<PartitionMetadata> partitions = {};          // by index
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;  // only Cluster::all_topics() returns topics with one
 
   std::int32_t partition_count() const { return static_cast<std::int32_t>(partitions.size()); }
   std::vector<std::int32_t> all_partitions() const;

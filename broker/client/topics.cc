@@ -171,26 +171,47 @@ Outcome<std::vector<Outcome<>>> delete_topics(Cluster& cluster, std::span<const 
   return ordered;
 }
 
-Outcome<std::map<std::string, TopicConfig>> describe_topic_configs(Cluster& cluster, const std::string& name,
-                                                                   const Deadline& deadline) {
+Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection& broker,
+                                                                      std::span<const std::string> names,
+                                                                      const Deadline& deadline) {
   using Request = protocol::DescribeConfigsRequest;
   constexpr std::int8_t kDynamicTopicSource = 1;
-  const Request::DescribeConfigsResource resource{kTopicResource, name, std::nullopt};
-  const Request request{.resources = {&resource, 1}};
-  return cluster.retry(deadline, [&]() -> Outcome<std::map<std::string, TopicConfig>> {
+  std::vector<Request::DescribeConfigsResource> resources;
+  std::vector<Outcome<TopicConfigs>> described;
+  std::map<std::string_view, std::size_t> places;
+  for (const std::string& name : names) {
+    places[name] = resources.size();
+    resources.push_back({kTopicResource, name, std::nullopt});
+    described.emplace_back(Failure{"a DescribeConfigs response lacks the topic " + name});
+  }
+  const Request request{.resources = resources};
+  TRY(const auto response,
+      broker.call<protocol::DescribeConfigsResponse>(request, deadline.within(kRequestSecondsMax)));
+  for (const auto& result : response.results) {
+    const auto place = places.find(result.resource_name);
+    if (place == places.end()) return Failure{"a DescribeConfigs response has a topic that was not requested"};
+    const std::string& name = names[place->second];
+    Outcome<TopicConfigs>& configs = described[place->second];
+    if (result.error_code == ErrorCode::kUnknownTopicOrPartition) {
+      configs = Failure{"topic " + name + " does not exist", false, result.error_code};
+    } else if (result.error_code != ErrorCode::kNone) {
+      configs =
+          require_no_error("describe the configuration of " + name, result.error_code, result.error_message).error();
+    } else {
+      configs = TopicConfigs();
+      for (const auto& config : result.configs)
+        (*configs)[std::string(config.name)] = {std::optional<std::string>(config.value),
+                                                config.config_source == kDynamicTopicSource};
+    }
+  }
+  return described;
+}
+
+Outcome<TopicConfigs> describe_topic_configs(Cluster& cluster, const std::string& name, const Deadline& deadline) {
+  return cluster.retry(deadline, [&]() -> Outcome<TopicConfigs> {
     TRY(Connection* const live, cluster.any_broker(deadline));
-    TRY(const auto response,
-        live->call<protocol::DescribeConfigsResponse>(request, deadline.within(kRequestSecondsMax)));
-    if (response.results.size() != 1) return Failure{"a DescribeConfigs response lacks the topic " + name};
-    const auto& result = response.results.front();
-    if (result.error_code == ErrorCode::kUnknownTopicOrPartition)
-      return Failure{"topic " + name + " does not exist", false, result.error_code};
-    TRY_DO(require_no_error("describe the configuration of " + name, result.error_code, result.error_message));
-    std::map<std::string, TopicConfig> configs;
-    for (const auto& config : result.configs)
-      configs[std::string(config.name)] = {std::optional<std::string>(config.value),
-                                           config.config_source == kDynamicTopicSource};
-    return configs;
+    TRY(auto described, describe_topic_configs_on(*live, {&name, 1}, deadline));
+    return std::move(described.front());
   });
 }
 

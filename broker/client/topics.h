@@ -45,7 +45,13 @@ struct TopicConfig {
   std::optional<std::string> value = {};  // none if it is null or sensitive
   bool set_on_topic = false;
 };
-Outcome<std::map<std::string, TopicConfig>> describe_topic_configs(Cluster& cluster, const std::string& name,
-                                                                   const Deadline& deadline);
+using TopicConfigs = std::map<std::string, TopicConfig>;
+
+/// One request for several topics. Returns the result of each, in order.
+Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection& broker,
+                                                                      std::span<const std::string> names,
+                                                                      const Deadline& deadline);
+
+Outcome<TopicConfigs> describe_topic_configs(Cluster& cluster, const std::string& name, const Deadline& deadline);
 
 }  // namespace braid::client

@@ -22,6 +22,8 @@ bool can_be_altered(const ConfigKey& key, AlteredFor whom) {
 KnownSetting find_setting(std::string_view name) {
   if (const ConfigKey* key = find_config_key(name)) return {key, false};
 
+  if (name.starts_with("mirror.ssl.") || name.starts_with("mirror.sasl."))
+    return {find_config_key(name.substr(name.find('.') + 1)), false};
   constexpr std::string_view kListenerPrefix = "listener.name.";
   if (!name.starts_with(kListenerPrefix)) return {};
   std::string_view rest = name.substr(kListenerPrefix.size());

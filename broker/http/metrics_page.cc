@@ -36,6 +36,7 @@ std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& 
   add_log(snapshot, page);
   add_sync_times(snapshot, before, page);
   add_cleaner(snapshot, page);
+  add_mirror(snapshot, page);
   add_process(snapshot, process, page);
   return page.finish();
 }

@@ -27,6 +27,7 @@ namespace braid::broker {
 class Authentication;
 class Authorizer;
 class ClientQuotas;
+struct MirrorReport;
 
 struct TopicFigures {
   std::string name;
@@ -117,6 +118,7 @@ struct MetricsSnapshot {
   std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
   TransactionFigures transactions;
   QuorumFigures quorum;
+  std::shared_ptr<const MirrorReport> mirror;  // null without a source
   LogFigures log;
   DiskState disk = DiskState::kHealthy;
   DiskHealth::Duration disk_stall{0};

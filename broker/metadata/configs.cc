@@ -6,6 +6,7 @@
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
@@ -47,6 +48,8 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   if (own == nullptr && changed.objection.none())
     changed.objection = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
   if (wish.type != ConfigResource::kTopic || !changed.objection.none()) return changed;
+  if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
+    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (auto error = view_config_error(*image, wish.name, changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   return changed;

@@ -6,6 +6,7 @@
 
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/limits.h"
+#include "broker/partition/mirror_state.h"
 #include "broker/partition/store_set.h"
 #include "broker/partition/stored_partitions.h"
 #include "broker/runtime/delay.h"
@@ -101,8 +102,9 @@ Result<LogPosition> LocalReplicas::reconcile(const MetadataImage& image, const K
   Partition* const partition = registry_.find(id, index);
   if (is_assigned_here(image, topic, index) == (partition != nullptr)) return end_position_;
   if (partition != nullptr) return registry_.remove(*partition);
+  const storage::Offset start{topic->settings->mirror != nullptr ? topic->settings->mirror->partition(index).start : 0};
   return registry_.create(registry_.stores().metadata_store(),
-                          {.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = {}},
+                          {.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = start},
                           topic->settings);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/config/settings.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_cluster.h"
@@ -87,8 +88,10 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
     case MetadataType::kFeatureLevel:
     case MetadataType::kReplicationDefaults:
       return replay_membership(type, in, changed_image());
+    case MetadataType::kMirror:
     case MetadataType::kPartitions: {
-      TRY(std::optional<TopicImage> topic, replay_partitions(in, *image_));
+      TRY(std::optional<TopicImage> topic,
+          type == MetadataType::kMirror ? replay_mirror(in, *image_) : replay_partitions(in, *image_));
       if (topic) put(*std::move(topic));
       return protocol::ok();
     }
@@ -167,7 +170,7 @@ Result<void> MetadataState::replay_config(Reader& in, Arena& arena) {
     if (before == nullptr) return protocol::ok();
     TopicImage topic = *before;
     take(said, topic.configs);
-    topic.settings = settings_of(topic.configs);
+    topic.settings = with_mirror_state(settings_of(topic.configs), topic.settings->mirror);
     put(std::move(topic));
     return protocol::ok();
   }
@@ -199,7 +202,7 @@ void MetadataState::settle() {
   const auto topics = image.by_name;
   for (const auto& topic : topics) {
     TopicImage changed = *topic;
-    changed.settings = settings_of(changed.configs);
+    changed.settings = with_mirror_state(settings_of(changed.configs), topic->settings->mirror);
     put(std::move(changed));
   }
 }
@@ -216,6 +219,7 @@ std::vector<MetadataRecord> MetadataState::all_records() const {
   for (const auto& topic : image_->by_name) {
     for (MetadataRecord& record : records_of_topic(topic->id, topic->name, topic->partition_count, topic->configs))
       records.push_back(std::move(record));
+    if (const auto& mirror = topic->settings->mirror) append_mirror_records(topic->id, *mirror, records);
   }
   append_cluster_records(*image_, records);
   return records;

@@ -10,6 +10,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/view_rules.h"
 #include "broker/runtime/random_uuid.h"
@@ -176,6 +177,7 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
     if (!outcome.good()) return MetadataDecision{};
     const TopicImage& topic = *outcome.topic;
     MetadataDecision records = records_of_topic(topic.id, topic.name, topic.partition_count, topic.configs);
+    if (wanted.mirror != nullptr) append_mirror_records(topic.id, *wanted.mirror, records);
     append_new_partitions(*metadata_.state().image(), topic,
                           {0, topic.partition_count, outcome.replication_factor, wanted.assignments}, records);
     return records;
@@ -212,6 +214,9 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (const auto& view = topic->settings->view)
     return refused(ErrorCode::kInvalidPartitions,
                    "A view has the partitions of its source. Add them to '" + view->source + "'.");
+  if (const auto& mirror = topic->settings->mirror;
+      is_read_only_mirror(*topic) && !(mirror->follows_source() && partition_count == mirror->source_partitions))
+    return refused(ErrorCode::kInvalidPartitions, read_only_mirror_message(name));
   if (is_internal_topic(name))  // what is in a partition follows from how many there are
     return refused(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
   if (partition_count == topic->partition_count)

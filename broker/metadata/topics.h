@@ -23,7 +23,8 @@ struct NewTopic {
   std::int32_t partition_count = -1;
   std::int16_t replication_factor = -1;
   OwnConfigs configs;
-  ReplicaAssignments assignments = {};  // if not empty, it replaces the two counts
+  ReplicaAssignments assignments = {};             // if not empty, it replaces the two counts
+  std::shared_ptr<const MirrorState> mirror = {};  // set if it is a mirror
 };
 
 /// What became of a wish about a topic.

@@ -5,6 +5,7 @@
 
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/mirror_state.h"
 #include "broker/partition/partition_errc.h"
 #include "storage/errors.h"
 
@@ -76,6 +77,14 @@ protocol::Result<void> Partition::check_leader_epoch(std::int32_t known) const {
   if (known == kNotChecked || known == status_.epoch.value) return protocol::ok();
   return make_error_code(known < status_.epoch.value ? PartitionErrc::fenced_leader_epoch
                                                      : PartitionErrc::unknown_leader_epoch);
+}
+
+void Partition::apply_to_producers(const protocol::RecordBatch& batch, storage::Offset base,
+                                   storage::LogPosition end_position, protocol::WallTime now, bool reversible) {
+  const MirrorState* const mirror = settings().mirror.get();
+  if (mirror != nullptr && mirror->is_from_source(place_.index, base.value))
+    return producers_.apply_mirrored(batch, base, now, reversible);
+  producers_.apply(batch, base, end_position, now, reversible);
 }
 
 storage::Offset Partition::last_stable_offset() const {

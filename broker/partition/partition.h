@@ -109,6 +109,9 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
 
   ProducerTable& producers() { return producers_; }
   const ProducerTable& producers() const { return producers_; }
+  /// Applies a batch of the log that has a producer id to producers(), as ProducerTable::apply() or apply_mirrored().
+  void apply_to_producers(const protocol::RecordBatch& batch, storage::Offset base, storage::LogPosition end_position,
+                          protocol::WallTime now, bool reversible);
   storage::FlushCount& flush_count() { return flush_count_; }
   /// The store's deadline for flush.ms; null: not needed yet.
   std::unique_ptr<Deadline>& sync_due() { return sync_due_; }

@@ -66,7 +66,7 @@ std::vector<Partition*> ProducerKeeper::restore(std::span<Partition* const> part
 void ProducerKeeper::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& place,
                               const AgeClock& clock) {
   if (const protocol::RecordBatch header(batch); header.has_producer_id())
-    partition.producers().apply(header, place.base, place.end_position, clock.now(), expects_truncation_);
+    partition.apply_to_producers(header, place.base, place.end_position, clock.now(), expects_truncation_);
   if (!partition.UnkeptHook::is_linked()) changed_.push_back(partition);
   appended_bytes_ += batch.size();
   if (appended_bytes_ < std::max(kKeepIntervalBytes, kAppendedBytesPerKeptByte * kept_bytes_)) return;

@@ -77,7 +77,8 @@ class ProducerReplayer {
       const protocol::RecordBatch batch(bytes);
       replay.next = Offset{batch.next_offset()};
       if (batch.has_producer_id())
-        producers.apply(batch, Offset{batch.base_offset()}, storage::LogPosition{0}, now_, replay.next > committed);
+        replay.partition->apply_to_producers(batch, Offset{batch.base_offset()}, storage::LogPosition{0}, now_,
+                                             replay.next > committed);
     }
     producers.commit(committed);
     return replay.next < replay.end;

@@ -179,6 +179,13 @@ void ProducerTable::apply(const protocol::RecordBatch& batch, Offset base, LogPo
   }
 }
 
+void ProducerTable::apply_mirrored(const protocol::RecordBatch& batch, Offset base, WallTime now, bool reversible) {
+  const ProducerId id{batch.producer_id()};
+  if (!batch.transactional() || (batch.control() && find(id) == nullptr)) return;
+  apply(batch, base, LogPosition{0}, now, reversible);
+  if (!find(id)->transaction_first) known_->forget(id);
+}
+
 void ProducerTable::stored(const ProducerBatch& batch, Offset base, LogPosition end_position, WallTime now) {
   Known::Slot& slot = known().touch(batch.producer, now);
   slot.entry.enter_epoch(batch.epoch);

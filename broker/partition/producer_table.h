@@ -71,6 +71,10 @@ class ProducerTable {
   /// back until it is committed.
   void apply(const protocol::RecordBatch& batch, storage::Offset base, storage::LogPosition end_position,
              protocol::WallTime now, bool reversible);
+  /// apply() for a batch that was mirrored from another cluster, whose producer ids may also be given out here. Its
+  /// producer is known only while it has an open transaction, so a promoted partition has no sequence state.
+  void apply_mirrored(const protocol::RecordBatch& batch, storage::Offset base, protocol::WallTime now,
+                      bool reversible);
   /// apply() for a data batch. Beyond kProducersPerPartitionMax the producer that was silent longest is forgotten.
   void stored(const ProducerBatch& batch, storage::Offset base, storage::LogPosition end_position,
               protocol::WallTime now);

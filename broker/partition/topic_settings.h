@@ -16,6 +16,7 @@
 namespace braid::broker {
 
 enum class ReplicationMode : std::uint8_t;
+struct MirrorState;
 
 /// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
 struct ViewSettings {
@@ -41,6 +42,7 @@ struct TopicSettings {
   storage::CleaningPolicy cleaning;
   storage::Durability durability = storage::Durability::kSynced;  // what the high watermark waits for
   bool deletes = true;                                            // cleanup.policy holds delete
+  std::shared_ptr<const MirrorState> mirror = {};                 // null unless the topic is or was mirrored
 };
 
 /// Values were checked when they were set. `broker` gives what the topic does not say.

@@ -34,12 +34,15 @@ def seeds():
             yield "data_fuzz", body
         else:
             yield f"{direction}_fuzz", int(kind).to_bytes(2, "big") + int(name).to_bytes(2, "big") + body
+        if (kind, direction) == ("1", "response") and int(name) <= 13:  # the versions of Fetch that a mirror uses
+            yield "source_response_fuzz", bytes([int(name)]) + bytes(5 if int(name) >= 12 else 4) + body
         if len(body) <= FRAME_BYTES_MAX and direction == "request":
             yield "frame_fuzz", len(body).to_bytes(4, "big") + body
     for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL)):
         yield from ((fuzzer, text.encode()) for text in texts)
     for given, _ in corpus.read_batches():
         yield "records_fuzz", bytes.fromhex(given)
+        yield "source_response_fuzz", b"\0" + bytes.fromhex(given)
 
 
 def write(folder):

@@ -183,9 +183,14 @@ def before_abort(reader: Reader) -> None:
     reader.clients.append(producer)
 
 
+def before_mirror_status(reader: Reader) -> None:
+    wait_until(lambda: '"lag":0' in reader.run("braid mirror status --bootstrap-server 127.0.0.1:9192 --format json"), "the mirror to catch up")
+
+
 STEPS: dict[str, Callable[[Reader], None]] = {
-    r"braid serve(?!.*(:0\b|--check-config|--print-config|--help))": Reader.stop_brokers,
+    r"braid serve(?!.*(:0\b|mirror\.bootstrap|--check-config|--print-config|--help))": Reader.stop_brokers,
     r"braid convert": Reader.stop_brokers,
+    r"braid mirror status": before_mirror_status,
     r"braid restore-metadata": before_restore,
     r"kafka-cluster\.sh unregister": before_unregister,
     r"kafka-leader-election\.sh .* preferred": before_preferred_election,

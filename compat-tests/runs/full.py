@@ -110,6 +110,7 @@ PARTS = {
     "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),
+    "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),
     "rolling upgrade": lambda: script("rolling upgrade from the previous release, under load", "history/rolling_upgrade_test.py"),
     "etcd snapshots": etcd_snapshots,
     "cluster faults commitlog": lambda: cluster_faults("commitlog layout", "commitlog_layout"),

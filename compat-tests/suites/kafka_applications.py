@@ -6,7 +6,6 @@ import functools
 import http.client
 import json
 import pathlib
-import re
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
@@ -20,7 +19,7 @@ from harness.server_process import reserve_port
 from suite import FAIL, PASS, Suite
 
 HERE = pathlib.Path(__file__).resolve().parent
-GUIDE = HERE.parents[1] / "docs/migrating.md"
+MIRROR_MAKER_FILE = HERE / "applications/mm2.properties"
 POMS = {"streams": HERE.parent / "retention/streams/pom.xml", "connect": HERE / "applications/pom.xml"}
 STRINGS = "org.apache.kafka.connect.storage.StringConverter"
 # A small Connect worker that takes over from its killed predecessor quickly.
@@ -137,7 +136,7 @@ class SourceKafka(kafka.Kafka):
 
 @contextlib.contextmanager
 def mirror_maker(work: Workspace) -> Iterator[Pipeline]:
-    """Runs the configuration in the migration guide, with this test's addresses and shorter intervals."""
+    """Runs applications/mm2.properties, with this test's addresses and shorter intervals."""
     port, = servers.start(SourceKafka, work.folder / "kafka", 1, 0, {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1})
     try:
         create_topic(port, work.name, 2)
@@ -145,8 +144,8 @@ def mirror_maker(work: Workspace) -> Iterator[Pipeline]:
         settings = {"kafka.bootstrap.servers": source, "braid.bootstrap.servers": work.broker, "listeners": "http://127.0.0.1:0",
                     **{f"braid.{key}": value for key, value in WORKER.items()}, "plugin.discovery": "service_load",
                     **{f"{task}.interval.seconds": 2 for task in ("refresh.groups", "emit.checkpoints", "sync.group.offsets")}}
-        documented, = re.findall(r"```properties\n(.*?)```", GUIDE.read_text(), re.S)
-        command = java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", work.properties(settings, documented), "--clusters", "braid")
+        file = work.properties(settings, MIRROR_MAKER_FILE.read_text())
+        command = java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "braid")
         yield Pipeline(command, work.broker, work.name, functools.partial(produce, source, work.name), is_complete=lambda: group_is_migrated(work, port))
     finally:
         servers.stop(work.folder / "kafka")

@@ -38,6 +38,7 @@ ORDER = {
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions",
                "coordinator/share", "coordinator/group_kinds",
+               "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/transactions", "api/replicas", "api/security", "api/cluster",
                "net", "http", "http/explorer",
                "bench/host", "bench/client", "bench/workload", "bench/report", "bench/compare", "", "cli", "main"],

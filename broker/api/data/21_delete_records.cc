@@ -14,6 +14,7 @@
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "protocol/messages/21_delete_records.h"
@@ -52,7 +53,7 @@ void refuse(Told& told, ErrorCode why) {
 boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked asked) {
   Cut cut;
   cut.told.partition_index = asked.partition_index;
-  if (topic != nullptr && topic->settings->view) {
+  if (topic != nullptr && (topic->settings->view || is_read_only_mirror(*topic))) {
     refuse(cut.told, ErrorCode::kPolicyViolation);
     co_return cut;
   }

@@ -9,6 +9,7 @@
 #include "broker/api/data/replicated_produce.h"
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
 #include "protocol/records/recompression.h"
 #include "protocol/records/record_batch.h"
@@ -212,6 +213,10 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
   if (settings.view) {
     part.error_message = arena_->copy("Topic '" + part.image->name + "' is a read-only view. Produce to its source '" +
                                       settings.view->source + "'.");
+    return part.refuse(ErrorCode::kInvalidTopicException);
+  }
+  if (is_read_only_mirror(*part.image)) {
+    part.error_message = arena_->copy(read_only_mirror_message(part.image->name));
     return part.refuse(ErrorCode::kInvalidTopicException);
   }
   protocol::BatchRules rules = settings.rules;

@@ -6,6 +6,7 @@
 #include <limits>
 #include <vector>
 
+#include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/producer_entry.h"
@@ -62,6 +63,8 @@ Result<MarkerWriter::Pending> MarkerWriter::append(const MarkerWrite& markers, p
   Partition* const partition = topic == nullptr ? nullptr : registry_.find(topic->id, target.index);
   if (partition == nullptr) return make_error_code(StorageErrc::unknown_partition);
   TRY_DO(partition->check_writable(Acks::kAll));
+  // No local transaction has records there, and a marker would take an offset that belongs to the source.
+  if (is_read_only_mirror(*topic)) return Pending{&target, topic->id, partition->leader_epoch(), {}};
   const protocol::ProducerId producer{markers.marker.producer_id};
   TRY(const MarkerVerdict verdict, judge_marker(markers, partition->producers().find(producer)));
   if (verdict == MarkerVerdict::kSkip) {

@@ -43,6 +43,7 @@ constexpr std::array kRoutes{
     Route{"/api/v1/transactions", get_transactions, RouteAccess::kPerResource},
     Route{"/api/v1/groups", get_groups, RouteAccess::kPerResource},
     Route{"/api/v1/offsets", get_offsets, RouteAccess::kPerResource},
+    Route{"/api/v1/mirror", get_mirror},
 };
 
 constexpr std::string_view kExplorerNeedsPasswords =
@@ -67,6 +68,7 @@ constexpr std::array kAssets{
     Asset{"/assets/transactions.js", &embedded::kExplorerTransactions},
     Asset{"/assets/groups.js", &embedded::kExplorerGroups},
     Asset{"/assets/log_map.js", &embedded::kExplorerLogMap},
+    Asset{"/assets/mirror.js", &embedded::kExplorerMirror},
     Asset{"/assets/records.js", &embedded::kExplorerRecords},
     Asset{"/assets/storage.js", &embedded::kExplorerStorage},
     Asset{"/assets/topics.js", &embedded::kExplorerTopics},

@@ -18,5 +18,6 @@ RouteHandler get_records;                                           // record_ro
 RouteHandler get_trace;                                             // trace_route.cc
 RouteHandler get_groups, get_offsets;                               // group_routes.cc
 RouteHandler get_transactions;                                      // transaction_route.cc
+RouteHandler get_mirror;                                            // mirror_route.cc
 
 }  // namespace braid::broker

@@ -41,6 +41,7 @@ bool reads_prefix(const ListenerSettings& listener, std::string_view prefix, std
 void warn_of_unused_settings(const Config& config, std::span<const ListenerSettings> listeners) {
   std::vector<std::string_view> unused;
   for (const auto& [name, entry] : config.entries()) {
+    if (name.starts_with("mirror.")) continue;
     const KnownSetting setting = find_setting(name);
     if (setting.key == nullptr || setting.key->effect != Effect::kActs || !is_listener_security_key(setting.key->name))
       continue;

@@ -103,20 +103,29 @@ OrProblem<ClientSecurity> load_client_security(const std::string& path) {
   ConfigProblems problems;
   resolve_config_providers(config, problems);
   if (!problems.empty()) return SecurityProblem{problems.front()};
+
+  auto security = load_client_security(config, "");
+  if (security.has_error()) return SecurityProblem{path + ": " + security.error().text};
+  if (!security->sasl || !security->sasl->tokens) return security;
+  if (const auto first = security->sasl->tokens->refresh(SystemClock()); first.has_error())
+    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().text);
+  return security;
+}
+
+OrProblem<ClientSecurity> load_client_security(const Config& config, const std::string& prefix) {
   ClientSecurity security;
-  if (!config.given("security.protocol")) return security;
-  const auto chosen = find_security_protocol(upper_case(config.text("security.protocol")));
-  if (!chosen) return SecurityProblem{path + ": security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
+  const std::string protocol_key = prefix + "security.protocol";
+  if (!config.given(protocol_key)) return security;
+  const auto chosen = find_security_protocol(upper_case(config.text(protocol_key)));
+  if (!chosen) return SecurityProblem{protocol_key + " must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
   if (chosen->tls) {
-    TRY(security.tls, load_client_tls(config, ""));
+    TRY(security.tls, load_client_tls(config, prefix));
   }
   if (!chosen->sasl) return security;
-  const auto mechanism = find_sasl_mechanism(config.given("sasl.mechanism") ? config.text("sasl.mechanism") : "");
-  if (!mechanism) return SecurityProblem{(path + ": set sasl.mechanism; ").append(kSupportedSaslMechanisms)};
-  TRY(security.sasl, load_sasl_credentials(SecurityConfig(config), *mechanism, "", SystemClock()));
-  if (!security.sasl->tokens) return security;
-  if (const auto first = security.sasl->tokens->refresh(SystemClock()); first.has_error())
-    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().text);
+  const std::string mechanism_key = prefix + "sasl.mechanism";
+  const auto mechanism = find_sasl_mechanism(config.given(mechanism_key) ? config.text(mechanism_key) : "");
+  if (!mechanism) return SecurityProblem{("set " + mechanism_key + "; ").append(kSupportedSaslMechanisms)};
+  TRY(security.sasl, load_sasl_credentials(SecurityConfig(config, {prefix}), *mechanism, "", SystemClock()));
   return security;
 }
 

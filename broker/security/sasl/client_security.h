@@ -9,6 +9,7 @@
 
 namespace braid::broker {
 
+class Config;
 struct SaslClientCredentials;
 
 /// How a client secures its connections. The default is plaintext without authentication.
@@ -19,6 +20,9 @@ struct ClientSecurity {
 
 /// Reads `security.protocol`, `ssl.*` and `sasl.*` from a Kafka client's properties file, and ignores its other keys.
 OrProblem<ClientSecurity> load_client_security(const std::string& path);
+
+/// Reads the same keys from `config`, each behind `prefix`. It obtains no OAuth token yet.
+OrProblem<ClientSecurity> load_client_security(const Config& config, const std::string& prefix);
 
 /// Performs the TLS handshake and the SASL login on a connected socket. Blocks for at most `timeout`.
 OrProblem<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,

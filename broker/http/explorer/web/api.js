@@ -34,6 +34,8 @@
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: {topic: string, partition: number}[]}} Transaction
+ * @typedef {{cause: string, message: string}} MirrorError
+ * @typedef {{topic: string, state: string, partitions: number, lag: number | null, open_transactions: number, error: MirrorError | null}} MirroredTopic
  */
 
 /**
@@ -56,6 +58,7 @@
  *   groups: Page<Group> & {loading: boolean},
  *   offsets: Page<GroupOffset> & {group: Group, reconciliation?: Reconciliation},
  *   transactions: Page<Transaction> & {loading: boolean},
+ *   mirror: Page<MirroredTopic> & {source_error: MirrorError | null},
  * }} Responses
  */
 

@@ -4,6 +4,7 @@ import { get } from "./api.js";
 import { clusterPage } from "./cluster.js";
 import { html } from "./components.js";
 import { groupsForm, groupsPage, offsetsPage } from "./groups.js";
+import { mirrorForm, mirrorPage } from "./mirror.js";
 import { recordsForm, recordsPage } from "./records.js";
 import { segmentsPage, storagePage } from "./storage.js";
 import { partitionsPage, topicsForm, topicsPage } from "./topics.js";
@@ -28,6 +29,7 @@ const ROUTES = [
   { name: "groups", live: true, form: groupsForm, load: groupsPage },
   { name: "offsets", tab: "groups", live: true, load: offsetsPage },
   { name: "transactions", live: true, form: transactionsForm, load: transactionsPage },
+  { name: "mirror", live: true, form: mirrorForm, load: mirrorPage },
 ];
 
 /** @param {string} id */

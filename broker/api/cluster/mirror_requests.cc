@@ -1,0 +1,60 @@
+// Mirror, private key 10001, version 0: the requests of `braid mirror`, and those between brokers. ApiVersions does not
+// list it.
+//
+// - The status needs Describe on the cluster, and shows the topics that the client may describe. Refreshing and
+//   promoting need Alter on the cluster, which shows all topics. Brokers ask each other with ClusterAction.
+// - The status is answered at once. A promotion is answered when it has durably begun.
+#include "broker/api/handlers.h"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/api/node.h"
+#include "broker/mirror/mirror.h"
+
+namespace braid::broker {
+namespace {
+
+Reply mirror_reply(const ReplyHead& head, const MirrorResponse& response) {
+  const protocol::Bytes body = encode_mirror_response(response);
+  const std::size_t size = reply_header_bytes(head) + body.size();
+  Reply reply = new_reply(size);
+  protocol::Writer out(reply.frame);
+  write_reply_header(head, size - protocol::kFramePrefixBytes, out);
+  out.bytes(body);
+  return reply;
+}
+
+boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest request, Permissions visible,
+                                                  ReplyHead head, ReplyPromise promise) {
+  MirrorResponse response = co_await node.mirror.respond(std::move(request));
+  std::erase_if(response.report.topics, [&](const auto& entry) {
+    return !visible.allows(AclOperation::kDescribe, topic_resource(entry.first));
+  });
+  promise.complete(mirror_reply(head, response));
+}
+
+}  // namespace
+
+protocol::Result<Answer> answer_mirror(RequestContext& context) {
+  TRY(MirrorRequest request, decode_mirror_request(context.body));
+  const Permissions& permissions = context.client.permissions;
+  const bool is_local = request.action == MirrorRequest::Action::kLocalStatus;
+  const bool alters = request.action == MirrorRequest::Action::kPromote || request.refresh;
+  const AclOperation needed = is_local ? AclOperation::kClusterAction
+                              : alters ? AclOperation::kAlter
+                                       : AclOperation::kDescribe;
+  if (!permissions.authorize(needed, kClusterResource)) {
+    const std::string right = is_local ? "ClusterAction" : alters ? "Alter" : "Describe";
+    return Answer(mirror_reply(
+        context.head, {protocol::ErrorCode::kClusterAuthorizationFailed, "it needs " + right + " on the cluster"}));
+  }
+  const bool sees_all = is_local || permissions.allows(AclOperation::kAlter, kClusterResource);
+  boost::asio::co_spawn(context.node.lane.loop(),
+                        serve_mirror_request(context.node, std::move(request), sees_all ? Permissions() : permissions,
+                                             context.head, context.promise()),
+                        boost::asio::detached);
+  return Answer(Later{});
+}
+
+}  // namespace braid::broker

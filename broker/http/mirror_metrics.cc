@@ -1,0 +1,30 @@
+#include "broker/http/metrics_parts.h"
+
+#include <algorithm>
+
+#include "broker/mirror/mirror_report.h"
+
+namespace braid::broker {
+
+void add_mirror(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  if (snapshot.mirror == nullptr) return;
+  const MirrorReport& report = *snapshot.mirror;
+  page.gauge("braid_mirror_topics", "topics of the mirror's source, by state");
+  for (const std::string_view state : {"starting", "mirroring", "stopped", "promoting", "promoted"})
+    page.add(std::ranges::count(report.topics, state, [](const auto& entry) { return entry.second.state(); }),
+             {{"state", std::string(state)}});
+  page.gauge("braid_mirror_source_error", "1 while the source's topics or offsets cannot be followed")
+      .add(!report.error.empty());
+  if (snapshot.detail == MetricsDetail::kBroker) return;
+  page.gauge("braid_mirror_lag_offsets", "offsets that a topic's partitions led here are behind the source");
+  for (const auto& [name, topic] : report.topics)
+    if (const auto lag = topic.reported_lag(); lag && !topic.partitions.empty()) page.add(*lag, {{"topic", name}});
+  page.gauge("braid_mirror_last_fetch_seconds", "age of the source's end offsets from which the lag is computed");
+  for (const auto& [name, topic] : report.topics)
+    if (topic.age_ms() != kNeverMs) page.add(static_cast<double>(topic.age_ms()) / 1000, {{"topic", name}});
+  page.gauge("braid_mirror_topic_error", "1 for the cause that keeps a topic from being mirrored");
+  for (const auto& [name, topic] : report.topics)
+    if (!topic.error.empty()) page.add(1, {{"topic", name}, {"cause", topic.error.cause}});
+}
+
+}  // namespace braid::broker

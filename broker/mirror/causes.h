@@ -1,0 +1,45 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "broker/client/outcome.h"
+#include "broker/partition/mirror_state.h"
+
+namespace braid::broker {
+
+/// The values of MirrorError::cause. They are stored and shown to programs, so they never change: docs/migrating.md.
+struct MirrorCause {
+  // These pass without an operator.
+  static constexpr std::string_view kSourceUnavailable = "source_unavailable";
+  static constexpr std::string_view kLocalUnavailable = "local_unavailable";
+  static constexpr std::string_view kOffsetsPending = "offsets_pending";
+
+  // The topic resumes once the cause is removed.
+  static constexpr std::string_view kNotAuthorized = "not_authorized";
+  static constexpr std::string_view kNotConfigured = "not_configured";
+  static constexpr std::string_view kNameConflict = "name_conflict";
+  static constexpr std::string_view kCannotCreate = "cannot_create";
+  static constexpr std::string_view kSourceDeleted = "source_deleted";
+  static constexpr std::string_view kSourceRecreated = "source_recreated";
+  static constexpr std::string_view kInvalidBatch = "invalid_batch";
+
+  // These are stored in the metadata. The topic can only be promoted or deleted.
+  static constexpr std::string_view kSourceTruncated = "source_truncated";
+  static constexpr std::string_view kRecordsExpired = "records_expired";
+  static constexpr std::string_view kTombstonesExpired = "tombstones_expired";
+  static constexpr std::string_view kOldFormat = "old_message_format";
+};
+
+/// The message is cut to a bounded length, and made valid UTF-8.
+MirrorError mirror_error(std::string_view cause, std::string_view message);
+/// not_authorized or source_unavailable.
+MirrorError source_error(const client::Failure& failure);
+
+bool is_transient(const MirrorError& error);
+bool is_final(const MirrorError& error);
+
+/// Replaces `kept` if it is empty, or if it is transient and `other` is not.
+void keep_worse(MirrorError& kept, const MirrorError& other);
+
+}  // namespace braid::broker

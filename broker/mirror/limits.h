@@ -1,0 +1,48 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// A fetcher holds three responses at most: one arrives, one waits and one is appended.
+inline constexpr std::int32_t kMirrorFetchBytes = 8 << 20;
+inline constexpr std::int32_t kMirrorPartitionFetchBytes = 4 << 20;
+/// With a rate limit, a response holds the bytes of this part of a second.
+inline constexpr std::int64_t kMirrorFetchesPerSecond = 4;
+/// Each leader of the source takes a thread.
+inline constexpr std::size_t kMirrorFetchersMax = 256;
+/// The lane serves other requests after appending this much.
+inline constexpr std::size_t kMirrorAppendBytesPerTurn = 1 << 20;
+/// Work for every partition of a fetcher, idle ones included, is done at most this often.
+inline constexpr std::chrono::milliseconds kMirrorSweepInterval{200};
+/// Appending waits this long for the followers to take the previous response, so that they stay in sync.
+inline constexpr std::chrono::milliseconds kMirrorReplicationWait{1000};
+/// After an error the source is asked again this soon. The pause doubles up to mirror.refresh.interval.ms.
+inline constexpr std::chrono::milliseconds kMirrorRetryPause{100};
+/// The source may ask for a pause because of its quotas.
+inline constexpr std::chrono::milliseconds kMirrorThrottleMax{60'000};
+/// One step of work against the source, such as listing its topics, or fetching one group's offsets.
+inline constexpr double kMirrorStepSeconds = 30;
+/// A request to another broker of this cluster, or a wait for its replicas.
+inline constexpr std::chrono::milliseconds kMirrorPeerTimeout{5000};
+/// Topics whose configuration one round reads, and that it creates. A response has some 2 KiB for each.
+inline constexpr std::size_t kMirrorTopicsPerStep = 200;
+/// Groups whose offsets are held at a time, and offsets in one commit, which must fit into a coordinator's batch.
+inline constexpr std::size_t kMirrorGroupsPerStep = 200;
+inline constexpr std::size_t kMirrorOffsetsPerCommit = 100;
+/// The partitions that one metadata commit updates, which must fit into a request to etcd.
+inline constexpr std::size_t kMirrorPartitionsPerCommit = 4096;
+/// The source epochs that are kept of a partition. Older ones matter only if a failover drops unreplicated batches.
+inline constexpr std::size_t kMirrorEpochsKept = 8;
+/// After this many empty responses in a row, the offsets below a compacted partition's end count as removed.
+inline constexpr int kMirrorEmptyFetches = 5;
+/// The progress of a compacted partition is saved four times per delete.retention.ms, but not more often than this.
+inline constexpr std::int64_t kMirrorSaveIntervalMsMin = 10'000;
+/// A larger gap between two batches is taken for corruption. It bounds the gap batches that one response causes.
+inline constexpr std::int64_t kMirrorGapOffsetsMax = std::int64_t{1} << 36;
+/// Of an error message, parts of which the source chooses.
+inline constexpr std::size_t kMirrorMessageBytesMax = 1000;
+
+}  // namespace braid::broker

@@ -1,0 +1,40 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <memory>
+
+#include "broker/mirror/mirror_context.h"
+#include "broker/mirror/promoter.h"
+
+namespace braid::broker {
+
+class SourceFollower;
+
+/// Mirroring from another cluster, as the rest of the broker sees it: docs/decisions/mirroring.md. Lane only.
+class Mirror {
+ public:
+  explicit Mirror(MirrorContext context);
+  ~Mirror();
+
+  /// Call it once the broker has joined its cluster. Without a source it only completes promotions.
+  void start();
+  /// Ends the threads. Call it when the lane has stopped.
+  void stop();
+
+  /// This broker's view, with the partitions that it leads.
+  MirrorReport local_report(const MirrorRequest& request);
+  /// Serves a request whose rights have been checked.
+  boost::asio::awaitable<MirrorResponse> respond(MirrorRequest request);
+
+ private:
+  void metadata_changed(const MetadataChange& change);
+  MirrorTopicReport report_of(const TopicImage& topic, const MirrorRequest& request) const;
+  MirrorError why_idle() const;
+
+  MirrorContext context_;
+  Promoter promoter_;
+  std::unique_ptr<SourceFollower> follower_;  // null without a source
+  bool has_mirrors_ = false;                  // since the start; it spares other brokers a pass over their topics
+};
+
+}  // namespace braid::broker

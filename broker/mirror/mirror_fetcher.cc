@@ -1,0 +1,222 @@
+#include "broker/mirror/mirror_fetcher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/client/offsets.h"
+#include "broker/mirror/causes.h"
+#include "broker/runtime/delay.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::ErrorCode;
+
+MirrorError out_of_range_error(std::int64_t offset, std::int64_t log_start) {
+  if (log_start < 0)
+    return mirror_error(MirrorCause::kSourceUnavailable, fmt::format("offset {} is out of range", offset));
+  if (log_start > offset)
+    return mirror_error(
+        MirrorCause::kRecordsExpired,
+        fmt::format("the source deleted offsets {} to {} before they were copied", offset, log_start - 1));
+  return mirror_error(MirrorCause::kSourceTruncated,
+                      fmt::format("the source's log no longer reaches offset {}, up to which it was copied", offset));
+}
+
+/// A new partition starts at the base of the source's first batch, which may lie below the source's log start.
+std::int64_t fetch_offset_of(const LedPartition& led, const MirrorState& state) {
+  return std::max(led.fetched_end, state.partition(led.index).source_start);
+}
+
+}  // namespace
+
+std::chrono::milliseconds FetchAllowance::pause(std::int64_t bytes_per_second, protocol::Instant now) {
+  const auto rate = static_cast<double>(bytes_per_second);
+  const std::chrono::duration<double> elapsed = now - std::exchange(paid_at_, now);
+  debt_bytes_ = bytes_per_second == 0 ? 0 : std::max(0.0, debt_bytes_ - rate * elapsed.count());
+  if (debt_bytes_ < 1) return {};
+  // Short pauses notice a change of the limit.
+  return std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(std::min(debt_bytes_ / rate, 1.0)));
+}
+
+MirrorFetcher::MirrorFetcher(const Shared& shared, std::int32_t broker, client::Address address)
+    : shared_(shared),
+      broker_(broker),
+      address_(std::move(address)),
+      writer_(shared.context, shared.led),
+      written_(shared.context.loop()),
+      link_(shared.context.loop(), shared.context.config, shared.settings) {}
+
+void MirrorFetcher::start() {
+  boost::asio::co_spawn(shared_.context.loop(), run(shared_from_this()), boost::asio::detached);
+}
+
+boost::asio::awaitable<void> MirrorFetcher::run(std::shared_ptr<MirrorFetcher> self) {
+  co_await boost::asio::post(self->shared_.context.loop(), boost::asio::use_awaitable);  // until all are resumed
+  for (self->update_members(); !self->members_.empty(); self->update_members()) co_await self->fetch_once();
+  self->ended_ = true;
+}
+
+void MirrorFetcher::update_members() {
+  if (std::exchange(members_version_, shared_.led.version()) == shared_.led.version()) return;
+  std::erase_if(members_, [this](const auto& entry) {
+    if (!entry.second.is_current()) session_.remove(entry.first);
+    return !entry.second.is_current();
+  });
+  for (const auto& [key, led] : shared_.led.all()) {
+    if (led->source_broker != broker_ || members_.contains({led->topic, led->index})) continue;
+    const Partition* const partition = shared_.led.writable(*led);
+    if (partition == nullptr) {
+      shared_.led.pause(*led);
+      continue;
+    }
+    const MirrorState& state = *partition->settings().mirror;
+    members_.emplace(Key{led->topic, led->index}, Member{led, led->run});
+    session_.add({led->topic, led->index},
+                 {state.source_id, fetch_offset_of(*led, state), led->source_leader_epoch, led->fetched_epoch});
+  }
+}
+
+boost::asio::awaitable<void> MirrorFetcher::fetch_once() {
+  const MirrorContext& context = shared_.context;
+  const std::int64_t rate = context.metadata.image()->broker->integer("mirror.max.bytes.per.second");
+  if (const auto pause = shared_.allowance.pause(rate, context.now()); pause.count() > 0)
+    co_return co_await delay(pause);
+
+  client::SessionFetcher::Limits limits{kMirrorFetchBytes, kMirrorPartitionFetchBytes, client::kFetchWaitMs};
+  if (rate > 0)
+    limits.bytes_max =
+        static_cast<std::int32_t>(std::clamp<std::int64_t>(rate / kMirrorFetchesPerSecond, 1, kMirrorFetchBytes));
+  auto response = std::make_unique<Response>();
+  response->frame = std::move(spare_frame_);
+  response->requested_at = context.now();
+  response->requested_at_ms = context.wall_now().milliseconds;
+  client::Outcome<> fetched;
+  const auto job = [&, address = address_] { fetched = fetch(address, limits, *response); };
+  co_await link_.run(job);
+  if (fetched.has_error()) {
+    link_.disconnect();
+    for (const auto& [key, member] : members_)
+      if (member.is_current()) shared_.led.fail(*member.led, source_error(fetched.error()));
+    co_return;
+  }
+
+  static_cast<void>(shared_.allowance.pause(rate, context.now()));  // a long poll earns no credit for later
+  shared_.allowance.charge(response->record_bytes);
+  for (const Listed& listed : response->partitions) take(listed, *response);
+  // A response that a quota has emptied says nothing about the partitions.
+  const bool is_withheld = response->throttle_ms > 0 && response->partitions.empty();
+  if (!is_withheld && context.now() - confirmed_at_ >= kMirrorSweepInterval) confirm_all(*response);
+  const auto throttle = std::min(std::chrono::milliseconds(response->throttle_ms), kMirrorThrottleMax);
+  if (!response->writes.empty()) {
+    while (writing_) static_cast<void>(co_await written_.wait());
+    writing_ = true;
+    boost::asio::co_spawn(context.loop(), write(shared_from_this(), std::move(response)), boost::asio::detached);
+  }
+  if (throttle.count() > 0) co_await delay(throttle);
+}
+
+boost::asio::awaitable<void> MirrorFetcher::write(std::shared_ptr<MirrorFetcher> self,
+                                                  std::unique_ptr<Response> response) {
+  co_await boost::asio::post(self->shared_.context.loop(), boost::asio::use_awaitable);  // behind the next request
+  co_await self->writer_.write(response->writes);
+  self->spare_frame_ = std::move(response->frame);
+  self->writing_ = false;
+  self->written_.fire();
+}
+
+client::Outcome<> MirrorFetcher::fetch(const client::Address& address, const client::SessionFetcher::Limits& limits,
+                                       Response& response) {
+  TRY(client::Connection* const leader, link_.connection_to(address));
+  TRY(client::FetchResult result, session_.fetch(*leader, limits, link_.deadline()));
+  leader->keep_response(response.frame);
+  response.throttle_ms = result.throttle_ms;
+  for (client::FetchedPartition& partition : result.partitions) {
+    Listed& listed = response.partitions.emplace_back(Listed{std::move(partition)});
+    const client::FetchedPartition& fetched = listed.fetched;
+    response.record_bytes += fetched.records.size();
+    listed.batches = validator_.validate(fetched.records);
+    if (fetched.error_code != ErrorCode::kOffsetOutOfRange) continue;
+    client::PartitionOffsets starts;
+    if (client::list_offsets_on(*leader, std::string(fetched.topic), {&fetched.index, 1}, {client::kEarliest}, starts,
+                                link_.deadline())
+            .has_value())
+      listed.log_start = starts[fetched.index];
+  }
+  return {};
+}
+
+void MirrorFetcher::take(const Listed& listed, Response& response) {
+  const client::FetchedPartition& fetched = listed.fetched;
+  const Key key{std::string(fetched.topic), fetched.index};
+  const Member& member = members_.at(key);
+  LedPartition& led = *member.led;
+  const Partition* const partition = shared_.led.writable(led);
+  if (!member.is_current()) return;
+  if (partition == nullptr) return shared_.led.pause(led);
+  if (fetched.error_code == ErrorCode::kOffsetOutOfRange)
+    return shared_.led.fail(led,
+                            out_of_range_error(fetch_offset_of(led, *partition->settings().mirror), listed.log_start));
+  if (fetched.error_code != ErrorCode::kNone)
+    return shared_.led.fail(led, source_error(client::require_no_error("fetch", fetched.error_code).error()));
+  if (fetched.diverges_at >= 0)
+    return shared_.led.fail(led,
+                            mirror_error(MirrorCause::kSourceTruncated,
+                                         fmt::format("the source's log was truncated to offset {} or below, after it "
+                                                     "was copied up to {}",
+                                                     fetched.diverges_at, led.fetched_end)));
+  shared_.led.follow_commits(led);
+  led.source_end = std::max<std::int64_t>(fetched.high_watermark, 0);
+  led.confirmed_at = response.requested_at;
+  led.confirmed_at_ms = response.requested_at_ms;
+  LogExtension extension = extend_log(led.fetched_end, listed.batches);
+  if (!extension.error.empty()) return shared_.led.fail(led, extension.error);
+  if (!extension.empty()) extend(key, member, std::move(extension), response);
+  // A log start beyond the copy stops the topic with the next request, and must not delete what it has.
+  if (member.is_current() && fetched.log_start <= led.fetched_end) led.source_start = fetched.log_start;
+}
+
+void MirrorFetcher::extend(const Key& key, const Member& member, LogExtension extension, Response& response) {
+  LedPartition& led = *member.led;
+  const TopicSettings& settings = shared_.led.writable(led)->settings();
+  if (extension.begin == settings.mirror->partition(led.index).start) {
+    led.complete_at_ms = response.requested_at_ms;  // an empty log has no value that a tombstone would have to delete
+  } else if (const std::int64_t behind_ms = shared_.context.wall_now().milliseconds - led.complete_at_ms;
+             extension.was_compacted && settings.cleaning.compacts &&
+             behind_ms > settings.cleaning.delete_retention_ms) {
+    return shared_.led.fail(
+        led, mirror_error(MirrorCause::kTombstonesExpired,
+                          fmt::format("the source compacted records after offset {} while the copy was {} ms behind, "
+                                      "which exceeds delete.retention.ms",
+                                      extension.begin - 1, behind_ms)));
+  }
+  led.error = {};
+  led.empty_fetches = 0;
+  led.fetched_end = extension.end;
+  led.fetched_epoch = extension.epochs.back().epoch;
+  session_.advance(key, fetch_offset_of(led, *settings.mirror), led.fetched_epoch);
+  response.writes.push_back({member.led, member.run, std::move(extension)});
+}
+
+void MirrorFetcher::confirm_all(Response& response) {
+  confirmed_at_ = shared_.context.now();
+  for (const auto& [key, member] : members_) {
+    LedPartition& led = *member.led;
+    if (!member.is_current() || led.source_end < 0) continue;
+    if (!led.error.empty()) led.error = {};
+    led.confirmed_at = response.requested_at;
+    led.confirmed_at_ms = response.requested_at_ms;
+    shared_.led.follow_commits(led);
+    // Compaction may have removed the last batches of the log.
+    led.empty_fetches = response.record_bytes == 0 && led.fetched_end < led.source_end ? led.empty_fetches + 1 : 0;
+    if (led.empty_fetches < kMirrorEmptyFetches || led.source_end - led.fetched_end > kMirrorGapOffsetsMax) continue;
+    if (const Partition* const partition = shared_.led.writable(led);
+        partition != nullptr && partition->settings().cleaning.compacts)
+      extend(key, member, {led.fetched_end, led.source_end, {}, {{-1, led.fetched_end}}, true}, response);
+  }
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,147 @@
+#include "broker/mirror/mirror_report.h"
+
+#include <algorithm>
+#include <deque>
+
+#include "broker/mirror/causes.h"
+#include "protocol/base/errc.h"
+#include "protocol/messages/decoded.h"
+#include "protocol/messages/encoded.h"
+#include "protocol/messages/mirror_request.h"
+#include "protocol/messages/mirror_response.h"
+
+namespace braid::broker {
+
+std::string_view MirrorTopicReport::state() const {
+  if (phase == MirrorPhase::kPromoted) return "promoted";
+  if (phase == MirrorPhase::kPromoting) return "promoting";
+  if (!error.empty() && !is_transient(error)) return "stopped";
+  return partition_count == 0 ? "starting" : "mirroring";
+}
+
+std::optional<std::int64_t> MirrorTopicReport::reported_lag() const {
+  std::int64_t sum = 0;
+  for (const auto& [index, partition] : partitions) {
+    if (partition.source_end < 0 || partition.end < 0) return std::nullopt;
+    sum += std::clamp<std::int64_t>(partition.source_end - partition.end, 0, INT64_MAX - sum);
+  }
+  return sum;
+}
+
+std::optional<std::int64_t> MirrorTopicReport::lag() const {
+  return partition_count > 0 && std::ssize(partitions) == partition_count ? reported_lag() : std::nullopt;
+}
+
+std::int64_t MirrorTopicReport::age_ms() const {
+  std::int64_t oldest = partitions.empty() ? kNeverMs : 0;
+  for (const auto& [index, partition] : partitions) oldest = std::max(oldest, partition.age_ms);
+  return oldest;
+}
+
+std::int64_t MirrorTopicReport::open_transactions() const {
+  std::int64_t sum = 0;
+  for (const auto& [index, partition] : partitions) sum += partition.open_transactions;
+  return sum;
+}
+
+void MirrorReport::merge(const MirrorReport& other) {
+  keep_worse(error, other.error);
+  refresh_age_ms = std::max(refresh_age_ms, other.refresh_age_ms);
+  for (const auto& [name, theirs] : other.topics) {
+    const auto [place, is_new] = topics.try_emplace(name, theirs);
+    if (is_new) continue;
+    MirrorTopicReport& ours = place->second;
+    ours.phase = std::min(ours.phase, theirs.phase);
+    ours.is_sealed = ours.is_sealed && theirs.is_sealed;
+    ours.partition_count = std::max(ours.partition_count, theirs.partition_count);
+    keep_worse(ours.error, theirs.error);
+    for (const auto& [index, partition] : theirs.partitions) {
+      MirrorPartitionReport& kept = ours.partitions.try_emplace(index, partition).first->second;
+      if (partition.leader_epoch > kept.leader_epoch) kept = partition;
+    }
+  }
+}
+
+protocol::Bytes encode_mirror_request(const MirrorRequest& request) {
+  std::vector<std::string_view> names;
+  protocol::MirrorRequestData data{static_cast<std::int8_t>(request.action), request.refresh, std::nullopt};
+  if (request.topics) {
+    names.assign(request.topics->begin(), request.topics->end());
+    data.topics = names;
+  }
+  return protocol::encode_to_bytes(data, 0);
+}
+
+protocol::Result<MirrorRequest> decode_mirror_request(protocol::ByteView body) {
+  protocol::Reader in(body);
+  protocol::Arena arena;
+  protocol::MirrorRequestData data;
+  TRY_DO(protocol::decode(in, 0, arena, data));
+  if (data.action < 0 || data.action > static_cast<std::int8_t>(MirrorRequest::Action::kPromote))
+    return make_error_code(protocol::Errc::malformed);
+  MirrorRequest request{static_cast<MirrorRequest::Action>(data.action), data.refresh};
+  if (data.topics) request.topics.emplace(data.topics->begin(), data.topics->end());
+  return request;
+}
+
+protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
+  using Data = protocol::MirrorResponseData;
+  const MirrorReport& report = response.report;
+  std::deque<std::vector<Data::Partition>> partitions;
+  std::vector<Data::Topic> topics;
+  topics.reserve(report.topics.size());
+  for (const auto& [name, topic] : report.topics) {
+    auto& listed = partitions.emplace_back();
+    for (const auto& [index, each] : topic.partitions)
+      listed.push_back({index, each.leader_epoch, each.end, each.source_end, each.age_ms, each.open_transactions});
+    topics.push_back({name, static_cast<std::int8_t>(topic.phase), topic.is_sealed, topic.partition_count,
+                      topic.error.cause, topic.error.message, listed});
+  }
+  return protocol::encode_to_bytes(Data{response.error_code, response.error_message, report.error.cause,
+                                        report.error.message, report.refresh_age_ms, topics},
+                                   0);
+}
+
+protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body) {
+  protocol::Reader in(body);
+  protocol::Arena arena;
+  protocol::MirrorResponseData data;
+  TRY_DO(protocol::decode(in, 0, arena, data));
+  MirrorResponse response{data.error_code,
+                          std::string(data.error_message),
+                          {{std::string(data.cause), std::string(data.message)}, data.refresh_age_ms}};
+  for (const auto& listed : data.topics) {
+    if (listed.phase < 0 || listed.phase > static_cast<std::int8_t>(MirrorPhase::kPromoted))
+      return make_error_code(protocol::Errc::malformed);
+    MirrorTopicReport& topic = response.report.topics[std::string(listed.name)];
+    topic = {static_cast<MirrorPhase>(listed.phase),
+             listed.is_sealed,
+             listed.partition_count,
+             {std::string(listed.cause), std::string(listed.message)}};
+    for (const auto& each : listed.partitions)
+      topic.partitions[each.index] = {each.leader_epoch, each.end, each.source_end, each.age_ms,
+                                      each.open_transactions};
+  }
+  return response;
+}
+
+boost::json::object mirror_topic_json(const std::string& name, const MirrorTopicReport& topic) {
+  const bool is_mirrored = topic.phase != MirrorPhase::kPromoted;
+  boost::json::object row;
+  row["topic"] = name;
+  row["state"] = topic.state();
+  row["partitions"] = topic.partition_count;
+  row["lag"] = row["last_fetch_ms"] = nullptr;
+  if (const auto lag = topic.lag(); lag && is_mirrored) row["lag"] = *lag;
+  if (topic.age_ms() != kNeverMs && is_mirrored) row["last_fetch_ms"] = topic.age_ms();
+  row["open_transactions"] = topic.open_transactions();
+  row["error"] = mirror_error_json(topic.error);
+  return row;
+}
+
+boost::json::value mirror_error_json(const MirrorError& error) {
+  if (error.empty()) return nullptr;
+  return boost::json::object{{"cause", error.cause}, {"message", error.message}};
+}
+
+}  // namespace braid::broker

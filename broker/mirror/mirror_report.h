@@ -1,0 +1,89 @@
+#pragma once
+
+#include <boost/json/object.hpp>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/partition/mirror_state.h"
+#include "protocol/base/bytes.h"
+#include "protocol/base/result.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::broker {
+
+/// The private, unadvertised API of `braid mirror`, which brokers also use among themselves. Its requests have a
+/// version 1 header, and the bodies in broker/mirror/schema.
+inline constexpr std::int16_t kMirrorApiKey = 10'001;
+
+/// The age of something that has never happened.
+inline constexpr std::int64_t kNeverMs = INT64_MAX;
+
+struct MirrorRequest {
+  enum class Action : std::int8_t {
+    kStatus = 0,       // of the cluster
+    kLocalStatus = 1,  // of the broker that is asked
+    kPromote = 2,      // begins to promote the topics, without any check
+  };
+  Action action = Action::kStatus;
+  bool refresh = false;                                 // read all configuration and offsets from the source now
+  std::optional<std::vector<std::string>> topics = {};  // none: all
+};
+
+/// What the leader of a mirrored partition knows.
+struct MirrorPartitionReport {
+  std::int32_t leader_epoch = 0;
+  std::int64_t end = 0;            // the high watermark
+  std::int64_t source_end = -1;    // the source's; -1 if this leader has never learned it
+  std::int64_t age_ms = kNeverMs;  // of `source_end`
+  std::int32_t open_transactions = 0;
+};
+
+struct MirrorTopicReport {
+  MirrorPhase phase = MirrorPhase::kMirroring;
+  bool is_sealed = false;            // the end of every partition's mirrored records is known
+  std::int32_t partition_count = 0;  // 0: there is no local copy
+  MirrorError error = {};
+  std::map<std::int32_t, MirrorPartitionReport> partitions = {};
+
+  /// starting, mirroring, stopped, promoting or promoted.
+  std::string_view state() const;
+  /// Of the partitions in this report, in offsets. None if that of one is unknown.
+  std::optional<std::int64_t> reported_lag() const;
+  /// The same, but none also if a partition is missing.
+  std::optional<std::int64_t> lag() const;
+  /// Of the oldest source end.
+  std::int64_t age_ms() const;
+  std::int64_t open_transactions() const;
+};
+
+/// The state of mirroring on one broker, or on several.
+struct MirrorReport {
+  MirrorError error = {};  // about no particular topic
+  /// How long ago the last complete refresh that a MirrorRequest asked for began.
+  std::int64_t refresh_age_ms = kNeverMs;
+  std::map<std::string, MirrorTopicReport> topics = {};
+
+  /// Adds another broker's report. A topic is as far as it is on the broker that is furthest behind.
+  void merge(const MirrorReport& other);
+};
+
+struct MirrorResponse {
+  protocol::ErrorCode error_code = protocol::ErrorCode::kNone;
+  std::string error_message = {};
+  MirrorReport report = {};
+};
+
+protocol::Bytes encode_mirror_request(const MirrorRequest& request);
+protocol::Result<MirrorRequest> decode_mirror_request(protocol::ByteView body);
+protocol::Bytes encode_mirror_response(const MirrorResponse& response);
+protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body);
+
+/// As `braid mirror status` and the explorer show them.
+boost::json::object mirror_topic_json(const std::string& name, const MirrorTopicReport& topic);
+boost::json::value mirror_error_json(const MirrorError& error);
+
+}  // namespace braid::broker

@@ -1,0 +1,50 @@
+#include "broker/mirror/mirror_settings.h"
+
+#include <string>
+#include <utility>
+
+#include "broker/logging/warn_once.h"
+
+namespace braid::broker {
+namespace {
+
+void warn_of_unused_mirror_keys(const Config& config, bool has_source, const ClientSecurity& security) {
+  for (const auto& [key, entry] : config.entries()) {
+    if (!key.starts_with("mirror.") || key == "mirror.bootstrap.servers") continue;
+    if (!has_source) {
+      warn_once("config", "mirror settings have no effect without mirror.bootstrap.servers", {{"key", key}});
+    } else if (security.sasl == nullptr &&
+               (key.starts_with("mirror.sasl.") || (key.starts_with("mirror.ssl.") && security.tls == nullptr))) {
+      warn_once("config", "a security setting of the mirror has no effect; check mirror.security.protocol",
+                {{"key", key}});
+    }
+  }
+}
+
+}  // namespace
+
+OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& config) {
+  constexpr std::string_view kServers = "mirror.bootstrap.servers";
+  MirrorSettings settings{{},
+                          JavaRegex(config.text("mirror.topics")),
+                          JavaRegex(config.text("mirror.groups")),
+                          std::chrono::milliseconds(config.integer("mirror.refresh.interval.ms"))};
+  for (const std::string_view item : config.list(kServers)) {
+    auto address = client::parse_address(item);
+    if (address.has_error()) return SecurityProblem{problem_with(config, kServers, address.error().message)};
+    settings.servers.push_back(*std::move(address));
+  }
+  if (settings.servers.empty()) {
+    warn_of_unused_mirror_keys(config, false, {});
+    return std::optional<MirrorSettings>();
+  }
+  if (!settings.topics.problem().empty())
+    return SecurityProblem{problem_with(config, "mirror.topics", settings.topics.problem())};
+  if (!settings.groups.problem().empty())
+    return SecurityProblem{problem_with(config, "mirror.groups", settings.groups.problem())};
+  TRY(const ClientSecurity security, load_client_security(config, "mirror."));
+  warn_of_unused_mirror_keys(config, true, security);
+  return std::optional(std::move(settings));
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <vector>
+
+#include "broker/client/address.h"
+#include "broker/config/config.h"
+#include "broker/config/java_regex.h"
+#include "broker/transport/problem.h"
+
+namespace braid::broker {
+
+/// The `mirror.*` keys that are fixed at startup. Immutable.
+struct MirrorSettings {
+  std::vector<client::Address> servers;  // without their security settings, which each thread loads for itself
+  JavaRegex topics;
+  JavaRegex groups;
+  std::chrono::milliseconds refresh_interval;
+};
+
+/// None without mirror.bootstrap.servers. Also validates the security keys.
+OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& config);
+
+}  // namespace braid::broker

@@ -1,0 +1,132 @@
+#include "broker/mirror/mirror_writer.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <boost/asio/use_awaitable.hpp>
+#include <climits>
+
+#include "broker/metadata/metadata_errc.h"
+#include "broker/mirror/causes.h"
+#include "broker/mirror/limits.h"
+#include "broker/partition/hosted_store.h"
+#include "storage/errors.h"
+#include "storage/gap_batch.h"
+
+namespace braid::broker {
+namespace {
+
+bool has_recorded_epochs(const MirrorState& state, const MirrorWrite& write) {
+  const std::vector<SourceEpoch>& history = state.partition(write.led->index).epochs;
+  return extended_history(history, write.extension) == history;
+}
+
+}  // namespace
+
+Partition* MirrorWriter::target_of(const MirrorWrite& write) const {
+  return write.led->run == write.run ? led_.writable(*write.led) : nullptr;
+}
+
+boost::asio::awaitable<void> MirrorWriter::write(std::span<const MirrorWrite> writes) {
+  co_await await_followers();
+  for (std::size_t first = 0; first < writes.size(); first += kMirrorPartitionsPerCommit) {
+    const auto some = writes.subspan(first, std::min(kMirrorPartitionsPerCommit, writes.size() - first));
+    co_await record_epochs(some);
+  }
+  for (const MirrorWrite& each : writes) co_await append(each);
+}
+
+boost::asio::awaitable<void> MirrorWriter::await_followers() {
+  const protocol::Instant deadline = context_.now() + kMirrorReplicationWait;
+  const std::vector<Uncommitted> previous = std::exchange(uncommitted_, {});
+  for (const Uncommitted& each : previous) {
+    Partition* const partition = led_.writable(*each.led);
+    if (partition == nullptr || partition->high_watermark() >= each.end || context_.now() >= deadline) continue;
+    static_cast<void>(
+        co_await partition->store().committed(*partition, each.end, deadline));  // it only paces the writer
+  }
+}
+
+// The stored batches have Braid's epochs, so the source's must be durable elsewhere before the batches are.
+boost::asio::awaitable<void> MirrorWriter::record_epochs(std::span<const MirrorWrite> writes) {
+  std::multimap<protocol::Uuid, const MirrorWrite*> due;
+  std::set<protocol::Uuid> topics;
+  for (const MirrorWrite& each : writes) {
+    const Partition* const partition = target_of(each);
+    if (partition == nullptr || has_recorded_epochs(*partition->settings().mirror, each)) continue;
+    due.emplace(each.led->topic_id, &each);
+    topics.insert(each.led->topic_id);
+  }
+  if (due.empty()) co_return;
+  const ChangeMirror record = [&due](const TopicImage& topic, MirrorState& change) {
+    for (auto next = due.lower_bound(topic.id); next != due.upper_bound(topic.id); ++next) {
+      const LedPartition& led = *next->second->led;
+      if (led.run != next->second->run || !has_leader_epoch(topic, led.index, led.epoch)) continue;
+      MirroredPartition& saved = change.partitions[led.index] = topic.settings->mirror->partition(led.index);
+      saved.epochs = extended_history(saved.epochs, next->second->extension);
+      saved.complete_at_ms = std::max(saved.complete_at_ms, led.complete_at_ms);
+    }
+    return change.follows_source() && !change.partitions.empty();
+  };
+  const protocol::Result<void> committed = co_await change_mirrors(context_.metadata, topics, record);
+  for (const auto& [id, each] : due) {
+    const Partition* const partition = target_of(*each);
+    if (partition == nullptr || (committed.has_value() && has_recorded_epochs(*partition->settings().mirror, *each)))
+      continue;
+    const std::string why = committed.has_error() ? commit_error_message(committed.error()) : "the leader has changed";
+    led_.fail(*each->led, mirror_error(MirrorCause::kLocalUnavailable, "cannot record the source's epoch: " + why));
+  }
+}
+
+boost::asio::awaitable<void> MirrorWriter::append(const MirrorWrite& write) {
+  using storage::StorageErrc;
+  std::size_t next = 0;
+  while (Partition* const partition = target_of(write)) {
+    const storage::Offset end = partition->view().end;
+    if (end.value == write.extension.end) {
+      if (partition->has_other_replicas()) uncommitted_.push_back({write.led, end});
+      co_return;
+    }
+    const protocol::Result<std::size_t> appended = append_one(*partition, write.extension, next);
+    if (appended.has_value()) {
+      turn_bytes_ += *appended;
+      if (turn_bytes_ < kMirrorAppendBytesPerTurn) continue;
+      turn_bytes_ = 0;
+      co_await boost::asio::post(context_.loop(), boost::asio::use_awaitable);
+    } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
+      const protocol::Instant deadline = context_.now() + kMirrorRetryPause;
+      static_cast<void>(co_await context_.registry.lane().moved_by(deadline));
+    } else {
+      const bool too_large = appended.error() == make_error_code(StorageErrc::too_large);
+      led_.fail(*write.led, mirror_error(too_large ? MirrorCause::kInvalidBatch : MirrorCause::kLocalUnavailable,
+                                         "cannot append at offset " + std::to_string(end.value) + ": " +
+                                             appended.error().message()));
+    }
+  }
+  if (write.led->run == write.run) led_.pause(*write.led);  // later responses would leave a hole
+}
+
+protocol::Result<std::size_t> MirrorWriter::append_one(Partition& partition, const LogExtension& extension,
+                                                       std::size_t& next) {
+  TRY_DO(partition.check_writable(Acks::kAll));
+  if (context_.registry.stores().room_is_awaited(partition.store().mask()))
+    return make_error_code(storage::StorageErrc::not_yet);  // producers came first
+  const std::int64_t end = partition.view().end.value;
+  const protocol::RecordBatch* const batch = next < extension.batches.size() ? &extension.batches[next] : nullptr;
+  const std::int64_t gap = (batch != nullptr ? batch->base_offset() : extension.end) - end;
+  protocol::check(end >= extension.begin && gap >= 0, "only the mirror appends to a mirrored partition");
+  storage::GapBatch filler{};
+  if (gap > 0)
+    filler = storage::make_gap_batch(static_cast<std::int32_t>(std::min<std::int64_t>(gap, INT32_MAX)),
+                                     batch != nullptr ? batch->max_timestamp() : protocol::kNoTimestamp);
+  const protocol::ByteView bytes = gap > 0 ? protocol::ByteView(filler) : batch->bytes();
+  TRY_DO(partition.store().append_internal(partition, bytes, context_.wall_now(), storage::Purpose::kProduce));
+  if (gap > 0) return bytes.size();
+  ++next;
+  for (TopicCounters* const counters : {&context_.registry.counters(), &partition.counters()}) {
+    counters->messages_in += batch->control() ? 0 : static_cast<std::uint64_t>(batch->record_count());
+    counters->bytes_in += bytes.size();
+  }
+  return bytes.size();
+}
+
+}  // namespace braid::broker

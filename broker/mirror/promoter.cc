@@ -1,0 +1,151 @@
+#include "broker/mirror/promoter.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
+#include "broker/mirror/limits.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/runtime/delay.h"
+#include "protocol/records/control_batch.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+
+/// Fails if the log has no space for a marker now.
+protocol::Result<void> abort_open_transactions(Partition& partition, protocol::WallTime now) {
+  for (const ProducerTable::Listed& open : partition.producers().list()) {
+    if (!open.transaction_first) continue;
+    const protocol::Bytes marker =
+        protocol::build_end_txn_batch({protocol::ControlType::kAbort, open.producer.value, open.epoch}, now);
+    TRY_DO(partition.store().append_internal(partition, marker, now, storage::Purpose::kEssential));
+    log(LogLevel::kWarning, "mirror", "aborted a transaction that was open on the source",
+        {{"topic", partition.topic().name},
+         {"partition", std::to_string(partition.place().index)},
+         {"first_offset", std::to_string(open.transaction_first->value)}});
+  }
+  return protocol::ok();
+}
+
+}  // namespace
+
+bool is_sealed(const TopicImage& topic) {
+  for (std::int32_t index = 0; index < topic.partition_count; ++index)
+    if (topic.settings->mirror->partition(index).end < 0) return false;
+  return true;
+}
+
+asio::awaitable<MirrorResponse> Promoter::begin(std::vector<std::string> names) {
+  protocol::Result<void> committed = co_await context_.metadata.catch_up();
+  const auto image = context_.metadata.image();
+  std::set<protocol::Uuid> ids;
+  for (const std::string& name : names) {
+    const TopicImage* const topic = image->find(name);
+    if (committed.has_value() && (topic == nullptr || topic->settings->mirror == nullptr))
+      co_return MirrorResponse{protocol::ErrorCode::kUnknownTopicOrPartition,
+                               excerpt(name) + " is not a mirrored topic"};
+    if (topic != nullptr) ids.insert(topic->id);
+  }
+  const ChangeMirror promote = [](const TopicImage& /*topic*/, MirrorState& change) {
+    return std::exchange(change.phase, MirrorPhase::kPromoting) == MirrorPhase::kMirroring;
+  };
+  if (committed.has_value()) committed = co_await change_mirrors(context_.metadata, ids, promote);
+  if (committed.has_value()) co_return MirrorResponse();
+  co_return MirrorResponse{commit_error_code(committed.error()), commit_error_message(committed.error())};
+}
+
+void Promoter::proceed() {
+  if (!std::exchange(running_, true)) asio::co_spawn(context_.loop(), run(), asio::detached);
+}
+
+asio::awaitable<void> Promoter::run() {
+  co_await asio::post(context_.loop(), asio::use_awaitable);  // out of the metadata listener
+  while (true) {
+    std::vector<MetadataImage::TopicPointer> topics;
+    const auto image = context_.metadata.image();
+    for (const auto& topic : image->by_name)
+      if (topic->settings->mirror != nullptr && topic->settings->mirror->phase == MirrorPhase::kPromoting)
+        topics.push_back(topic);
+    if (topics.empty()) break;
+    Seals seals = close_logs(topics);
+    if (!seals.empty()) co_await seal(std::move(seals));
+    if (context_.is_controller()) co_await finish(topics);
+    co_await delay(kMirrorRetryPause);
+  }
+  running_ = false;
+}
+
+Promoter::Seals Promoter::close_logs(const std::vector<MetadataImage::TopicPointer>& topics) {
+  Seals seals;
+  for (const auto& topic : topics) {
+    for (std::int32_t index = 0; index < topic->partition_count && seals.size() < kMirrorPartitionsPerCommit; ++index) {
+      Partition* const partition = context_.registry.find(topic->id, index);
+      if (partition == nullptr || !partition->is_writable() || topic->settings->mirror->partition(index).end >= 0)
+        continue;
+      if (abort_open_transactions(*partition, context_.wall_now()).has_value())
+        seals[{topic->id, index}] = {partition->leader_epoch(), partition->view().end};
+    }
+  }
+  return seals;
+}
+
+// Whatever fails here is tried again in the next round.
+asio::awaitable<void> Promoter::seal(Seals seals) {
+  const protocol::Instant deadline = context_.now() + kMirrorPeerTimeout;
+  StorePositions appended;
+  for (const auto& entry : seals) {
+    HostedStore& store = context_.registry.find(entry.first.first, entry.first.second)->store();
+    appended.add(store, store.appended_end());
+  }
+  const StoreMask failed = co_await appended.synced();
+  if (failed != 0) co_return;
+  std::set<protocol::Uuid> ids;
+  for (auto next = seals.begin(); next != seals.end();) {
+    Partition* const partition = context_.registry.find(next->first.first, next->first.second);
+    bool is_committed = false;
+    if (partition != nullptr && partition->leader_epoch() == next->second.epoch) {
+      const protocol::Result<void> outcome =
+          co_await partition->store().committed(*partition, next->second.end, deadline);
+      is_committed = outcome.has_value();
+    }
+    if (is_committed) ids.insert(next->first.first);
+    next = is_committed ? std::next(next) : seals.erase(next);
+  }
+  const ChangeMirror record = [&seals](const TopicImage& topic, MirrorState& change) {
+    for (auto next = seals.lower_bound({topic.id, 0}); next != seals.end() && next->first.first == topic.id; ++next) {
+      const std::int32_t index = next->first.second;
+      const MirroredPartition& before = topic.settings->mirror->partition(index);
+      if (before.end < 0 && has_leader_epoch(topic, index, next->second.epoch))
+        change.partitions[index] = {before.start, before.source_start, next->second.end.value};
+    }
+    return !change.partitions.empty();
+  };
+  if (!ids.empty()) static_cast<void>(co_await change_mirrors(context_.metadata, ids, record));
+}
+
+// A follower that did not know the ends yet would take the first local batches for the source's.
+asio::awaitable<void> Promoter::finish(const std::vector<MetadataImage::TopicPointer>& topics) {
+  MirrorRequest request;
+  request.topics.emplace();
+  const auto image = context_.metadata.image();
+  for (const auto& topic : topics)
+    if (const TopicImage* const current = image->find(topic->id); current != nullptr && is_sealed(*current))
+      request.topics->push_back(topic->name);
+  if (request.topics->empty()) co_return;
+  const ClusterReport all = co_await gather_reports(context_, std::move(request));
+  if (!all.is_complete) co_return;
+  std::set<protocol::Uuid> ids;
+  for (const auto& [name, topic] : all.report.topics)
+    if (const TopicImage* const known = image->find(name); known != nullptr && topic.is_sealed) ids.insert(known->id);
+  const ChangeMirror open = [](const TopicImage& /*topic*/, MirrorState& change) {
+    change.stop = {};
+    return std::exchange(change.phase, MirrorPhase::kPromoted) == MirrorPhase::kPromoting;
+  };
+  static_cast<void>(co_await change_mirrors(context_.metadata, ids, open));  // or in the next round
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/mirror/mirror_context.h"
+
+namespace braid::broker {
+
+/// Makes mirrored topics writable, in steps that the metadata records, so that any broker may fail on the way:
+/// docs/decisions/mirroring.md. It needs no source. Lane only.
+class Promoter {
+ public:
+  /// The context must outlive this object.
+  explicit Promoter(const MirrorContext& context) : context_(context) {}
+
+  /// Records that the topics are being promoted. It changes nothing unless all are mirrors.
+  boost::asio::awaitable<MirrorResponse> begin(std::vector<std::string> names);
+  /// Does this broker's part, in the background, until no topic is being promoted.
+  void proceed();
+
+ private:
+  struct Seal {
+    storage::LeaderEpoch epoch;
+    storage::Offset end;
+  };
+  using Seals = std::map<std::pair<protocol::Uuid, std::int32_t>, Seal>;
+
+  boost::asio::awaitable<void> run();
+  /// Aborts the open transactions of the partitions that this broker leads, and returns where their logs end.
+  Seals close_logs(const std::vector<MetadataImage::TopicPointer>& topics);
+  boost::asio::awaitable<void> seal(Seals seals);
+  boost::asio::awaitable<void> finish(const std::vector<MetadataImage::TopicPointer>& topics);
+
+  const MirrorContext& context_;
+  bool running_ = false;
+};
+
+/// Whether the end of the mirrored records is recorded for each partition.
+bool is_sealed(const TopicImage& topic);
+
+}  // namespace braid::broker

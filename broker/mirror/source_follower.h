@@ -1,0 +1,60 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "broker/mirror/mirror_fetcher.h"
+#include "broker/mirror/offset_copier.h"
+#include "broker/mirror/round_timer.h"
+#include "broker/mirror/topic_sync.h"
+
+namespace braid::broker {
+
+/// Follows the source: in rounds it lists the topics, and gives each partition that this broker leads to the fetcher of
+/// its leader there. A partition that met an error resumes only after a later round has confirmed the topic's id.
+/// Lane only.
+class SourceFollower final : private LeadershipListener {
+ public:
+  /// The context must outlive this object, and this object the last job of the lane.
+  SourceFollower(const MirrorContext& context, MirrorSettings settings);
+
+  void start();
+  /// Ends the threads. Call it when the lane has stopped.
+  void stop();
+  /// Stops fetching the topic, until a round finds that it may continue.
+  void pause(const protocol::Uuid& topic);
+  /// Reads all configuration and offsets soon.
+  void refresh();
+
+  const TopicSync& topics() const { return topics_; }
+  const LedPartitions& led() const { return led_; }
+  /// About no particular topic.
+  MirrorError error() const;
+  MirrorError error_of(const TopicImage& topic, bool of_refresh) const;
+  std::int64_t refresh_age_ms();
+
+ private:
+  void leadership_gained(Partition& partition) override;
+  void leadership_lost(Partition& partition) override;
+
+  boost::asio::awaitable<void> run();
+  void assign();
+  void assign_partition(const Partition& partition, const client::TopicMetadata& source);
+  /// Null if there are too many.
+  MirrorFetcher* fetcher_of(std::int32_t broker, const client::Address& address);
+  void log_changes();
+
+  const MirrorContext& context_;
+  const MirrorSettings settings_;
+  RoundTimer timer_;
+  LedPartitions led_;
+  FetchAllowance allowance_;
+  TopicSync topics_;
+  OffsetCopier offsets_;
+  std::map<std::int32_t, std::shared_ptr<MirrorFetcher>> fetchers_;  // by the source's broker id
+  std::map<std::string, std::string> logged_causes_;                 // by topic; the empty name is the source
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,124 @@
+#include "broker/mirror/source_topics.h"
+
+#include <algorithm>
+#include <array>
+
+#include "broker/client/fetch_messages.h"
+#include "broker/client/offsets.h"
+#include "broker/config/excerpt.h"
+#include "broker/config/value_rule.h"
+#include "broker/logging/warn_once.h"
+#include "broker/metadata/mirror_records.h"
+#include "broker/mirror/causes.h"
+#include "protocol/records/record_batch.h"
+#include "storage/consumequeue/consume_queue_format.h"
+
+namespace braid::broker {
+namespace {
+
+using client::Failure;
+using client::Outcome;
+
+/// A list of all topics also omits those that the client may not describe.
+MirrorError why_unlisted(client::Cluster& cluster, const std::string& name, const client::Deadline& deadline) {
+  const auto topic = cluster.topic(name, client::IfMissing::kFail, deadline);
+  if (topic.has_value())
+    return mirror_error(MirrorCause::kSourceUnavailable, "the source's brokers disagree about the topic");
+  if (topic.error().code == protocol::ErrorCode::kUnknownTopicOrPartition)
+    return mirror_error(MirrorCause::kSourceDeleted, "the topic was deleted on the source");
+  return source_error(topic.error());
+}
+
+/// DeleteRecords can leave the log start inside a batch.
+Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& leader, const std::string& topic,
+                                      client::FetchPosition start) {
+  TRY(const std::int16_t version, leader.version_of(protocol::ApiKey::kFetch));
+  protocol::Arena arena;
+  for (int attempt = 0; attempt < kMirrorEmptyFetches; ++attempt) {
+    auto request =
+        client::prepare_fetch({topic, {&start, 1}, client::kFetchWaitMs, false, 1}, version, leader.client_id());
+    TRY(const protocol::ByteView frame, leader.exchange(std::move(request), link.deadline()));
+    TRY(const auto partitions, client::decode_fetch(frame, version, arena));
+    if (partitions.empty()) return Failure{"the source throttles the mirror", true};
+    TRY_DO(client::require_no_error("fetch the first batch", partitions.front().error_code));
+    if (partitions.front().records.empty()) continue;
+    const std::int64_t base = protocol::Reader(partitions.front().records).i64();
+    return std::clamp(base, std::max<std::int64_t>(start.offset - INT32_MAX, 0), start.offset);
+  }
+  return start.offset;
+}
+
+bool decides_contents(std::string_view key) {
+  constexpr std::array<std::string_view, 7> kKeys = {
+      "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
+      "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
+  return std::ranges::count(kKeys, key) > 0;
+}
+
+}  // namespace
+
+Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,
+                                         std::span<const std::string> mirrored) {
+  TRY(client::Cluster* const cluster, link.cluster());
+  TRY(std::vector<client::TopicMetadata> listed, cluster->all_topics(link.deadline()));
+  SourceTopics found;
+  for (const std::int32_t id : cluster->live_brokers()) {
+    TRY(found.brokers[id], cluster->address_of(id));
+  }
+  for (client::TopicMetadata& topic : listed) {
+    if (topic.internal || is_internal_topic(topic.name) || !is_topic_name(topic.name)) continue;
+    if (!settings.topics.matches(topic.name).value_or(false)) continue;
+    const std::string name = topic.name;
+    found.selected.emplace(name, std::move(topic));
+  }
+  for (const std::string& name : mirrored) {
+    if (found.selected.contains(name)) continue;
+    found.missing[name] = settings.topics.matches(name).value_or(false)
+                              ? why_unlisted(*cluster, name, link.deadline())
+                              : mirror_error(MirrorCause::kNotConfigured, "the topic no longer matches mirror.topics");
+  }
+  return found;
+}
+
+Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink& link,
+                                                                      const client::TopicMetadata& topic,
+                                                                      std::int32_t first) {
+  TRY(client::Cluster* const cluster, link.cluster());
+  const std::vector<std::int32_t> all = topic.all_partitions();
+  std::map<std::int32_t, MirroredPartition> found;
+  for (const auto& [id, led] : topic.by_leader(std::span(all).subspan(static_cast<std::size_t>(first)))) {
+    if (id == client::kNoLeader) return topic.no_leader(led.front());
+    TRY(client::Connection* const leader, cluster->broker(id, link.deadline()));
+    client::PartitionOffsets starts;
+    client::PartitionOffsets ends;
+    TRY_DO(client::list_offsets_on(*leader, topic.name, led, {client::kEarliest}, starts, link.deadline()));
+    TRY_DO(client::list_offsets_on(*leader, topic.name, led, {client::kLatest}, ends, link.deadline()));
+    for (const auto& [index, start] : starts) {
+      if (start < 0 || start >= storage::kQueueOffsetEnd - INT32_MAX) return Failure{"a log start is out of range"};
+      if (start == 0) continue;
+      MirroredPartition& partition = found[index] = {start, start};
+      if (start >= ends[index]) continue;
+      TRY(partition.start, find_batch_base(link, *leader, topic.name, {index, start}));
+    }
+  }
+  return found;
+}
+
+OwnConfigs mirrored_configs(const std::string& topic, const client::TopicConfigs& source, OwnConfigs local,
+                            const Config& broker) {
+  std::erase_if(local, [](const auto& entry) { return follows_source(entry.first); });
+  for (const auto& [key, config] : source) {
+    if (!config.value || (!config.set_on_topic && !decides_contents(key))) continue;
+    const ResourceKey* const known = find_resource_key(ConfigResource::kTopic, key);
+    if (known == nullptr || objection(known->key, *config.value)) {
+      warn_once("mirror", "a topic setting of the source is not supported, and is not copied",
+                {{"topic", topic}, {"key", excerpt(key)}});
+    } else if (config.set_on_topic ? known->key.own || follows_source(key)
+                                   : config.value != value_in_force(*known, {}, broker)) {
+      local[key] = *config.value;
+    }
+  }
+  return local;
+}
+
+}  // namespace braid::broker

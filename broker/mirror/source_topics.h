@@ -1,0 +1,36 @@
+#pragma once
+
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/client/topics.h"
+#include "broker/config/resource_key.h"
+#include "broker/mirror/source_link.h"
+#include "broker/partition/mirror_state.h"
+
+/// What the mirror reads about the source's topics. Functions that take a link run on its thread.
+namespace braid::broker {
+
+struct SourceTopics {
+  std::map<std::string, client::TopicMetadata> selected = {};
+  std::map<std::string, MirrorError> missing = {};  // why mirrored topics are not among them
+  std::map<std::int32_t, client::Address> brokers = {};
+};
+
+/// `mirrored` names the topics that have a local copy.
+client::Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,
+                                                 std::span<const std::string> mirrored);
+
+/// Where the local logs of the partitions from `first` on must start. Those that start at 0 are left out.
+client::Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink& link,
+                                                                              const client::TopicMetadata& topic,
+                                                                              std::int32_t first);
+
+/// The configuration that a local topic with `local` should have. The source's defaults are copied where they differ
+/// from this broker's and decide which records are kept or accepted. It warns of what it cannot copy.
+OwnConfigs mirrored_configs(const std::string& topic, const client::TopicConfigs& source, OwnConfigs local,
+                            const Config& broker);
+
+}  // namespace braid::broker

@@ -1,0 +1,260 @@
+#include "broker/mirror/topic_sync.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/metadata/config_rules.h"
+#include "broker/metadata/mirror_records.h"
+#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics.h"
+#include "broker/metadata/view_rules.h"
+#include "broker/mirror/causes.h"
+
+namespace braid::broker {
+namespace {
+
+namespace asio = boost::asio;
+using SourceStarts = client::Outcome<std::map<std::int32_t, MirroredPartition>>;
+
+/// Moves the names that follow `last` to `chosen`, as many as one step takes.
+void take_turn(std::vector<std::string> names, std::string& last, std::vector<std::string>& chosen) {
+  std::ranges::rotate(names, std::ranges::upper_bound(names, last));
+  names.resize(std::min(names.size(), kMirrorTopicsPerStep));
+  if (!names.empty()) last = names.back();
+  chosen.insert(chosen.end(), names.begin(), names.end());
+}
+
+MirrorError change_error(const TopicOutcome& outcome) {
+  using enum protocol::ErrorCode;
+  if (outcome.good()) return {};
+  const bool passes = outcome.error == kRequestTimedOut || outcome.error == kKafkaStorageError ||
+                      outcome.error == kNotController || outcome.error == kTopicAlreadyExists;
+  return mirror_error(passes ? MirrorCause::kLocalUnavailable : MirrorCause::kCannotCreate, outcome.message);
+}
+
+MirrorError commit_error(const protocol::Result<void>& committed) {
+  if (committed.has_value()) return {};
+  return mirror_error(MirrorCause::kLocalUnavailable, commit_error_message(committed.error()));
+}
+
+/// The source's, as far as this cluster has brokers, but at least the default.
+std::int16_t mirror_replication_factor(const MetadataImage& image, const client::TopicMetadata& topic) {
+  const auto possible = static_cast<std::int64_t>(
+      std::min({topic.partitions.front().replicas.size(), registered_brokers(image).size(), std::size_t{INT16_MAX}}));
+  return static_cast<std::int16_t>(std::max(possible, default_replication_factor(image, topic.name)));
+}
+
+}  // namespace
+
+asio::awaitable<bool> TopicSync::list() {
+  std::vector<std::string> mirrored;
+  const auto image = context_.metadata.image();
+  for (const auto& topic : image->by_name)
+    if (topic->settings->mirror != nullptr && topic->settings->mirror->phase == MirrorPhase::kMirroring)
+      mirrored.push_back(topic->name);
+  client::Outcome<SourceTopics> listed;
+  const auto job = [&] { listed = list_source_topics(link_, settings_, mirrored); };
+  co_await link_.run(job);
+  if (listed.has_error()) {
+    error_ = source_error(listed.error());
+    link_.disconnect();
+    co_return false;
+  }
+  error_ = {};
+  source_ = *std::move(listed);
+  std::erase_if(follow_errors_, [this](const auto& entry) { return !source_.selected.contains(entry.first); });
+  co_await stop_deleted();
+  co_return true;
+}
+
+// Without a topic id, a deletion is the only evidence that the next topic of this name is another one.
+asio::awaitable<void> TopicSync::stop_deleted() {
+  std::set<protocol::Uuid> topics;
+  const auto image = context_.metadata.image();
+  for (const auto& [name, why] : source_.missing) {
+    const TopicImage* const local = image->find(name);
+    const MirrorState* const state = local != nullptr ? local->settings->mirror.get() : nullptr;
+    if (why.cause == MirrorCause::kSourceDeleted && state != nullptr && state->follows_source() &&
+        state->source_id.unset())
+      topics.insert(local->id);
+  }
+  if (topics.empty()) co_return;
+  const ChangeMirror stop = [this](const TopicImage& topic, MirrorState& change) {
+    change.stop = source_.missing.at(topic.name);
+    return change.phase == MirrorPhase::kMirroring;
+  };
+  static_cast<void>(co_await change_mirrors(context_.metadata, topics, stop));  // or in the next round
+}
+
+MirrorError TopicSync::identity_error(const std::string& name, const TopicImage* local) const {
+  if (local != nullptr && local->settings->mirror == nullptr)
+    return mirror_error(MirrorCause::kNameConflict, "a local topic that is no mirror has this name");
+  if (const auto missing = source_.missing.find(name); missing != source_.missing.end() && local != nullptr)
+    return missing->second;
+  const auto found = source_.selected.find(name);
+  if (found == source_.selected.end())
+    return mirror_error(MirrorCause::kSourceUnavailable, "the source has not responded yet");
+  const client::TopicMetadata& topic = found->second;
+  if (topic.error != protocol::ErrorCode::kNone)
+    return source_error(client::require_no_error("describe the topic", topic.error).error());
+  if (topic.partitions.empty()) return mirror_error(MirrorCause::kSourceUnavailable, "the topic has no partitions yet");
+  if (local == nullptr) return {};
+  const protocol::Uuid& known = local->settings->mirror->source_id;
+  if (!known.unset() && !topic.id.unset() && known != topic.id)
+    return mirror_error(MirrorCause::kSourceRecreated,
+                        fmt::format("the source's topic has the id {}, but this is a copy of {}",
+                                    protocol::to_text(topic.id), protocol::to_text(known)));
+  return {};
+}
+
+MirrorError TopicSync::error_of(const std::string& name, const TopicImage* local) const {
+  MirrorError found = error_;
+  keep_worse(found, identity_error(name, local));
+  if (const auto failed = follow_errors_.find(name); failed != follow_errors_.end()) keep_worse(found, failed->second);
+  if (!found.empty() || local == nullptr) return found;
+  const std::int32_t count = source_.selected.at(name).partition_count();
+  if (count == local->partition_count) return {};
+  return mirror_error(
+      count > local->partition_count ? MirrorCause::kLocalUnavailable : MirrorCause::kSourceUnavailable,
+      fmt::format("the topic has {} partitions on the source, and {} here", count, local->partition_count));
+}
+
+std::vector<std::string> TopicSync::choose(bool all) {
+  const auto image = context_.metadata.image();
+  const bool changes = context_.is_controller();
+  std::vector<std::string> unsettled;
+  std::vector<std::string> settled;
+  for (const auto& [name, topic] : source_.selected) {
+    const TopicImage* const local = image->find(name);
+    if (!identity_error(name, local).empty() ||
+        (local != nullptr ? !local->settings->mirror->follows_source() : !changes)) {
+      follow_errors_.erase(name);
+      continue;
+    }
+    const bool is_settled =
+        local != nullptr && !follow_errors_.contains(name) && local->partition_count >= topic.partition_count();
+    (is_settled && !all ? settled : unsettled).push_back(name);
+  }
+  if (all) return unsettled;
+  std::vector<std::string> chosen;
+  take_turn(std::move(unsettled), last_unsettled_, chosen);
+  take_turn(std::move(settled), last_settled_, chosen);
+  return chosen;
+}
+
+asio::awaitable<bool> TopicSync::follow(bool all) {
+  const std::vector<std::string> names = choose(all);
+  bool created = false;
+  for (std::size_t first = 0; first < names.size() && error_.empty(); first += kMirrorTopicsPerStep) {
+    const auto some = std::span(names).subspan(first, std::min(kMirrorTopicsPerStep, names.size() - first));
+    const bool created_some = co_await follow_some(some);
+    created = created || created_some;
+  }
+  co_return created;
+}
+
+asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names) {
+  client::Outcome<std::vector<client::Outcome<client::TopicConfigs>>> described;
+  const auto describe = [&]() -> decltype(described) {
+    TRY(client::Cluster* const cluster, link_.cluster());
+    TRY(client::Connection* const broker, cluster->any_broker(link_.deadline()));
+    return client::describe_topic_configs_on(*broker, names, link_.deadline());
+  };
+  const auto job = [&] { described = describe(); };
+  co_await link_.run(job);
+  if (described.has_error()) {
+    error_ = source_error(described.error());
+    co_return false;
+  }
+  bool created = false;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const client::Outcome<client::TopicConfigs>& configs = (*described)[i];
+    const client::TopicMetadata& topic = source_.selected.at(names[i]);
+    const MetadataImage::TopicPointer local = context_.metadata.image()->by_name.find(names[i]);
+    MirrorError failure;
+    if (configs.has_error()) {
+      failure = source_error(configs.error());
+    } else if (local == nullptr && context_.is_controller()) {
+      failure = co_await create(topic, *configs);
+      created = created || failure.empty();
+    } else if (context_.is_controller() && identity_error(names[i], local.get()).empty()) {
+      failure = co_await configure(*configs, local);
+      if (failure.empty() && topic.partition_count() > local->partition_count) failure = co_await grow(topic, local);
+    }
+    follow_errors_.erase(names[i]);
+    if (!failure.empty()) follow_errors_.emplace(names[i], std::move(failure));
+  }
+  co_return created;
+}
+
+asio::awaitable<MirrorError> TopicSync::create(const client::TopicMetadata& topic,
+                                               const client::TopicConfigs& configs) {
+  const auto image = context_.metadata.image();
+  NewTopic wanted{topic.name, topic.partition_count(), mirror_replication_factor(*image, topic),
+                  mirrored_configs(topic.name, configs, {}, *image->broker)};
+  if (wanted.configs.contains("view.source")) {
+    // A view of another Braid has no records of its own, and becomes the same view of the copy.
+    const TopicImage* const viewed = view_source(*image, wanted.configs);
+    if (viewed == nullptr || viewed->settings->mirror == nullptr)
+      co_return mirror_error(MirrorCause::kLocalUnavailable, "it is a view of a topic that is not mirrored");
+    std::erase_if(wanted.configs, [](const auto& entry) { return !entry.first.starts_with("view."); });
+    wanted.replication_factor = -1;
+  } else {
+    SourceStarts starts;
+    const auto job = [&] { starts = find_source_starts(link_, topic, 0); };
+    co_await link_.run(job);
+    if (starts.has_error()) co_return source_error(starts.error());
+    wanted.mirror = std::make_shared<const MirrorState>(
+        MirrorState{topic.id, topic.partition_count(), MirrorPhase::kMirroring, {}, *std::move(starts)});
+  }
+  const TopicOutcome outcome = co_await context_.topics.create(std::move(wanted));
+  co_return change_error(outcome);
+}
+
+asio::awaitable<MirrorError> TopicSync::grow(const client::TopicMetadata& topic, MetadataImage::TopicPointer local) {
+  SourceStarts starts;
+  const auto job = [&] { starts = find_source_starts(link_, topic, local->partition_count); };
+  co_await link_.run(job);
+  if (starts.has_error()) co_return source_error(starts.error());
+  const std::set<protocol::Uuid> ids{local->id};
+  const ChangeMirror announce = [&](const TopicImage& current, MirrorState& change) {
+    change.source_partitions = topic.partition_count();
+    change.partitions = *starts;
+    return change.follows_source() && current.partition_count == local->partition_count;
+  };
+  const protocol::Result<void> committed = co_await change_mirrors(context_.metadata, ids, announce);
+  if (committed.has_error()) co_return commit_error(committed);
+  const TopicOutcome outcome = co_await context_.topics.grow(topic.name, topic.partition_count());
+  co_return change_error(outcome);
+}
+
+asio::awaitable<MirrorError> TopicSync::configure(const client::TopicConfigs& configs,
+                                                  MetadataImage::TopicPointer local) {
+  if (mirrored_configs(local->name, configs, local->configs, *context_.metadata.image()->broker) == local->configs)
+    co_return MirrorError();
+  MirrorError failure;
+  const auto decide = [&] {
+    MetadataDecision records;
+    const auto image = context_.metadata.state().image();
+    const TopicImage* const topic = image->find(local->id);
+    if (topic == nullptr || !topic->settings->mirror->follows_source()) return records;
+    const OwnConfigs wanted = mirrored_configs(topic->name, configs, topic->configs, *image->broker);
+    auto why = view_config_error(*image, topic->name, wanted);
+    if (const auto no = configs_objection(ConfigResource::kTopic, topic->name, wanted, *image->broker))
+      why = no->message;
+    failure = why ? mirror_error(MirrorCause::kCannotCreate, "cannot copy the configuration: " + *why) : MirrorError();
+    if (why) return records;
+    for (const auto& [key, value] : topic->configs)
+      if (!wanted.contains(key))
+        records.push_back(record_of_config(ConfigResource::kTopic, topic->name, key, std::nullopt));
+    for (const auto& [key, value] : wanted)
+      records.push_back(record_of_config(ConfigResource::kTopic, topic->name, key, value));
+    return records;
+  };
+  const protocol::Result<void> committed = co_await context_.metadata.commit(decide);
+  keep_worse(failure, commit_error(committed));
+  co_return failure;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,248 @@
+"""Moves from Apache Kafka 4.4 and 2.8 to Braid, and back with the MirrorMaker file of the guide."""
+
+import collections
+import concurrent.futures
+import contextlib
+import itertools
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "suites"))
+
+import exactly_once
+import kafka_applications
+from harness import fetched, kafka, servers
+from harness.cluster_admin import Admin
+from harness.records_on_the_wire import record_batch
+from harness.server_process import HOST, wait_until
+from harness.transaction_calls import Producer
+from mirror_case import COMPACTED, MirrorCase, bounds, commit, keyed, send, stored_batches, trim
+
+HERE = pathlib.Path(__file__).resolve().parent
+KAFKA = {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 2, "transaction.state.log.replication.factor": 1,
+         "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
+         "log.cleaner.backoff.ms": 200, "log.cleaner.dedupe.buffer.size": 4 << 20, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500}
+JVM_SECONDS = 400
+TOPICS = {"table": 1, "trimmed": 1, "ledger": 2}
+
+
+def old_java(*arguments):
+    pom = HERE / "kafka_2_8/pom.xml"
+    with fetched.folder("kafka_2_8", pom) as (place, stale):
+        if stale:
+            fetched.run(["mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={place / 'jars'}"])
+    return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m", "-cp", f"{place / 'jars'}/*", *map(str, arguments)]
+
+
+class ZooKeeper:
+    ready = "binding to port"
+
+    @staticmethod
+    def settings(nodes):
+        return [{"clientPort": node.port, "clientPortAddress": HOST, "dataDir": node.folder / "data", "admin.enableServer": "false"} for node in nodes]
+
+    @staticmethod
+    def format(node):
+        """It needs none."""
+
+    @staticmethod
+    def command(node):
+        return old_java("org.apache.zookeeper.server.ZooKeeperServerMain", node.config)
+
+
+class OldKafka(ZooKeeper):
+    ready = "] started"
+
+    @staticmethod
+    def settings(nodes):
+        return [{"broker.id": node.id, "listeners": f"PLAINTEXT://{HOST}:{node.port}", "log.dirs": node.folder / "data"} for node in nodes]
+
+    @staticmethod
+    def command(node):
+        return old_java("kafka.Kafka", node.config)
+
+
+class KafkaCase(MirrorCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+
+    def server(self, kind, name, settings):
+        port, = servers.start(kind, self.folder / name, 1, 0, settings)
+        self.addCleanup(servers.stop, self.folder / name)
+        return port
+
+    def application(self, command):
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=self.enterContext((self.folder / "application.log").open("a")),
+                                   stderr=subprocess.STDOUT)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process
+
+    def fill(self, port, version):
+        """A compacted topic that had transactions too, a trimmed one, and a transactional one."""
+        theirs = self.session(port)
+        theirs.create("table", 1, {**COMPACTED, "min.cleanable.dirty.ratio": 0.0001})
+        theirs.create("trimmed", 1, {"retention.ms": -1})
+        theirs.create("ledger", 2)
+        writer = Producer(theirs, "writer", version)
+        for number in range(12):
+            send(theirs, "table", keyed((f"unique-{number}", "v"), ("hot", str(number)), (f"gone-{number // 2}", None if number % 2 else "v")))
+            writer.send("table", str(number), key="transactional")
+            for partition in range(2):
+                writer.send("ledger", f"{number}", partition)
+            writer.end(number % 3 > 0)
+            send(theirs, "trimmed", record_batch(7, compressed=number % 2 == 0))
+        trim(theirs, "trimmed", 17)
+
+        def is_compacted():
+            send(theirs, "table", keyed(("roll", "v")))
+            return sum(int.from_bytes(each[53:57]) for each in stored_batches(theirs, "table")) < bounds(theirs, "table")[1] - 30
+
+        wait_until(is_compacted, "Kafka to compact", poll_seconds=0.3)
+        self.assertEqual(Admin(port).configure(2, "table", {"min.compaction.lag.ms": 86_400_000}), 0)
+        seen = collections.deque(maxlen=4)
+        wait_until(lambda: seen.append(tuple(stored_batches(theirs, "table"))) or seen.count(seen[0]) == 4, "Kafka's cleaner to rest", poll_seconds=0.5)
+        return theirs, writer
+
+
+class FromKafka(KafkaCase):
+    def counts(self, address, isolation="read_committed"):
+        return [int(value) for value in exactly_once.kcat(address, "-C", "-e", "-t", "counts", "-X", f"isolation.level={isolation}").split()]
+
+    def streams(self, address):
+        return self.application(kafka_applications.java("streams", kafka_applications.HERE / "applications/CountOnce.java", address, "events", "counts",
+                                                        self.folder))
+
+    def kill_both_under_load(self, port, mirror):
+        stopped = threading.Event()
+
+        def write(session):
+            writer = Producer(session, "writer")
+            for number in itertools.takewhile(lambda _: not stopped.wait(0.02), itertools.count()):
+                writer.send("ledger", f"load-{number}", number % 2)
+                writer.end(number % 4 > 0)
+
+        def await_progress():
+            end = bounds(self.ours, "ledger")[1]
+            wait_until(lambda: bounds(self.ours, "ledger")[1] > end + 10 or (load.done() and load.result()), "the mirror to go on", JVM_SECONDS)
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            load = pool.submit(write, self.session(port))
+            try:
+                for _ in range(3):
+                    await_progress()
+                    mirror.kill()
+                    mirror.start()
+                await_progress()
+                servers.kill_and_restart(kafka_applications.SourceKafka, self.folder / "kafka")
+                await_progress()
+            finally:
+                stopped.set()
+            load.result()
+
+    def test_records_a_lagging_group_and_a_streams_application_move_over(self):
+        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        source = f"{HOST}:{port}"
+        theirs, _ = self.fill(port, 2)
+        for topic in ("events", "counts"):
+            theirs.create(topic, 2)
+        mirror = self.mirror_of(source, {"log.cleaner.enable": "false", "mirror.refresh.interval.ms": 500})
+        ours = self.ours = self.session(mirror.port)
+        for topic, partitions in TOPICS.items():
+            self.assert_same(theirs, ours, topic, partitions)
+        self.kill_both_under_load(port, mirror)
+
+        def read_ledger(address, *more):
+            return exactly_once.kcat(address, "-G", "lagging", "-X", "isolation.level=read_committed", "-X", "auto.offset.reset=earliest", "-e", "-f",
+                                     "%p:%o:%s\n", *more, "ledger").split()
+
+        first_part = read_ledger(source, "-c", "11")
+        application = self.streams(source)
+        exactly_once.produce(source, "events", range(1, 301))
+        wait_until(lambda: len(self.counts(source)) == 300, "the first counts", JVM_SECONDS, 1)
+        exactly_once.produce(source, "events", range(301, 601))
+        wait_until(lambda: len(self.counts(source, "read_uncommitted")) > 300, "further counts", JVM_SECONDS)
+        application.kill()
+        exactly_once.produce(source, "events", range(601, 901))
+        wait_until(lambda: not theirs.call(None, "list_transactions", 0, state_filters=["Ongoing", "PrepareAbort", "PrepareCommit"])["transaction_states"],
+                   "Kafka to abort the application's transaction")
+
+        promoted = self.command("promote", "--all")
+        self.assertEqual({(row["lag"], row["aborted_transactions"]) for row in promoted}, {(0, 0)})
+        self.assertEqual(len(promoted), len(TOPICS) + 4)  # with the application's repartition topic and changelog
+        for row in promoted:
+            self.assert_same(theirs, ours, row["topic"], len(Admin(port).partitions(row["topic"])))
+        everything = exactly_once.kcat(source, "-C", "-e", "-t", "ledger", "-X", "isolation.level=read_committed", "-f", "%p:%o:%s\n").split()
+        self.assertEqual(len(first_part), 11)
+        self.assertCountEqual(first_part + read_ledger(mirror.address), everything)
+        self.streams(mirror.address)
+        exactly_once.produce(mirror.address, "events", range(901, 1201))
+        wait_until(lambda: len(self.counts(mirror.address)) >= 1200, "all counts", JVM_SECONDS, 1)
+        self.assertEqual(sorted(self.counts(mirror.address)), list(range(1, 1201)))
+
+    def test_the_way_back_keeps_the_partition_count(self):
+        braid = self.broker()
+        ours = self.session(braid.port)
+        ours.create("orders", 3, {"tag.header": "tag", "flush.mode": "async", "index.enable": "true", "retention.ms": -1})
+        send(ours, "orders", keyed(("k", "book")), 2)
+        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        documented, = re.findall(r"```properties\n(.*?)```", (HERE.parents[1] / "docs/migrating.md").read_text(), re.S)
+        settings = {"braid.bootstrap.servers": braid.address, "kafka.bootstrap.servers": f"{HOST}:{port}", "plugin.discovery": "service_load",
+                    **{f"kafka.{key}": value for key, value in kafka_applications.WORKER.items()}}
+        file = kafka_applications.Workspace(braid.address, self.folder).properties(settings, documented)
+        self.application(kafka_applications.java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "kafka"))
+        self.assertEqual(len(wait_until(lambda: Admin(port).partitions("orders"), "the topic", JVM_SECONDS, 1)), 3)
+        theirs = self.session(port)
+        wait_until(lambda: theirs.values("orders", 2) == ["book"], "the record", JVM_SECONDS, 1)
+
+
+class FromOldestKafka(KafkaCase):
+    def test_records_and_offsets_move_over(self):
+        zookeeper = self.server(ZooKeeper, "zookeeper", {})
+        port = self.server(OldKafka, "kafka", {**KAFKA, "zookeeper.connect": f"{HOST}:{zookeeper}"})
+        theirs, writer = self.fill(port, 1)
+        theirs.create("old", 1, {"message.format.version": "0.10.2"})
+        theirs.create("recreated")
+        for topic in ("old", "recreated"):
+            send(theirs, topic, keyed(("k", "v")))
+        mirror = self.mirror_of(f"{HOST}:{port}", {"log.cleaner.enable": "false", "mirror.refresh.interval.ms": 500})
+        ours = self.session(mirror.port)
+        self.assert_same(theirs, ours, "recreated")
+        self.await_cause("old", "old_message_format")
+        mirror.kill()
+        self.assertEqual(Admin(port).delete("recreated"), 0)
+
+        def create_again():
+            with contextlib.suppress(Exception):  # the deletion is asynchronous
+                return theirs.create("recreated") is None
+
+        wait_until(create_again, "the deletion")
+        writer.send("ledger", "later")
+        writer.end(True)
+        commit(theirs, "lagging", "ledger", 5)
+        mirror.start()
+        self.await_cause("recreated", "source_recreated")
+        wait_until(lambda: bounds(theirs, "ledger")[1] == 26, "the marker")
+        self.command("promote", *TOPICS)
+        for topic, partitions in TOPICS.items():
+            self.assert_same(theirs, ours, topic, partitions)
+        self.assertEqual(ours.committed("lagging", "ledger"), 5)
+
+
+if __name__ == "__main__":
+    try:
+        for tool, package in (("java", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("kcat", "kcat")):
+            fetched.needs(tool, package)
+        kafka.jars()
+        for jars in kafka_applications.POMS:
+            kafka_applications.java(jars)
+        old_java()
+    except fetched.NotRun as why:
+        print(f"not run: {why}")
+        sys.exit(77)
+    unittest.main()
