@@ -79,10 +79,11 @@ inline constexpr std::int64_t kAllocatedPieceBytesMax = std::int64_t{16} << 20;
 /// Zeros of one chore: some 4 ms, so that it delays no other for long.
 inline constexpr std::int64_t kZeroedPieceBytesMax = std::int64_t{4} << 20;
 
-/// A log that grows faster than this (64 MiB/s), seen over some milliseconds, is written into blocks that are only
-/// allocated: to zero them would take half of the disk's bandwidth, their syncs cost some 100 us more, and at that rate
-/// groups are large.
-inline constexpr std::int64_t kZeroedBytesPerMsMax = std::int64_t{64} << 10;
+/// Zeroed blocks make an fsync about 100 us faster, and zeroing takes the disk 4 us per KiB. So it pays only while the
+/// average group commit, seen over some milliseconds, is at most this large. Such a log grows slowly and needs few
+/// blocks ahead.
+inline constexpr std::int64_t kZeroedGroupBytesMax = std::int64_t{8} << 10;
+inline constexpr std::int64_t kZeroedAheadBytesMax = std::int64_t{8} << 20;
 inline constexpr std::int64_t kGrowthWindowMs = 50;
 
 /// Blocks prepared ahead of the log's end: as many as were lately appended, within these. A quiet broker stays small,
@@ -162,6 +163,10 @@ inline constexpr std::size_t kQueuesCheckedAtOnceMax = 1024;
 
 /// A checkpoint is taken after so many bytes at the latest: what a recovery then scans takes about half a second.
 inline constexpr std::int64_t kCheckpointIntervalBytes = std::int64_t{256} << 20;
+
+/// The CommitLog takes small checkpoints sooner: after this many bytes, if they add at most 3 % to what is written.
+inline constexpr std::int64_t kEarlyCheckpointBytesMin = std::int64_t{32} << 20;
+inline constexpr std::int64_t kLogBytesPerCheckpointByte = 32;
 
 /// Partition records in one piece of a snapshot end with the one that reaches this: the lane makes a piece in some 100
 /// us, and one has room in what is kept back.

@@ -14,7 +14,7 @@ namespace {
 using protocol::WallTime;
 using storage::Offset;
 
-constexpr std::size_t kKeepIntervalBytes = std::size_t{32} << 20;  // a start reads about so much again: 0.1 s
+constexpr std::size_t kKeepIntervalBytes = std::size_t{16} << 20;  // a start reads about so much again: 50 ms
 constexpr std::size_t kKeptBytesPerTurn = std::size_t{256} << 10;  // below a millisecond of the lane
 constexpr std::size_t kAppendedBytesPerKeptByte = 4;               // a very large state is saved less often
 

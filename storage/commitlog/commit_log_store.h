@@ -144,6 +144,7 @@ class CommitLogStore final : public LogStore, public BackgroundWork, private Con
   std::unique_ptr<StoreChore> removal_chore();
   std::unique_ptr<StoreChore> slice_map_chore();
   std::unique_ptr<StoreChore> checkpoint_chore();
+  std::int64_t early_checkpoint_bytes() const;
   void begin_checkpoint();
   /// No start needs the log files that were freed before: it reads from the checkpoint on, or, without one, what is
   /// there.
@@ -190,6 +191,7 @@ class CommitLogStore final : public LogStore, public BackgroundWork, private Con
   LogPosition checkpointed_;    // of the last one that is on disk
   protocol::Bytes checkpoint_;  // encoded, waits until the log is synced up to its position
   LogPosition checkpoint_position_;
+  std::int64_t checkpoint_bytes_ = 0;  // of the last one that was encoded
   bool checkpoint_wanted_ = false;
   bool has_no_checkpoint_ = false;  // the disk had no room for one that dead files waited for
   bool kept_changed_ = false;       // since the last checkpoint was made: nothing else would say so

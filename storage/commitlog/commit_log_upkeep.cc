@@ -48,7 +48,7 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   }
   if (!chore && may_grow) chore = slice_map_chore();
   // Under sustained load queue write-out may never pause, and recovery time must stay bounded.
-  const bool is_overdue = (tail_.end().value - checkpointed_.value) / 2 >= options_.checkpoint_interval_bytes;
+  const bool is_overdue = (tail_.end().value - checkpointed_.value) / 2 >= early_checkpoint_bytes();
   if (!chore && may_grow && is_concurrent_ && is_overdue) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_write_out_.next_chore();
   if (!chore) chore = queue_repair_.check_chore();
@@ -142,11 +142,21 @@ std::unique_ptr<StoreChore> CommitLogStore::slice_map_chore() {
   return chore;
 }
 
+std::int64_t CommitLogStore::early_checkpoint_bytes() const {
+  constexpr std::int64_t kEarlyPerInterval = kCheckpointIntervalBytes / kEarlyCheckpointBytesMin;
+  const std::int64_t interval = options_.checkpoint_interval_bytes;
+  return std::min(interval, std::max({kEarlyCheckpointBytesMin, interval / kEarlyPerInterval,
+                                      kLogBytesPerCheckpointByte * checkpoint_bytes_}));
+}
+
 std::unique_ptr<StoreChore> CommitLogStore::checkpoint_chore() {
-  const bool is_due = tail_.end().value - checkpointed_.value >= options_.checkpoint_interval_bytes;
+  const std::int64_t uncovered_bytes = tail_.end().value - checkpointed_.value;
+  const bool is_due = uncovered_bytes >= options_.checkpoint_interval_bytes;
   const bool is_awaited = dead_files_.needs_checkpoint(freed_may_go());
   const bool is_wanted = is_due || checkpoint_wanted_ || is_awaited;
-  if (checkpoint_.empty() && is_wanted) begin_checkpoint();
+  if (checkpoint_.empty() && (is_wanted || uncovered_bytes >= early_checkpoint_bytes())) begin_checkpoint();
+  // An early checkpoint waits for an fsync that comes anyway.
+  if (is_wanted && progress_.sync_wanted() < checkpoint_position_) progress_.want_sync();
   if (checkpoint_.empty() || progress_.synced() < checkpoint_position_) return nullptr;
   const int slot = 1 - checkpoint_slot_;
   auto chore = std::make_unique<WriteCheckpoint>(files_, slot, std::exchange(checkpoint_, {}), is_awaited);
@@ -169,7 +179,7 @@ void CommitLogStore::begin_checkpoint() {
   checkpoint_ =
       encode_checkpoint({++checkpoint_sequence_, checkpoint_position_, state_.append_time(), state_.incarnation()},
                         identity_.store, state_);
-  progress_.want_sync();
+  checkpoint_bytes_ = std::ssize(checkpoint_);
 }
 
 /// An entry behind an idle log proves that what comes before it was synced.

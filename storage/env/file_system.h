@@ -77,6 +77,9 @@ class File {
   /// system can't.
   virtual Result<void> allocate(std::uint64_t at, std::uint64_t bytes) = 0;
   virtual Result<std::uint64_t> size() = 0;
+  /// An offset from `at` on, such that all bytes between the two are zero: the end of the hole or of the allocated but
+  /// unwritten blocks at `at`, if the file system tells. It may lie beyond the end of the file.
+  virtual std::uint64_t skip_hole(std::uint64_t at) { return at; }
   /// Has this read into the page cache, and does not wait for it: a hint. Fastest where on one File each range follows
   /// the last, and nothing else is read.
   virtual void read_ahead(std::uint64_t at, std::uint64_t bytes) = 0;

@@ -21,6 +21,7 @@ class PassingFile : public File {
   Result<void> truncate(std::uint64_t size_bytes) override { return below_->truncate(size_bytes); }
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override { return below_->allocate(at, bytes); }
   Result<std::uint64_t> size() override { return below_->size(); }
+  std::uint64_t skip_hole(std::uint64_t at) override { return below_->skip_hole(at); }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { below_->read_ahead(at, bytes); }
   void prefetch(std::span<const FileRange> ranges) override { below_->prefetch(ranges); }
   int descriptor() const override { return below_->descriptor(); }

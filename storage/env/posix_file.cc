@@ -70,6 +70,12 @@ Result<std::uint64_t> PosixFile::size() {
   return static_cast<std::uint64_t>(status.st_size);
 }
 
+std::uint64_t PosixFile::skip_hole(std::uint64_t at) {
+  const off_t data = ::lseek(descriptor_.number(), static_cast<off_t>(at), SEEK_DATA);
+  if (data >= 0) return static_cast<std::uint64_t>(data);
+  return errno == ENXIO ? UINT64_MAX : at;  // ENXIO: no data follows
+}
+
 void PosixFile::prefetch(std::span<const FileRange> ranges) {
   if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
   for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower

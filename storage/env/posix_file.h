@@ -26,6 +26,7 @@ class PosixFile final : public File {
   Result<void> truncate(std::uint64_t size_bytes) override;
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override;
   Result<std::uint64_t> size() override;
+  std::uint64_t skip_hole(std::uint64_t at) override;
   void prefetch(std::span<const FileRange> ranges) override;
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override;
   int descriptor() const override { return descriptor_.number(); }

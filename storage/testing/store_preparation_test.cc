@@ -12,7 +12,7 @@ namespace braid::storage::store_preparation_test {
 namespace {
 
 /// How often blocks are zeroed while a log grows for 800 ms, after the first 100.
-int zeroed_pieces(Durability durability) {
+int zeroed_pieces(Durability durability, std::size_t group_bytes = 1000) {
   MemoryFileSystem files;
   CommitLogOptions options = small_store_options();
   // Nothing but appends asks for syncs.
@@ -22,7 +22,7 @@ int zeroed_pieces(Durability durability) {
   const auto store = *CommitLogStore::open(files, options, {});
   const Created made =
       *store->create({.topic = protocol::uuid_from_halves(1, 1), .name = "t", .queue = {}, .start = {}});
-  const protocol::Bytes batch = make_batch({.count = 1, .body_bytes = 1000, .timestamp_max = 5, .seed = 1});
+  const protocol::Bytes batch = make_batch({.count = 1, .body_bytes = group_bytes, .timestamp_max = 5, .seed = 1});
   int zeroed = 0;
   for (int now_ms = 0; now_ms < 900; now_ms += 10) {
     const protocol::Instant now(std::chrono::milliseconds{now_ms});
@@ -43,6 +43,11 @@ int zeroed_pieces(Durability durability) {
 TEST(StorePreparation, ZeroesBlocksOnlyForALogThatIsSynced) {
   EXPECT_GT(zeroed_pieces(Durability::kSynced), 0);
   EXPECT_EQ(zeroed_pieces(Durability::kWritten), 0);
+}
+
+TEST(StorePreparation, ZeroesNoBlocksForLargeGroupCommits) {
+  EXPECT_GT(zeroed_pieces(Durability::kSynced, 6'000), 0);
+  EXPECT_EQ(zeroed_pieces(Durability::kSynced, 10'000), 0);
 }
 
 }  // namespace

@@ -36,7 +36,8 @@ Result<void> BlockSupply::start_on_full_disk() {
 
 std::int64_t BlockSupply::target_bytes() const {
   if (reserve_.is_released()) return room_.kept_back();  // the released space is for deletions only
-  const std::int64_t ahead = std::clamp(appended_bytes_, options_.ahead_bytes_min, options_.ahead_bytes_max);
+  const std::int64_t wanted = zeros_pay_ ? std::min(appended_bytes_, kZeroedAheadBytesMax) : appended_bytes_;
+  const std::int64_t ahead = std::clamp(wanted, options_.ahead_bytes_min, options_.ahead_bytes_max);
   return std::max(ahead + room_.kept_back(), room_.wanted_bytes());
 }
 
@@ -50,14 +51,14 @@ std::int64_t BlockSupply::ahead_bytes() const {
 }
 
 void BlockSupply::watch_growth(protocol::Instant now) {
-  const auto elapsed = now - growth_since_;
-  if (elapsed < std::chrono::milliseconds(kGrowthWindowMs)) return;
-  const auto elapsed_ms = std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
+  if (now - growth_since_ < std::chrono::milliseconds(kGrowthWindowMs)) return;
+  const std::int64_t syncs = progress_.sync_count() - growth_sync_count_;
   const std::int64_t grown_bytes = tail_.end().value - growth_from_.value;
   // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
   const bool was_synced = progress_.sync_awaited() > growth_synced_;
   const bool was_idle = !was_synced && grown_bytes <= kEntryHeaderBytes;  // a sync mark at most
-  if (!was_idle) zeros_pay_ = was_synced && grown_bytes / elapsed_ms <= kZeroedBytesPerMsMax;
+  if (!was_idle) zeros_pay_ = was_synced && grown_bytes <= std::max<std::int64_t>(syncs, 1) * kZeroedGroupBytesMax;
+  growth_sync_count_ += syncs;
   growth_since_ = now;
   growth_from_ = tail_.end();
   growth_synced_ = progress_.sync_awaited();

@@ -50,7 +50,7 @@ class BlockSupply {
     room_.keep_back(std::max(options_.essential_bytes,
                              std::min(options_.essential_bytes / 2 + bytes, options_.geometry.file_bytes / 4)));
   }
-  /// Often: how fast the log grows decides whether zeros pay.
+  /// Often: the size of recent group commits decides whether zeros pay.
   void watch_growth(protocol::Instant now);
 
   /// Less than half of what should be ahead is.
@@ -99,6 +99,7 @@ class BlockSupply {
   protocol::Instant growth_since_{};
   LogPosition growth_from_;
   LogPosition growth_synced_;
+  std::int64_t growth_sync_count_ = 0;
   bool zeros_pay_ = true;
 };
 

@@ -30,7 +30,16 @@ bool LogScan::open(LogPosition file) {
   if (!existing_.contains(file)) return false;
   auto opened = files_.open(path_of_(file), {.mode = OpenMode::kRead, .direct = true});
   if (opened.has_value()) file_ = *std::move(opened);
+  read_failed_ = read_failed_ || file_ == nullptr;
   return file_ != nullptr;
+}
+
+LogPosition LogScan::skip_hole(LogPosition position) {
+  const LogPosition file = geometry_.file_of(position);
+  if (holds(position, kEntryHeaderBytes) || !open(file)) return position;
+  const std::uint64_t data = std::min(file_->skip_hole(static_cast<std::uint64_t>(position.value - file.value)),
+                                      static_cast<std::uint64_t>(geometry_.file_bytes));
+  return std::max(position, LogPosition{file.value + round_down(static_cast<std::int64_t>(data), kBlockBytes)});
 }
 
 bool LogScan::holds(LogPosition position, std::size_t count) const {
@@ -61,6 +70,7 @@ void LogScan::move_window(LogPosition position, std::size_t count) {
     size = least;
     read = fill_window(size);
   }
+  read_failed_ = read_failed_ || read.has_error();
   window_bytes_ = read.has_value() ? *read : 0;
   // What can't be read is asked for again; what a file doesn't have is not.
   window_end_.value = read.has_value() ? window_begin_.value + static_cast<std::int64_t>(size) : -1;
@@ -102,6 +112,11 @@ std::optional<LogScan::Found> LogScan::next(LogPosition from, LogPosition to) {
   while (at_position < to) {
     if (geometry_.place_in_file(at_position) < kSuperblockBytes)
       at_position = LogPosition{geometry_.file_of(at_position).value + kSuperblockBytes};
+    const bool is_skipped = skipped_.begin <= at_position && at_position < skipped_.end;
+    if (const LogPosition data = is_skipped ? skipped_.end : skip_hole(at_position); data > at_position) {
+      at_position = data;
+      continue;
+    }
     const LogPosition file_end = geometry_.next_file(at_position);
     const ByteView here = bytes(at_position, kEntryHeaderBytes);
     if (here.size() < kEntryHeaderBytes) {
@@ -122,6 +137,7 @@ std::optional<LogScan::Found> LogScan::next(LogPosition from, LogPosition to) {
     if (found.verdict == Verdict::kEntry || found.verdict == Verdict::kBadPayload) return found;
     at_position.value += kEntryAlignmentBytes;
   }
+  if (!read_failed_) headerless_ = {from, LogPosition{round_down(to.value, kEntryAlignmentBytes)}};
   return std::nullopt;
 }
 
@@ -131,6 +147,10 @@ std::optional<LogPosition> LogScan::nonzero_end(LogPosition from, LogPosition to
     const LogPosition file_end = geometry_.next_file(at_position);
     if (geometry_.place_in_file(at_position) < kSuperblockBytes)
       at_position = LogPosition{geometry_.file_of(at_position).value + kSuperblockBytes};
+    if (const LogPosition data = skip_hole(at_position); data > at_position) {
+      at_position = data;
+      continue;
+    }
     const std::int64_t left = std::min(file_end, to).value - at_position.value;
     const ByteView piece = bytes(at_position, static_cast<std::size_t>(std::clamp<std::int64_t>(left, 0, kBlockBytes)));
     const std::size_t used = nonzero_bytes(piece);

@@ -38,6 +38,11 @@ class LogScan {
     ByteView entry = {};
   };
 
+  struct Range {
+    LogPosition begin = {};
+    LogPosition end = {};
+  };
+
   /// Where the file lies that begins at a position: log_file_path, or wherever a copy was put.
   using PathOf = std::function<std::string(LogPosition)>;
 
@@ -52,6 +57,10 @@ class LogScan {
 
   /// The first whole header in [from, to), missing files left out: kEntry or kBadPayload.
   std::optional<Found> next(LogPosition from, LogPosition to);
+  /// The last range in which next() found nothing, although every read had succeeded.
+  Range headerless() const { return headerless_; }
+  /// Lets next() pass over the headerless() range of another scan. The files must not have changed since.
+  void skip_headerless(Range range) { skipped_ = range; }
   /// The last byte that is not zero in [from, to), one past it; nullopt when all are or nothing is there.
   std::optional<LogPosition> nonzero_end(LogPosition from, LogPosition to);
   /// The file's superblock says that it held other entries before.
@@ -64,6 +73,8 @@ class LogScan {
  private:
   bool open(LogPosition file);
   bool holds(LogPosition position, std::size_t count) const;
+  /// The first position from this one on that may not be zero, at most the end of its file.
+  LogPosition skip_hole(LogPosition position);
   /// The window begins at the position's block and has all of it that is there.
   void move_window(LogPosition position, std::size_t count);
   Result<std::size_t> fill_window(std::size_t bytes);
@@ -81,6 +92,9 @@ class LogScan {
   std::size_t window_bytes_ = 0;
   LogPosition window_end_{-1};  // beyond its bytes where the file ends in it
   std::int64_t scanned_bytes_ = 0;
+  bool read_failed_ = false;
+  Range headerless_;
+  Range skipped_;
 };
 
 }  // namespace braid::storage

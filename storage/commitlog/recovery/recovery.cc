@@ -23,7 +23,7 @@ namespace {
 using protocol::Bytes;
 using Kind = RecoveryFinding::Kind;
 
-constexpr std::int64_t kRewrittenAtOnceMax = 64 * kBlockBytes;
+constexpr std::int64_t kRewrittenAtOnceMax = 1024 * kBlockBytes;
 /// Beyond the reach of a torn tail, this much of each file is searched for entries. A recycled file has 1 GiB of none.
 constexpr std::int64_t kStraySearchBytes = std::int64_t{16} << 20;
 
@@ -146,6 +146,7 @@ void Recovery::leave_unreadable_block() {
 /// The copy is also the memory that there was a cut, should this recovery be killed after dropping what it copied.
 Result<void> Recovery::keep_cut_aside() {
   LogScan scan = make_scan();
+  scan.skip_headerless(reading_->headerless);
   const LogPosition last = geometry_.file_of(end_);
   const bool has_strays = last < end_ && has_stray_entries(scan, last);
   TornTail torn = find_torn_tail(scan, end_, has_strays ? geometry_.next_file(last) : torn_tail_limit());

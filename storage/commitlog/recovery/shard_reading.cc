@@ -33,7 +33,8 @@ class Reading {
                         .synced = synced_,
                         .checkpoint_sequence = sequence_,
                         .checkpoint_slot = newest_slot_,
-                        .unchecked_slot = unchecked_slot_};
+                        .unchecked_slot = unchecked_slot_,
+                        .headerless = headerless_};
   }
 
  private:
@@ -62,6 +63,7 @@ class Reading {
   std::optional<ShardState> state_;
   LogPosition end_;
   LogPosition synced_;
+  LogScan::Range headerless_;
 };
 
 /// Only one of the slots is read: a payload that is damaged is found by who needs it.
@@ -119,6 +121,7 @@ Result<void> Reading::replay_from(const Candidate* candidate) {
   TRY_DO(replay.run(from));
   end_ = replay.end();
   synced_ = replay.synced();
+  headerless_ = scan.headerless();
   report_.scanned_from = from;
   report_.scanned_bytes = scan.scanned_bytes();
   state_.emplace(*std::move(state));

@@ -35,6 +35,7 @@ struct ShardReading {
   std::uint64_t checkpoint_sequence = 0;  // of the newest slot, used or not
   int checkpoint_slot = 1;                // that is used; the newest where none is
   std::optional<int> unchecked_slot;      // of which only the header was read
+  LogScan::Range headerless = {};         // behind the end: it need not be searched again
 };
 
 /// Rules 2 to 4 of docs/storage.md: the newest checkpoint that is of use, and all that the log says behind it. Changes

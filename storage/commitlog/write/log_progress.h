@@ -41,12 +41,16 @@ class LogProgress {
 
   /// Writer.
   void wrote(LogPosition end) { written_.store(end.value, std::memory_order_release); }
-  void synced(LogPosition end) { synced_.store(end.value, std::memory_order_release); }
+  void synced(LogPosition end) {
+    sync_count_.fetch_add(1, std::memory_order_relaxed);
+    synced_.store(end.value, std::memory_order_release);
+  }
   void fail() { failed_.store(true, std::memory_order_release); }
   void set_waits_for_space(bool waits) { waits_for_space_.store(waits); }
 
   LogPosition written() const { return LogPosition{written_.load(std::memory_order_acquire)}; }
   LogPosition synced() const { return LogPosition{synced_.load(std::memory_order_acquire)}; }
+  std::int64_t sync_count() const { return sync_count_.load(std::memory_order_relaxed); }
   bool failed() const { return failed_.load(std::memory_order_acquire); }
   bool waits_for_space() const { return waits_for_space_.load(); }
   Progress snapshot() const {
@@ -65,6 +69,7 @@ class LogProgress {
   std::atomic<std::int64_t> want_sync_of_all_{0};
   std::atomic<std::int64_t> written_;
   std::atomic<std::int64_t> synced_;
+  std::atomic<std::int64_t> sync_count_{0};
   std::atomic<bool> failed_{false};
   std::atomic<bool> waits_for_space_{false};
 };
