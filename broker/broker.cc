@@ -23,6 +23,7 @@
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
 #include "broker/runtime/service_state.h"
+#include "broker/runtime/thread_plan.h"
 
 namespace braid::broker {
 
@@ -38,11 +39,7 @@ BrokerFacts facts_from(const BrokerSettings& settings) {
   return facts;
 }
 
-/// One loop for each processor but one, which is left to the disk and to everything else.
-std::size_t loop_count(unsigned configured) {
-  if (configured > 0) return configured;
-  return static_cast<std::size_t>(std::max<std::int64_t>(1, read_resource_limits().cpu_count - 1));
-}
+std::size_t usable_cpus() { return static_cast<std::size_t>(read_resource_limits().cpu_count); }
 
 }  // namespace
 
@@ -56,7 +53,7 @@ Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config
       request_bytes(settings.request_bytes_max),
       fetch_bytes(settings.fetch_bytes_max),
       loops([this] {
-        std::vector<std::unique_ptr<Loop>> made(loop_count(settings.loop_count));
+        std::vector<std::unique_ptr<Loop>> made(ThreadPlan::loop_count(settings.loop_count, usable_cpus()));
         for (auto& loop : made) loop = std::make_unique<Loop>();
         return made;
       }()),
@@ -99,7 +96,7 @@ std::string Broker::Wiring::open_storage() {
           .facts = facts,
           .request_bytes = request_bytes,
           .fetch_bytes = fetch_bytes,
-          .worker_threads = kWorkerThreads},
+          .worker_threads = ThreadPlan::worker_count(usable_cpus(), settings.storage.log_dirs.size())},
       [this] { storage_failed(); });
   HostedStore& store = parts->stores.metadata_store();
   parts->stores.directories().front().path = settings.storage.log_dirs.front();

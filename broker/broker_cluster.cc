@@ -8,6 +8,7 @@
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/logging/log.h"
 #include "broker/replication/service/replication_service.h"
+#include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
@@ -38,7 +39,11 @@ std::string Broker::Wiring::join_cluster() {
   if (!problem.empty() || stopping) return problem;
   replication->on_contacts(
       [this](const PeerContacts& contacts) { cluster->report_peers(contacts.silent(), contacts.is_isolated()); });
-  replication->start(cluster->epoch(), [this](BrokerId peer, BrokerEpoch epoch) { cluster->peer_down(peer, epoch); });
+  const auto next_stream_loop = [this, count = std::size_t{0}]() mutable -> asio::io_context& {
+    return loops[ThreadPlan::other_loop(count++, loops.size())]->context();
+  };
+  replication->start(cluster->epoch(), next_stream_loop,
+                     [this](BrokerId peer, BrokerEpoch epoch) { cluster->peer_down(peer, epoch); });
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.front()->context(), parts->producer_ids.reserve_block(), asio::detached);
   return {};

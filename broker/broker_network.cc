@@ -15,6 +15,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
+#include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
@@ -54,7 +55,9 @@ std::string Broker::Wiring::open_listeners() {
   const bool has_broker_listener = parts->metadata.clustered() && settings.listeners.size() > 1 &&
                                    (is_set("inter.broker.listener.name") || is_set("security.inter.broker.protocol"));
   const Listener::Target target{
-      .next_loop = [this]() -> asio::io_context& { return loops[next_loop++ % loops.size()]->context(); },
+      .next_loop = [this]() -> asio::io_context& {
+        return loops[ThreadPlan::connection_loop(next_loop++, loops.size())]->context();
+      },
       .hand_over =
           [this](asio::io_context& loop, asio::ip::tcp::socket socket, Peer peer) {
             if (!serving) return connection_closed(peer);

@@ -13,9 +13,6 @@ namespace braid::broker {
 /// A failed disk ends the process so much later: the refusals that wait for it have left by then.
 inline constexpr std::int64_t kFailureDrainMs = 200;
 
-/// Threads that read from the disk for fetches: enough to keep a solid-state disk busy.
-inline constexpr std::size_t kWorkerThreads = 4;
-
 /// Timers that come so late tell of a process that was away; then they wait, once, until what lies in sockets is read.
 inline constexpr std::chrono::milliseconds kTimersLateMin{100};
 

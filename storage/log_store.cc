@@ -31,6 +31,7 @@ Result<LogPosition> LogStore::skip_to(PartitionId partition, Offset end, const B
   if (end < before.end) return make_error_code(StorageErrc::offset_out_of_range);
   Batch gap = next;
   gap.tag_hashes = {};
+  gap.loan = nullptr;
   if (!before.epochs.empty()) gap.epoch = before.epochs.back().epoch;
   LogPosition position{0};
   for (std::int64_t left = end.value - before.end.value; left > 0; left -= INT32_MAX) {

@@ -56,13 +56,16 @@ struct PartitionView {
 /// acks are due when the log is synced beyond the entry, or when it is written: see flush_policy.h for who asks what.
 enum class Durability : std::uint8_t { kWritten, kSynced };
 
+struct BatchLoan;
+
 struct Batch {
   ByteView bytes;  // one valid record batch; base offset and leader epoch are stamped into the copy
   LeaderEpoch epoch;
   std::span<const std::int64_t> tag_hashes;  // one an offset, or empty: no tags
   Durability durability = Durability::kSynced;
   protocol::WallTime now;
-  SegmentPolicy segments = {};  // used by the partition layout
+  SegmentPolicy segments = {};      // used by the partition layout
+  const BatchLoan* loan = nullptr;  // lets the store copy the bytes later, on another thread
 };
 
 /// The records [base, end) are acknowledged when progress() has reached `end_position`.

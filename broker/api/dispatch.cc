@@ -92,7 +92,8 @@ Answer Dispatcher::answer(const ServedApi& served, const Caller& caller, protoco
                          tools_,
                          node_.request_bytes,
                          caller.address,
-                         caller.slot};
+                         caller.slot,
+                         caller.frame_memory};
   protocol::Result<Answer> answered = served.handler(context);
   arena_.reset();
   if (answered.has_error() && answered.error() == make_error_code(protocol::Errc::too_large))

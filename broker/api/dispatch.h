@@ -18,6 +18,7 @@ struct Caller {
   ClientFacts& client;
   const ReplyAddress& address;
   ReplySlot slot;
+  protocol::RecycledBytes* frame_memory = nullptr;  // see RequestContext
 };
 
 /// Takes a request's frame to its handler by the API table. Owned by one loop; one thread. Broker and node outlive it.
@@ -30,7 +31,7 @@ class Dispatcher {
   bool overlaps(protocol::ByteView frame) const;
   /// What is counted of the request, which is taken up now.
   RequestTrack track(protocol::ByteView frame) const;
-  /// Never keeps anything of `frame`; a handler may change it.
+  /// A handler may change `frame`. It keeps nothing of it, unless it takes the caller's frame_memory.
   Answer dispatch(const Caller& caller, protocol::MutableBytes frame);
 
   /// Of the requests that came by this loop.

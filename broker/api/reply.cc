@@ -1,8 +1,7 @@
 #include "broker/api/reply.h"
 
-#include <boost/asio/post.hpp>
-
 #include "broker/limits.h"
+#include "broker/runtime/mailbox.h"
 
 namespace braid::broker {
 
@@ -78,7 +77,7 @@ void recycle(Reply&& reply) {
 }
 
 void EffectNotice::give() const {
-  boost::asio::post(*address_.loop, [weak = address_.sink, slot = slot_] {
+  Mailbox::of(*address_.loop).post([weak = address_.sink, slot = slot_] {
     if (const std::shared_ptr<ReplySink> sink = weak.lock()) sink->took_effect(slot);
   });
 }
@@ -90,7 +89,7 @@ void ReplyPromise::complete(Completion completion) {
     sink->complete(slot_, std::move(completion));
     return;
   }
-  boost::asio::post(*address_.loop, [sink, slot = slot_, moved = std::move(completion)]() mutable {
+  Mailbox::of(*address_.loop).post([sink, slot = slot_, moved = std::move(completion)]() mutable {
     sink->complete(slot, std::move(moved));
   });
 }

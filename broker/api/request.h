@@ -85,6 +85,7 @@ struct RequestContext {
   ByteBudget& request_bytes;
   const ReplyAddress& address;
   ReplySlot slot;
+  protocol::RecycledBytes* frame_memory = nullptr;  // if set, it holds the frame, and the handler may move it away
 
   std::int16_t version() const { return head.version; }
   /// For a handler that answers Later; once.

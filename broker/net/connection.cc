@@ -153,21 +153,19 @@ asio::awaitable<void> Connection::run() {
 }
 
 asio::awaitable<void> Connection::read_once() {
-  if (stream_.channel().has_buffered_input()) {
-    co_await asio::post(*loop_, asio::use_awaitable);
-  } else {
-    const auto [wait_error] = co_await socket_.async_wait(asio::socket_base::wait_read, kAsTuple);
-    if (wait_error) co_return;
-  }
-  if (!session_.wants_input()) co_return;
+  // A client that sends nothing must neither reserve memory nor queue for it.
+  const bool needs_memory = session_.lacking_bytes() > 0 || request_bytes_.is_short() ||
+                            request_bytes_.used_bytes() >= request_bytes_.limit_bytes();
+  const error_code wait_error = co_await input_.wait(*loop_, needs_memory);
+  if (wait_error || !socket_.is_open() || !session_.wants_input()) co_return;
   if (!session_.take_memory(clock_.now())) {
     co_await wait_for_memory();
     if (!socket_.is_open() || !session_.wants_input()) co_return;
   }
 
   const protocol::MutableBytes own = session_.own_room();
-  const protocol::MutableBytes into = own.empty() ? scratch_ : own;
-  const protocol::Result<std::size_t> bytes = stream_.try_read(into);
+  const protocol::MutableBytes into = own.empty() ? session_.shared_room(scratch_) : own;
+  const protocol::Result<std::size_t> bytes = input_.read(into);
   if (bytes.has_value() && *bytes == 0) co_return;
   if (bytes.has_error()) {
     const error_code error = bytes.error();
@@ -228,6 +226,7 @@ bool Connection::send_ready() {
       return true;
     }
     if (*bytes == 0) return false;
+    input_.wrote();
     session_.sent(*bytes, clock_.now());
   }
   return true;
@@ -333,6 +332,7 @@ std::optional<std::size_t> Connection::discard_input() {
 }
 
 void Connection::check_deadline(protocol::Instant now) {
+  if (input_.check_for_reset()) settle_soon();
   if (session_.login_timed_out(now)) {
     session_.fail_login("the client did not authenticate within connections.authentication.timeout.ms");
     return close();

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "broker/net/session.h"
+#include "broker/net/socket_input.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/transport/stream.h"
 #include "protocol/base/bytes.h"
@@ -89,6 +90,7 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
 
   Stream stream_;
   boost::asio::ip::tcp::socket& socket_;  // the stream's
+  SocketInput input_{stream_};
   const Peer peer_;
   const protocol::Clock& clock_;
   const protocol::MutableBytes scratch_;

@@ -10,6 +10,10 @@ namespace braid::broker {
 inline constexpr std::size_t kBulkFrameBytesMin = std::size_t{32} << 10;
 inline constexpr std::size_t kBulkFrameRestBytesMax = std::size_t{1} << 20;
 
+/// After a frame of kBulkFrameBytesMin, the next read takes only this much. The rest of another such frame then goes
+/// straight into its own buffer.
+inline constexpr std::size_t kBulkFrameHeadBytes = 1024;
+
 /// After a request has been parked for this long, the broker checks whether its client has hung up. The delay lets
 /// acks=0 writes behind a short request take effect although their client has already left.
 inline constexpr std::chrono::seconds kParkedHangupCheckAfter{3};

@@ -19,12 +19,13 @@ void ReceiveBuffer::append(protocol::ByteView bytes) {
   end_ += bytes.size();
 }
 
-protocol::MutableBytes ReceiveBuffer::room(std::size_t wanted_bytes) {
+protocol::MutableBytes ReceiveBuffer::room(std::size_t wanted_bytes, std::size_t previous_frame_bytes) {
   wanted_bytes = std::max<std::size_t>(wanted_bytes, 1);
   // As much again as was received, and only when what is there is used up: however few bytes come at a time, each is
   // moved once or twice.
   if (memory_.size() == end_) {
-    const bool is_bulk = size() >= kBulkFrameBytesMin && wanted_bytes <= kBulkFrameRestBytesMax;
+    const bool is_bulk = std::max(size(), previous_frame_bytes) >= kBulkFrameBytesMin &&
+                         wanted_bytes <= std::max(kBulkFrameRestBytesMax, 2 * previous_frame_bytes);
     make_room(is_bulk ? wanted_bytes : std::min(wanted_bytes, std::max(size(), kReceiveFirstBytes)));
   }
   return {memory_.data() + end_, std::min(wanted_bytes, memory_.size() - end_)};

@@ -19,10 +19,15 @@ class ReceiveBuffer {
 
   void append(protocol::ByteView bytes);
   /// Room behind the bytes for a read, of at most `wanted_bytes` and at least one; filled() says how much was read.
-  protocol::MutableBytes room(std::size_t wanted_bytes);
+  /// A client whose previous frame was large gets memory for a similar one at once.
+  protocol::MutableBytes room(std::size_t wanted_bytes, std::size_t previous_frame_bytes = 0);
   void filled(std::size_t bytes);
   /// Drops the first ones.
   void consume(std::size_t bytes);
+  /// The memory, if `frame` is the last thing in it; otherwise null. Whoever moves it away must consume() all bytes.
+  protocol::RecycledBytes* memory_ending_with(protocol::ByteView frame) {
+    return !empty() && frame.data() + frame.size() == memory_.data() + end_ ? &memory_ : nullptr;
+  }
 
  private:
   void make_room(std::size_t bytes);

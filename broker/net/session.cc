@@ -33,7 +33,11 @@ bool Session::wants_input() const { return may_take_request() && !frame_waits_; 
 
 protocol::MutableBytes Session::own_room() {
   if (received_.empty()) return {};
-  return received_.room(missing_bytes_);
+  return received_.room(missing_bytes_, last_frame_bytes_);
+}
+
+protocol::MutableBytes Session::shared_room(protocol::MutableBytes scratch) const {
+  return last_frame_bytes_ < kBulkFrameBytesMin ? scratch : scratch.first(kBulkFrameHeadBytes);
 }
 
 std::size_t Session::lacking_bytes() const {
@@ -225,7 +229,8 @@ void Session::handle_frame(protocol::MutableBytes frame, Instant now) {
   RequestTrack track = dispatcher_.track(frame);
   if (held_since_) track.queued = now - *std::exchange(held_since_, std::nullopt);
   const ReplySlot slot = replies_.reserve(track);
-  Answer answer = dispatcher_.dispatch({client_, address_, slot}, frame);
+  if (!login_deadline_) last_frame_bytes_ = frame.size();
+  Answer answer = dispatcher_.dispatch({client_, address_, slot, received_.memory_ending_with(frame)}, frame);
   if (auto* refusal = std::get_if<Refusal>(&answer)) {
     end({true, std::move(refusal->reason)});
     return;

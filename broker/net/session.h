@@ -74,6 +74,8 @@ class Session {
 
   /// Where to read them while a frame is incomplete; empty: anywhere, and then received_elsewhere().
   protocol::MutableBytes own_room();
+  /// The part of the loop's buffer to read into when own_room() is empty.
+  protocol::MutableBytes shared_room(protocol::MutableBytes scratch) const;
   void received_in_room(std::size_t bytes, protocol::Instant now);
   void received_elsewhere(protocol::MutableBytes bytes, protocol::Instant now);
 
@@ -147,6 +149,7 @@ class Session {
   std::optional<ReplySlot> holds_back_;          // a request that has not had its effect yet
   bool last_overlaps_ = true;                    // the request that was started last
   std::size_t missing_bytes_ = 0;                // of the frame whose beginning is in received_
+  std::size_t last_frame_bytes_ = 0;
   ReceiveBuffer received_;
   ReplyQueue replies_;
   ByteShare held_;

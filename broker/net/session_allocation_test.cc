@@ -8,6 +8,9 @@
 #include <memory>
 #include <optional>
 
+#include "broker/api/data/produce_run.h"
+#include "broker/limits.h"
+#include "broker/net/limits.h"
 #include "broker/net/session.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/01_fetch.h"
@@ -139,6 +142,41 @@ TEST_F(SessionAllocations, AreNoneForAFetch) {
   const auto client = std::make_shared<Client>(*node_, framed(frame_of(request, 12)));
   const std::size_t allocations = client->run();
   EXPECT_LE(allocations, kByTheMegabyte) << "of " << kRounds << " requests";
+}
+
+std::unique_ptr<OwnedProduce>& last_produce() {
+  static std::unique_ptr<OwnedProduce> owned;
+  return owned;
+}
+
+TEST(SessionMemory, ABulkProduceTakesOverTheBufferThatItWasReadInto) {
+  TestNode node;
+  std::array apis{*find_served(served_apis(), 0)};
+  apis[0].handler = [](RequestContext& context) -> protocol::Result<Answer> {
+    TRY(last_produce(), own_produce(context));
+    return Answer(NoReply{});
+  };
+  Dispatcher dispatcher(apis, node.facts(), node.node());
+  const ConnectionSettings settings{1 << 20, std::nullopt, std::nullopt, std::nullopt, std::nullopt};
+  Session session(settings, dispatcher, {});
+  const std::string value(200'000, 'x');
+  Bytes frame = framed(produce_frame(batch_of_values({value})));
+  Bytes scratch(kReceiveScratchBytes);
+
+  for (const std::size_t head_bytes : {kReceiveScratchBytes, kBulkFrameHeadBytes}) {
+    EXPECT_EQ(session.shared_room(scratch).size(), head_bytes) << "only these are copied";
+    session.received_elsewhere(MutableBytes(frame).first(head_bytes), {});
+    const MutableBytes room = session.own_room();
+    ASSERT_EQ(room.size(), frame.size() - head_bytes);
+    std::ranges::copy(MutableBytes(frame).subspan(head_bytes), room.begin());
+    session.received_in_room(room.size(), {});
+    ASSERT_NE(last_produce(), nullptr);
+    EXPECT_EQ(&last_produce()->body.back(), &room.back());
+    EXPECT_EQ(session.buffered_bytes(), 0U);
+    EXPECT_EQ(dispatcher.request_bytes().used_bytes(), frame.size());
+    last_produce().reset();
+    EXPECT_EQ(dispatcher.request_bytes().used_bytes(), 0U);
+  }
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ bool is_intact(const ReplicaBatch& batch) {
   const auto summary = storage::summarize_batch(batch.bytes);
   if (!summary || summary->bytes != std::ssize(batch.bytes) || !is_storable({batch.epoch, batch.end})) return false;
   return summary->end.value - summary->base.value == batch.end.value - batch.base.value &&
-         protocol::RecordBatch(batch.bytes).crc_matches();
+         (batch.crc_verified || protocol::RecordBatch(batch.bytes).crc_matches());
 }
 
 HostedReplica::HostedReplica(PartitionRegistry& registry, Partition& hosted, Replicator& replicator)
@@ -117,8 +117,10 @@ HostedReplica::Change HostedReplica::append(const ReplicaBatch& batch, bool fsyn
   const std::string& topic = partition_.topic().name;
   const bool is_essential =
       topic == "__consumer_offsets" || topic == "__transaction_state" || protocol::RecordBatch(batch.bytes).control();
+  storage::Batch stored = to_stored(batch.bytes, batch.epoch, fsync);
+  stored.loan = batch.loan;
   TRY(const storage::Appended appended,
-      partition_.store().append_replicated(partition_, batch.base, to_stored(batch.bytes, batch.epoch, fsync),
+      partition_.store().append_replicated(partition_, batch.base, stored,
                                            is_essential ? storage::Purpose::kEssential : storage::Purpose::kReplicate));
   add_uncommitted(batch.bytes.size());
   return appended.end_position;

@@ -107,7 +107,8 @@ Result<storage::Appended> HostedStore::append_replicated(Partition& partition, O
 }
 
 storage::Appended HostedStore::append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
-                                      storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes) {
+                                      storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes,
+                                      const storage::BatchLoan* loan) {
   protocol::check(partition.is_writable(), "only a writable leader appends");
   const protocol::Instant began = lane_.clock().now();
   const TopicSettings& settings = partition.settings();
@@ -117,11 +118,12 @@ storage::Appended HostedStore::append(Partition& partition, protocol::ByteView b
                                                    .tag_hashes = tag_hashes,
                                                    .durability = partition.durability(),
                                                    .now = now,
-                                                   .segments = settings.segments},
+                                                   .segments = settings.segments,
+                                                   .loan = loan},
                                                   reservation);
   note_append(partition, batch, appended, began);
   if (partition.topic().replicated) {
-    owner_.replication()->appended(partition, batch, appended);
+    owner_.replication()->appended(partition, batch, appended, loan);
     return appended;
   }
   queue_of(settings.durability)

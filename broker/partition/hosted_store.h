@@ -60,7 +60,8 @@ class HostedStore {
   /// The partition is writable, the batch is valid and the reservation suffices. The records become visible when
   /// they are committed.
   storage::Appended append(Partition& partition, protocol::ByteView batch, protocol::WallTime now,
-                           storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes = {});
+                           storage::Reservation& reservation, std::span<const std::int64_t> tag_hashes = {},
+                           const storage::BatchLoan* loan = nullptr);
   /// Appends a leader's batch at `base`. Fails like reserve().
   protocol::Result<storage::Appended> append_replicated(Partition& partition, storage::Offset base,
                                                         const storage::Batch& batch, storage::Purpose purpose);

@@ -32,7 +32,8 @@ bool ProduceAppender::reserve() {
 }
 
 protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& partition, protocol::ByteView batch,
-                                                                  std::span<const std::int64_t> tag_hashes) {
+                                                                  std::span<const std::int64_t> tag_hashes,
+                                                                  const storage::BatchLoan* loan) {
   const auto producer = ProducerBatch::of(protocol::RecordBatch(batch));
   if (const auto writable = partition.check_writable(acks_); writable.has_error()) {
     if (producer) registry_.producers(partition).expect_retry(*producer, registry_.lane().age_now());
@@ -47,7 +48,7 @@ protocol::Result<ProduceAppender::Stored> ProduceAppender::append(Partition& par
     }
   }
   const storage::Appended appended =
-      partition.store().append(partition, batch, now_, share_of(partition).reservation, tag_hashes);
+      partition.store().append(partition, batch, now_, share_of(partition).reservation, tag_hashes, loan);
   for (TopicCounters* const counters : {&registry_.counters(), &partition.counters()}) {
     counters->messages_in += static_cast<std::uint64_t>(appended.end.value - appended.base.value);
     counters->bytes_in += batch.size();

@@ -31,7 +31,7 @@ class ProduceAppender {
   /// Appends a validated batch for which space is reserved. Fails with not_leader, not_enough_replicas,
   /// old_producer_epoch or out_of_order_sequence.
   protocol::Result<Stored> append(Partition& partition, protocol::ByteView batch,
-                                  std::span<const std::int64_t> tag_hashes);
+                                  std::span<const std::int64_t> tag_hashes, const storage::BatchLoan* loan = nullptr);
   /// How many times await() notifies its waiter.
   int acknowledgements() const;
   /// Notifies `waiter` when the local copies are as durable as their topics require.

@@ -11,8 +11,10 @@ class Partition;
 /// What the stores report to replication, for the partitions that are replicated. Called on the lane.
 class ReplicationHooks {
  public:
-  /// The leader appended a batch. `batch` does not have its offset and epoch yet, and is valid only during the call.
-  virtual void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) = 0;
+  /// The leader appended a batch. `batch` does not have its offset and epoch yet, and is valid only during the call,
+  /// unless there is a loan.
+  virtual void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where,
+                        const storage::BatchLoan* loan) = 0;
   /// The store has been written or fsynced further, or may have space again.
   virtual void progressed(HostedStore& store) = 0;
   /// The log start has moved durably.

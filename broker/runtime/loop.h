@@ -3,6 +3,8 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 
+#include "broker/runtime/mailbox.h"
+
 namespace braid::broker {
 
 /// One thread's event loop. Connections live on one for life. What runs in it never waits for a disk or a lock.
@@ -12,7 +14,7 @@ class Loop {
 
   boost::asio::io_context& context() { return context_; }
   /// On the loop's thread, until stop().
-  void run() { context_.run(); }
+  void run() { Mailbox::run_loop(context_); }
   /// From any thread; what is queued is not run any more.
   void stop() { context_.stop(); }
 

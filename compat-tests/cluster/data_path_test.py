@@ -10,11 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness import partition_calls as calls
 from harness.admin_calls import set_config
-from harness.broker import eventually, run
+from harness.broker import LOOPS, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
+from harness.system_calls import traced
 from harness.tagged_batches import Row, decode, encode
 from harness.wire import Client, frame, header
 
@@ -114,6 +115,17 @@ class DataPath(unittest.TestCase):
             self.assertEqual(calls.epoch_end(port, topic, 0)[0], NOT_LEADER)
             self.assertEqual(calls.delete_records(port, topic, 0)[0], NOT_LEADER)
         self.assertEqual([calls.count_producers(port, topic) for port in self.port.values()], [(0, 1), (0, 1), (NOT_LEADER, 0)])
+
+    @unittest.skipIf(LOOPS == "1", "the lane's loop is the only one")
+    def test_replicated_bytes_pass_through_no_socket_call_of_a_lane(self):
+        topic = self.create("off-lane", [1, 3])
+        data = batch("a", value=bytes(300_000))
+        self.assertEqual(self.produce(1, topic, batch("first")), (0, 0))
+        leader, follower = (self.cluster.brokers[node].process.pid for node in (1, 3))
+        with traced(leader, "sendto,sendmsg") as sent, traced(follower, "recvfrom,recvmsg") as received:
+            self.assertEqual([self.produce(1, topic, data) for _ in range(4)], [(0, offset) for offset in range(1, 5)])
+        self.assertLess(sum(each.result for each in sent + received), len(data))
+        self.await_records(3, topic, {0: "first", 1: "a", 2: "a", 3: "a", 4: "a"})
 
     def test_a_consumer_is_sent_to_the_in_sync_follower_in_its_rack(self):
         topic = self.create("racks", [1, 2])

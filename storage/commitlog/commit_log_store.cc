@@ -159,7 +159,7 @@ Appended CommitLogStore::append(PartitionId partition, const Batch& batch, Reser
   header.epoch = batch.epoch;
   header.base = to->queue.end();
   header.append_time = std::max(batch.now.milliseconds, state_.append_time());
-  header = appender_.append_batch(header, batch.bytes, batch.durability == Durability::kSynced);
+  header = appender_.append_batch(header, batch.bytes, batch.durability == Durability::kSynced, batch.loan);
   reservation.spend(static_cast<std::size_t>(header.size_bytes));
   const std::size_t waiting_before = to->queue.waiting_bytes();
   state_.apply(header, {}, batch.tag_hashes, progress_.synced());

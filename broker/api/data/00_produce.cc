@@ -27,14 +27,13 @@
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <memory>
 #include <utility>
 
 #include "broker/api/data/produce_run.h"
 #include "broker/limits.h"
 #include "broker/partition/store_set.h"
+#include "broker/runtime/mailbox.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -68,61 +67,81 @@ bool is_heavy(const ProduceRequest& request) {
                              [&](const auto& topic) { return std::ranges::any_of(topic.partition_data, heavy); });
 }
 
-boost::asio::awaitable<void> enlist_and_append(StoreSet& stores, std::unique_ptr<ProduceRun> run, EffectNotice notice) {
-  co_await boost::asio::post(stores.lane().loop(), boost::asio::use_awaitable);  // the notice must follow the handler
-  co_await run->enlist();
+/// Reads only the first field, so that the request is decoded once, into the memory where it stays.
+bool names_a_transaction(const RequestContext& context) {
+  constexpr std::int16_t kCompactStringsFrom = 9;
+  protocol::Reader in(context.body);
+  return context.version() >= kCompactStringsFrom ? in.u8() != 0 : in.i16() >= 0;
+}
+
+void append_or_wait(StoreSet& stores, std::unique_ptr<ProduceRun> run) {
   if (!append_in_turn(stores, *run)) stores.await_room(std::make_unique<ProduceInLine>(std::move(run)));
+}
+
+boost::asio::awaitable<void> enlist_and_append(StoreSet& stores, std::unique_ptr<ProduceRun> run, EffectNotice notice) {
+  co_await run->enlist();
+  append_or_wait(stores, std::move(run));
   notice.give();
 }
 
-/// For a request that waits for a worker or for its transaction coordinator. Nothing behind it on its connection may
-/// pass it.
-protocol::Result<Answer> produce_in_steps(const RequestContext& context, bool needs_worker) {
-  TRY(auto kept, keep<ProduceRequest>(context));
-  StoreSet& stores = context.node.stores;
-  EffectNotice notice = kept->promise.effect_notice();
-  auto check = [&stores, run = std::make_unique<ProduceRun>(context.node, std::move(kept)),
-                notice = std::move(notice)](LoopTools& tools) mutable {
-    run->check(tools);
+/// Any thread. It uses the mailbox like the connection's earlier requests, so it cannot overtake them.
+void continue_in_steps(StoreSet& stores, std::unique_ptr<ProduceRun> checked, EffectNotice effect) {
+  Mailbox::of(stores.lane().loop()).post([&stores, run = std::move(checked), notice = std::move(effect)]() mutable {
     boost::asio::co_spawn(stores.lane().loop(), enlist_and_append(stores, std::move(run), std::move(notice)),
                           boost::asio::detached);
-  };
-  if (needs_worker) {
-    context.node.workers.run([on_worker = std::move(check)]() mutable {
+  });
+}
+
+/// On the lane's own loop, the request is appended from the receive buffer unless it has to wait.
+protocol::Result<Answer> produce_in_place(const RequestContext& context, const ProduceRequest& request) {
+  StoreSet& stores = context.node.stores;
+  ProduceRun run(context, request);
+  run.check(context.tools, context.client.permissions);
+  if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
+  if (append_in_turn(stores, run)) return Answer(Later{});
+  TRY_DO(run.keep(context));
+  stores.await_room(std::make_unique<ProduceInLine>(std::make_unique<ProduceRun>(std::move(run))));
+  return Answer(Later{});
+}
+
+/// A request that waits for a worker or for its transaction coordinator holds back those behind it on its connection.
+protocol::Result<Answer> produce_handed_over(const RequestContext& context) {
+  StoreSet& stores = context.node.stores;
+  context.tools.copies->help();
+  TRY(std::unique_ptr<OwnedProduce> owned, own_produce(context));
+  const OwnedProduce& request = *owned;
+  auto run = std::make_unique<ProduceRun>(context, std::move(owned));
+  if (is_heavy(request.message)) {
+    context.node.workers.run([&stores, unchecked = std::move(run), permissions = context.client.permissions,
+                              notice = EffectNotice(context.address, context.slot)]() mutable {
       thread_local LoopTools tools;
-      on_worker(tools);
+      unchecked->check(tools, permissions);
+      continue_in_steps(stores, std::move(unchecked), std::move(notice));
     });
-  } else {
-    check(context.tools);
+    return Answer(Later{.holds_back = true});
   }
-  return Answer(Later{.holds_back = true});
+  run->check(context.tools, context.client.permissions);
+  if (request.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
+  if (request.message.transactional_id) {
+    continue_in_steps(stores, std::move(run), EffectNotice(context.address, context.slot));
+    return Answer(Later{.holds_back = true});
+  }
+  Mailbox::of(stores.lane().loop()).post([&stores, checked = std::move(run)]() mutable {
+    append_or_wait(stores, std::move(checked));
+  });
+  return Answer(Later{});
 }
 
 }  // namespace
 
 protocol::Result<Answer> answer_produce(RequestContext& context) {
-  Node& node = context.node;
-  StoreSet& stores = node.stores;
-  ProduceRequest request;
-  protocol::Reader in(context.body);
-  TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  if (const bool heavy = is_heavy(request); heavy || request.transactional_id) return produce_in_steps(context, heavy);
-  if (stores.lane().here()) {
-    ProduceRun run(context, request);
-    run.check(context.tools);
-    if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-    if (append_in_turn(stores, run)) return Answer(Later{});
-    TRY_DO(run.keep(context));
-    stores.await_room(std::make_unique<ProduceInLine>(std::make_unique<ProduceRun>(std::move(run))));
-    return Answer(Later{});
+  if (context.node.lane.here() && !names_a_transaction(context)) {
+    ProduceRequest request;
+    protocol::Reader in(context.body);
+    TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+    if (!is_heavy(request)) return produce_in_place(context, request);
   }
-  TRY(auto kept, keep<ProduceRequest>(context));
-  auto run = std::make_shared<std::unique_ptr<ProduceRun>>(std::make_unique<ProduceRun>(node, std::move(kept)));
-  (*run)->check(context.tools);
-  stores.lane().run([&stores, run] {
-    if (!append_in_turn(stores, **run)) stores.await_room(std::make_unique<ProduceInLine>(std::move(*run)));
-  });
-  return Answer(Later{});
+  return produce_handed_over(context);
 }
 
 }  // namespace braid::broker

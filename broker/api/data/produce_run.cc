@@ -100,7 +100,32 @@ bool is_transactional(ByteView records) {
   return batch.magic() == protocol::kBatchMagic && batch.transactional();
 }
 
+struct ProduceFrame {
+  ByteShare held;  // returned after the memory
+  protocol::RecycledBytes memory;
+};
+
 }  // namespace
+
+protocol::Result<std::unique_ptr<OwnedProduce>> own_produce(const RequestContext& context) {
+  auto owned = std::make_unique<OwnedProduce>();
+  auto frame = std::make_shared<ProduceFrame>();
+  if (context.frame_memory != nullptr) {
+    frame->memory.swap(*context.frame_memory);
+    owned->body = context.body;
+  } else {
+    frame->memory.resize(context.body.size());
+    std::ranges::copy(context.body, frame->memory.data());
+    owned->body = frame->memory;
+  }
+  frame->held = ByteShare(context.request_bytes, 0);
+  frame->held.become(frame->memory.size());
+  owned->loan.owner = std::move(frame);
+  if (!context.node.lane.here()) owned->loan.copies = context.tools.copies;
+  protocol::Reader in(owned->body);
+  TRY_DO(protocol::decode(in, context.version(), owned->arena, owned->message));
+  return owned;
+}
 
 const HeldReply::Instead kProduceInstead{when_lost, when_late};
 
@@ -110,35 +135,31 @@ ProduceRun::ProduceRun(const RequestContext& context, const ProduceRequest& requ
       head_(context.head),
       promise_(context.promise()),
       from_admin_(context.client_id == "__admin_client"),
-      permissions_(&context.client.permissions),
       image_(context.node.metadata.image()),
       request_(&request),
       body_(context.body),
       arena_(&context.arena),
       now_(context.node.clock.wall_now()) {}
 
-ProduceRun::ProduceRun(Node& node, std::unique_ptr<KeptRequest<ProduceRequest>> kept)
-    : node_(&node),
-      listener_(node.facts.address_for(kept->client.listener).listener),
-      head_(kept->head),
-      promise_(std::move(kept->promise)),
-      kept_(std::move(kept)),
-      from_admin_(kept_->client_id == "__admin_client"),
-      permissions_(&kept_->client.permissions),
-      image_(node.metadata.image()),
-      request_(&kept_->message),
-      body_(kept_->body),
-      arena_(&kept_->arena),
-      now_(node.clock.wall_now()) {}
+ProduceRun::ProduceRun(const RequestContext& context, std::unique_ptr<OwnedProduce> owned)
+    : ProduceRun(context, owned->message) {
+  kept_ = std::move(owned);
+  body_ = kept_->body;
+  arena_ = &kept_->arena;
+}
+
+/// A recompressed batch is not.
+bool ProduceRun::is_in_frame(const ProducePart& part) const {
+  return part.batch.data() >= body_.data() && part.batch.data() < body_.data() + body_.size();
+}
 
 protocol::Result<void> ProduceRun::keep(const RequestContext& context) {
-  TRY(kept_, broker::keep<ProduceRequest>(context));
+  TRY(kept_, own_produce(context));
   const auto parts = kept_->arena.array<ProducePart>(parts_.size());
   if (parts.size() != parts_.size()) return make_error_code(protocol::Errc::too_large);
   std::ranges::copy(parts_, parts.begin());
   for (ProducePart& part : parts) {
-    const bool in_body = part.batch.data() >= body_.data() && part.batch.data() < body_.data() + body_.size();
-    if (in_body)
+    if (is_in_frame(part))
       part.batch = within(kept_->body, {kept_->body.data() + (part.batch.data() - body_.data()), part.batch.size()});
     part.error_message = kept_->arena.copy(part.error_message);
     part.record_errors = {};  // they are lost with the frame's memory; the codes are not
@@ -150,7 +171,8 @@ protocol::Result<void> ProduceRun::keep(const RequestContext& context) {
   return protocol::ok();
 }
 
-void ProduceRun::check(LoopTools& tools) {
+void ProduceRun::check(LoopTools& tools, const Permissions& permissions) {
+  permissions_ = &permissions;
   find_parts();
   if (is_unauthorized_transaction()) {
     refuse_all(ErrorCode::kTransactionalIdAuthorizationFailed);
@@ -313,7 +335,8 @@ void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
   if (const auto refusal = appender.refusal(*partition)) return part.refuse(to_kafka(refusal));
   if (part.transactional) part.error = admit_transactional(part);
   if (!part.good()) return;
-  const auto stored = appender.append(*partition, part.batch, part.tag_hashes);
+  const bool lends = kept_ != nullptr && kept_->loan.copies != nullptr && is_in_frame(part);
+  const auto stored = appender.append(*partition, part.batch, part.tag_hashes, lends ? &kept_->loan : nullptr);
   if (stored.has_error()) return part.refuse(to_kafka(stored.error()));
   part.commit_end = stored->commit_end;
   part.base_offset = stored->base.value;

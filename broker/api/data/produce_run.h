@@ -18,6 +18,7 @@
 #include "broker/partition/transaction_guard.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/records/batch_validation.h"
+#include "storage/batch_loan.h"
 
 namespace braid::broker {
 
@@ -26,6 +27,19 @@ namespace braid::broker {
 extern const HeldReply::Instead kProduceInstead;
 
 inline constexpr std::int16_t kProduceHintsFrom = 10;
+
+/// A Produce request that outlives its handler. Its frame counts against queued.max.request.bytes until the last
+/// holder of `loan.owner` lets go.
+struct OwnedProduce {
+  storage::BatchLoan loan;  // without a copy queue if the request came on the lane's loop
+  protocol::MutableBytes body;
+  protocol::Arena arena;
+  protocol::ProduceRequest message;
+};
+
+/// Takes over the buffer that the request was received into, and decodes it. A small request that lies in the loop's
+/// shared buffer is copied instead. Call it at most once.
+protocol::Result<std::unique_ptr<OwnedProduce>> own_produce(const RequestContext& context);
 
 /// One partition's part of a Produce: what came, and what becomes of it.
 struct ProducePart {
@@ -52,16 +66,16 @@ struct ProducePart {
 };
 
 /// A Produce on its way: checked on the connection's loop, appended on the lane, answered when it is as durable as it
-/// asks. It borrows the request's frame until keep() gives it a copy of its own.
+/// asks. It borrows the request's frame until keep() takes it over.
 class ProduceRun {
  public:
   ProduceRun(const RequestContext& context, const protocol::ProduceRequest& request);
-  explicit ProduceRun(Node& node, std::unique_ptr<KeptRequest<protocol::ProduceRequest>> kept);
+  ProduceRun(const RequestContext& context, std::unique_ptr<OwnedProduce> owned);
   ProduceRun(ProduceRun&&) = default;
   ProduceRun& operator=(ProduceRun&&) = delete;
 
   /// Judges every part, and puts right what the broker writes into batches. Any loop.
-  void check(LoopTools& tools);
+  void check(LoopTools& tools, const Permissions& permissions);
   /// Has the transaction coordinator confirm the partitions in which a batch would begin a transaction. A request with
   /// a transactional id needs this between check() and append(), and must own its frame. Lane.
   boost::asio::awaitable<void> enlist();
@@ -81,6 +95,7 @@ class ProduceRun {
   void list_record_errors(ProducePart& part, const protocol::RecordErrors& errors);
   void refuse_all(protocol::ErrorCode why);
   Partition* find_partition(const ProducePart& part) const;
+  bool is_in_frame(const ProducePart& part) const;
   void count() const;
 
   protocol::ErrorCode admit_transactional(const ProducePart& part) const;
@@ -92,9 +107,9 @@ class ProduceRun {
   std::string_view listener_;
   ReplyHead head_;
   ReplyPromise promise_;
-  std::unique_ptr<KeptRequest<protocol::ProduceRequest>> kept_;
+  std::unique_ptr<OwnedProduce> kept_;
   bool from_admin_ = false;
-  const Permissions* permissions_;  // valid until check() returns
+  const Permissions* permissions_ = nullptr;  // valid during check()
   std::shared_ptr<const MetadataImage> image_;
   const protocol::ProduceRequest* request_;
   protocol::MutableBytes body_;

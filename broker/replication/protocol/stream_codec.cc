@@ -152,6 +152,14 @@ void encode_stream_frame(const StreamMessage& message, protocol::MutableBytes ou
   std::visit([&](const auto& each) { writer.write(each); }, message);
 }
 
+void encode_stream_frame_head(StreamAppend append, protocol::MutableBytes out) {
+  const std::size_t batch_bytes = append.batch.bytes.size();
+  append.batch.bytes = {};
+  encode_stream_frame(append, out);
+  protocol::Writer(out).u32(static_cast<std::uint32_t>(out.size() - protocol::kFramePrefixBytes + batch_bytes));
+  protocol::Writer(out.last(sizeof(std::uint32_t))).u32(static_cast<std::uint32_t>(batch_bytes));
+}
+
 protocol::Result<StreamMessage> decode_stream_message(protocol::ByteView body) {
   FieldReader reader{protocol::Reader(body)};
   StreamMessage message;

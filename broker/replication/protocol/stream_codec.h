@@ -18,6 +18,9 @@ std::size_t stream_frame_bytes(const StreamMessage& message);
 /// Writes the frame to `out`, which has stream_frame_bytes() bytes.
 void encode_stream_frame(const StreamMessage& message, protocol::MutableBytes out);
 
+/// Writes the frame without the batch's bytes, which end it. `out` is that much shorter.
+void encode_stream_frame_head(StreamAppend append, protocol::MutableBytes out);
+
 /// Decodes a frame without its length prefix. The message borrows from `body`. Fails with malformed.
 /// The contents of batches and snapshots are not validated.
 protocol::Result<StreamMessage> decode_stream_message(protocol::ByteView body);

@@ -6,6 +6,7 @@
 
 #include "broker/cluster/model/partition_state.h"
 #include "protocol/base/bytes.h"
+#include "storage/batch_loan.h"
 #include "storage/types.h"
 
 /// The messages between two brokers. docs/formats/replication_stream.md has their encoding. Byte views are borrowed.
@@ -26,6 +27,9 @@ struct ReplicaBatch {
   storage::Offset end = {};
   storage::LeaderEpoch epoch = {};
   protocol::ByteView bytes = {};  // its own base offset and leader epoch fields may be unset
+  // These two are not sent.
+  const storage::BatchLoan* loan = nullptr;  // borrowed like the bytes
+  bool crc_verified = false;
 };
 
 /// Catch-up traffic is paced separately for each class, so that no class waits for a slower one.

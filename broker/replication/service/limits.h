@@ -6,11 +6,15 @@
 
 namespace braid::broker {
 
-/// Outgoing messages are gathered in buffers of this size, which are reused.
+/// What a full socket does not take is copied into buffers of this size.
 inline constexpr std::size_t kStreamSendBufferBytes = std::size_t{64} << 10;
-/// A stream reads this much at once. The buffer grows for a larger frame, and shrinks again beyond the second size.
+/// A stream reads this much at once. A frame up to the second size gets its memory at once, with the third for the
+/// start of the next one. The buffer for a larger frame grows as it arrives.
 inline constexpr std::size_t kStreamReceiveBytes = std::size_t{256} << 10;
-inline constexpr std::size_t kStreamReceiveKeptBytesMax = std::size_t{2} << 20;
+inline constexpr std::size_t kStreamFrameReservedBytesMax = std::size_t{2} << 20;
+inline constexpr std::size_t kStreamNextFrameBytes = 4096;
+/// A stream is not read while the lane has this much of it to process.
+inline constexpr std::size_t kStreamReadAheadBytes = std::size_t{1} << 20;
 /// No store accepts a larger batch. Memory is allocated only as the bytes arrive.
 inline constexpr std::int32_t kStreamFrameBytesMax = (1 << 30) + 4096;
 inline constexpr std::int32_t kStreamHelloBytesMax = 4096;

@@ -3,91 +3,101 @@
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
-#include <cstring>
+#include <boost/asio/error.hpp>
+#include <utility>
 #include <variant>
 
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
-#include "protocol/base/errc.h"
-#include "protocol/wire/frame.h"
+#include "broker/runtime/mailbox.h"
 
 namespace braid::broker {
 
+protocol::Result<std::shared_ptr<MessageStream>> MessageStream::start(Stream stream, Loops loops,
+                                                                      Stream::Timeout write_timeout) {
+  TRY_DO(stream.move_to(loops.socket));
+  auto started = std::make_shared<MessageStream>(loops);
+  auto deliver = [&lane = Mailbox::of(loops.lane), weak = std::weak_ptr(started)](std::unique_ptr<StreamInput> input) {
+    lane.post([weak, moved = std::move(input)]() mutable {
+      const std::shared_ptr<MessageStream> self = weak.lock();
+      if (self == nullptr) return;
+      self->inbox_.push_back(std::move(moved));
+      self->arrived_.fire();
+    });
+  };
+  auto pump = std::make_shared<StreamPump>(std::move(stream), loops.socket,
+                                           StreamPump::Options{.write_timeout = write_timeout,
+                                                               .flow = started->flow_,
+                                                               .defers_copies = &loops.socket != &loops.lane,
+                                                               .deliver = std::move(deliver)});
+  started->pump_ = pump;
+  boost::asio::co_spawn(loops.socket, StreamPump::run(std::move(pump)), boost::asio::detached);
+  return started;
+}
+
+template <class Action>
+void MessageStream::on_pump(Action action) {
+  Mailbox::of(socket_loop_).post([weak = pump_, moved = std::move(action)] {
+    if (const std::shared_ptr<StreamPump> pump = weak.lock()) moved(*pump);
+  });
+}
+
 void MessageStream::send(const StreamMessage& message) {
-  if (!is_open()) return;
-  const std::size_t bytes = stream_frame_bytes(message);
-  if (queued_.empty() || queued_.back().size() + bytes > queued_.back().capacity())
-    queued_.emplace_back().reserve(std::max(bytes, kStreamSendBufferBytes));
-  protocol::RecycledBytes& buffer = queued_.back();
-  buffer.resize(buffer.size() + bytes);
-  encode_stream_frame(message, protocol::MutableBytes(buffer).last(bytes));
-  unsent_bytes_ += bytes;
+  if (!is_open_) return;
+  const std::size_t frame_bytes = stream_frame_bytes(message);
+  flow_->unsent_bytes.fetch_add(frame_bytes);
+  protocol::RecycledBytes& frames = output_.frames;
+  if (frames.empty()) frames.reserve(last_frames_bytes_);
+  const auto* const append = std::get_if<StreamAppend>(&message);
+  if (append == nullptr || append->batch.loan == nullptr || append->batch.bytes.size() < storage::kLentBatchBytesMin) {
+    frames.resize(frames.size() + frame_bytes);
+    return encode_stream_frame(message, protocol::MutableBytes(frames).last(frame_bytes));
+  }
+  const ReplicaBatch& batch = append->batch;
+  const std::size_t head_bytes = frame_bytes - batch.bytes.size();
+  frames.resize(frames.size() + head_bytes);
+  encode_stream_frame_head(*append, protocol::MutableBytes(frames).last(head_bytes));
+  output_.lent.push_back({frames.size(), batch.bytes, batch.loan->owner, batch.loan->copies == nullptr});
 }
 
 void MessageStream::flush() {
-  if (queued_.empty() || !writing_.empty() || !is_open()) return;
-  writing_.swap(queued_);
-  unwritten_.assign(writing_.begin(), writing_.end());
-  const protocol::Result<std::size_t> written = stream_.try_write(unwritten_);
-  if (written.has_error()) return fail(written.error());
-  unsent_bytes_ -= *written;
-  if (unsent_bytes_ == 0) return writing_.clear();
-
-  auto first = unwritten_.begin();
-  std::size_t skipped = *written;
-  for (; skipped >= first->size(); ++first) skipped -= first->size();
-  *first = first->subspan(skipped);
-  unwritten_.erase(unwritten_.begin(), first);
-  boost::asio::co_spawn(stream_.socket().get_executor(), finish_write(shared_from_this()), boost::asio::detached);
+  if (output_.frames.empty()) return;
+  last_frames_bytes_ = std::min(output_.frames.size(), kStreamFrameReservedBytesMax);
+  on_pump([output = std::exchange(output_, {})](StreamPump& pump) { pump.write(output); });
 }
 
-boost::asio::awaitable<void> MessageStream::finish_write(std::shared_ptr<MessageStream> self) {
-  const std::span<const protocol::ByteView> pieces = self->unwritten_;
-  const protocol::Result<void> written = co_await self->stream_.write_all(pieces, self->write_timeout_);
-  if (written.has_error()) co_return self->fail(written.error());
-  for (const protocol::ByteView piece : pieces) self->unsent_bytes_ -= piece.size();
-  self->writing_.clear();
-  self->flush();
+void MessageStream::close() {
+  if (!std::exchange(is_open_, false)) return;
+  output_ = {};
+  on_pump([reset = resets_](StreamPump& pump) { pump.close(reset); });
+  arrived_.fire();
 }
 
-void MessageStream::reset_on_close() {
-  boost::system::error_code ignored;  // the peer then finds out with its next heartbeat
-  stream_.socket().set_option(boost::asio::socket_base::linger(true, 0), ignored);
+const StreamMessage* MessageStream::next() {
+  return input_ != nullptr && next_message_ < input_->messages.size() ? &input_->messages[next_message_++] : nullptr;
 }
 
-void MessageStream::fail(const boost::system::error_code& error) {
-  write_error_ = error;
-  close();
-}
-
-protocol::Result<std::optional<StreamMessage>> MessageStream::next(std::int32_t frame_bytes_max) {
-  const protocol::Split split =
-      protocol::split_frame(protocol::ByteView(received_).first(received_end_).subspan(parsed_end_), frame_bytes_max);
-  if (std::holds_alternative<protocol::BadFrame>(split)) return make_error_code(protocol::Errc::too_large);
-  const auto* const frame = std::get_if<protocol::Frame>(&split);
-  if (frame == nullptr) return std::optional<StreamMessage>{};
-  parsed_end_ += frame->consumed_bytes;
-  TRY(StreamMessage message, decode_stream_message(frame->body));
-  return std::optional(std::move(message));
-}
-
-void MessageStream::make_space() {
-  if (parsed_end_ > 0) std::memmove(received_.data(), received_.data() + parsed_end_, received_end_ - parsed_end_);
-  received_end_ -= std::exchange(parsed_end_, 0);
-  const bool is_oversized = received_end_ == 0 && received_.size() > kStreamReceiveKeptBytesMax;
-  if (received_end_ < received_.size() && !is_oversized) return;
-  protocol::RecycledBytes resized(std::max(2 * received_end_, kStreamReceiveBytes));
-  std::copy_n(received_.data(), received_end_, resized.data());
-  received_.swap(resized);
+void MessageStream::release_input() {
+  if (input_ == nullptr) return;
+  const std::size_t cost = std::exchange(input_, nullptr)->cost_bytes;
+  const std::size_t before = flow_->unprocessed_bytes.fetch_sub(cost);
+  if (before >= kStreamReadAheadBytes && before - cost < kStreamReadAheadBytes)
+    on_pump([](StreamPump& pump) { pump.resume(); });
 }
 
 boost::asio::awaitable<protocol::Result<void>> MessageStream::read(Stream::Timeout timeout) {
-  make_space();
-  const protocol::MutableBytes space = protocol::MutableBytes(received_).subspan(received_end_);
-  const protocol::Result<std::size_t> count = co_await stream_.read_some(space, timeout);
-  if (write_error_) co_return write_error_;
-  if (count.has_error()) co_return count.error();
-  received_end_ += *count;
+  release_input();
+  Trigger::Duration patience = Trigger::Duration::max();
+  if (timeout != Stream::kNoTimeout) patience = timeout;
+  while (is_open_ && inbox_.empty()) {
+    const bool fired = co_await arrived_.wait(patience);
+    if (!fired) co_return make_error_code(boost::asio::error::timed_out);
+  }
+  if (!is_open_) co_return make_error_code(boost::asio::error::operation_aborted);
+  if (inbox_.front()->error) co_return inbox_.front()->error;
+  input_ = std::move(inbox_.front());
+  inbox_.pop_front();
+  next_message_ = 0;
   co_return protocol::ok();
 }
 

@@ -1,58 +1,67 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <boost/asio/io_context.hpp>
 #include <cstddef>
-#include <cstdint>
+#include <deque>
 #include <memory>
-#include <optional>
-#include <utility>
-#include <vector>
 
 #include "broker/replication/protocol/stream_message.h"
+#include "broker/replication/service/stream_pump.h"
+#include "broker/runtime/trigger.h"
 #include "broker/transport/stream.h"
-#include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
 
-/// Frames replication messages on a connection to another broker. Owned through shared_ptr, on the lane.
-class MessageStream : public std::enable_shared_from_this<MessageStream> {
+/// Replication messages on a connection to another broker. Used on the lane, which only encodes and handles them: a
+/// StreamPump on another loop moves the bytes.
+class MessageStream {
  public:
-  /// A write that takes longer than `write_timeout` closes the stream, as does any write error.
-  MessageStream(Stream stream, Stream::Timeout write_timeout)
-      : stream_(std::move(stream)), write_timeout_(write_timeout) {}
+  struct Loops {
+    boost::asio::io_context& lane;
+    boost::asio::io_context& socket;  // may be the same
+  };
 
-  /// Copies the message. Nothing is written before flush(), so that many messages share one system call.
+  /// Moves the connection to its loop and starts to read. It stays open until close(), or until a write fails or takes
+  /// longer than `write_timeout`.
+  static protocol::Result<std::shared_ptr<MessageStream>> start(Stream stream, Loops loops,
+                                                                Stream::Timeout write_timeout);
+  explicit MessageStream(Loops loops) : socket_loop_(loops.socket), arrived_(loops.lane) {}
+
+  /// Copies the message, except for a batch with a loan. Nothing is written before flush(), so that many messages share
+  /// one system call.
   void send(const StreamMessage& message);
   void flush();
-  std::size_t unsent_bytes() const { return unsent_bytes_; }
+  std::size_t unsent_bytes() const { return flow_->unsent_bytes.load(); }
 
-  /// The next message that has arrived whole, valid until read(). Fails with malformed or too_large.
-  protocol::Result<std::optional<StreamMessage>> next(std::int32_t frame_bytes_max);
-  /// Waits for more bytes. Fails as Stream does, also with the error of a write.
+  /// The next message of the last read(), or null. It is valid until the next read().
+  const StreamMessage* next();
+  /// Waits for more bytes, which may not complete a message. Fails as Stream does, with the error of a write, or with
+  /// malformed or too_large.
   boost::asio::awaitable<protocol::Result<void>> read(Stream::Timeout timeout);
 
-  void close() { stream_.close(); }
+  void close();
   /// Makes close() notify the peer at once instead of after the unsent bytes.
-  void reset_on_close();
-  bool is_open() const { return stream_.is_open(); }
+  void reset_on_close() { resets_ = true; }
 
  private:
-  static boost::asio::awaitable<void> finish_write(std::shared_ptr<MessageStream> self);
-  void fail(const boost::system::error_code& error);
-  void make_space();
+  template <class Action>
+  void on_pump(Action action);
+  void release_input();
 
-  Stream stream_;
-  const Stream::Timeout write_timeout_;
-  boost::system::error_code write_error_;
+  boost::asio::io_context& socket_loop_;
+  std::weak_ptr<StreamPump> pump_;  // locked on its own loop only
+  const std::shared_ptr<StreamFlow> flow_ = std::make_shared<StreamFlow>();
+  bool is_open_ = true;
+  bool resets_ = false;
 
-  std::vector<protocol::RecycledBytes> queued_;
-  std::vector<protocol::RecycledBytes> writing_;
-  std::vector<protocol::ByteView> unwritten_;  // of writing_
-  std::size_t unsent_bytes_ = 0;
+  StreamOutput output_;
+  std::size_t last_frames_bytes_ = 0;
 
-  protocol::RecycledBytes received_;
-  std::size_t parsed_end_ = 0;
-  std::size_t received_end_ = 0;
+  Trigger arrived_;
+  std::deque<std::unique_ptr<StreamInput>> inbox_;  // bounded by kStreamReadAheadBytes
+  std::unique_ptr<StreamInput> input_;
+  std::size_t next_message_ = 0;
 };
 
 }  // namespace braid::broker

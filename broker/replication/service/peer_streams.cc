@@ -27,10 +27,9 @@ asio::awaitable<Result<StreamHello>> read_hello(MessageStream& stream, const pro
   while (clock.now() < deadline) {
     const Result<void> read = co_await stream.read(kStreamConnectTimeout);
     if (read.has_error()) co_return read.error();
-    const auto message = stream.next(kStreamHelloBytesMax);
-    if (message.has_error()) co_return message.error();
-    if (!*message) continue;
-    if (const auto* const hello = std::get_if<StreamHello>(&**message)) co_return *hello;
+    const StreamMessage* const message = stream.next();
+    if (message == nullptr) continue;
+    if (const auto* const hello = std::get_if<StreamHello>(message)) co_return *hello;
     co_return make_error_code(protocol::Errc::malformed);
   }
   co_return make_error_code(asio::error::timed_out);
@@ -141,13 +140,20 @@ asio::awaitable<void> PeerStreams::accept(Stream connection) {
 }
 
 asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId dialed) {
-  const auto stream = std::make_shared<MessageStream>(std::move(connection), options_.write_timeout);
+  const auto started =
+      MessageStream::start(std::move(connection), {lane_.loop(), options_.next_loop()}, options_.write_timeout);
+  if (started.has_error()) co_return started.error().message();
+  const std::shared_ptr<MessageStream>& stream = *started;
   if (dialed != kNoBroker) send_hello(*stream, dialed);
   const Result<StreamHello> hello = co_await read_hello(*stream, lane_.clock());
+  if (hello.has_error()) stream->close();
   if (hello.has_error() && hello.error() == asio::error::eof && dialed == kNoBroker)
     co_return std::string();  // a probe
   if (hello.has_error()) co_return std::string("no valid hello: ").append(hello.error().message());
-  if (std::string problem = check_hello(*hello, dialed); !problem.empty()) co_return problem;
+  if (std::string problem = check_hello(*hello, dialed); !problem.empty()) {
+    stream->close();
+    co_return problem;
+  }
 
   const BrokerId peer = hello->sender;
   if (dialed == kNoBroker) send_hello(*stream, peer);
@@ -195,9 +201,8 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
   const Link& link = links_[peer];
   protocol::Instant yielded_at = lane_.clock().now();
   while (link.stream.get() == &stream) {
-    const auto message = stream.next(kStreamFrameBytesMax);
-    if (message.has_error()) co_return message.error();
-    if (!*message) {
+    const StreamMessage* const message = stream.next();
+    if (message == nullptr) {
       options_.on_events();
       const Result<void> read = co_await stream.read(Stream::kNoTimeout);  // the Replicator closes a silent stream
       if (read.has_error()) co_return read;
@@ -206,11 +211,11 @@ asio::awaitable<Result<void>> PeerStreams::deliver_messages(MessageStream& strea
       yielded_at = lane_.clock().now();
       continue;
     }
-    while (link.stream.get() == &stream && !replicator_.receive(peer, **message)) {
+    while (link.stream.get() == &stream && !replicator_.receive(peer, *message)) {
       options_.on_events();
       co_await lane_.moved_by(lane_.clock().now() + kStreamStallRetry);
     }
-    if (may_wait_for_disk(**message) && lane_.clock().now() - yielded_at >= kStreamSliceMax) {
+    if (may_wait_for_disk(*message) && lane_.clock().now() - yielded_at >= kStreamSliceMax) {
       options_.on_events();
       co_await delay(kStreamSlicePause);
       yielded_at = lane_.clock().now();

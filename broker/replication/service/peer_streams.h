@@ -26,6 +26,8 @@ class PeerStreams {
     BrokerId self = kNoBroker;
     BrokerEpoch epoch = 0;
     Stream::Timeout write_timeout;
+    /// The loop that serves the socket of the next stream.
+    std::function<boost::asio::io_context&()> next_loop;
     /// The Replicator has had events and should be flushed.
     std::function<void()> on_events;
     /// The stream to this process broke, and its port now refuses connections.

@@ -71,7 +71,8 @@ ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog&
   registry_.replicate(*this, metadata_topic);
 }
 
-void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down) {
+void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context&()> next_loop,
+                               std::function<void(BrokerId, BrokerEpoch)> on_peer_down) {
   image_ = metadata_.image();
   const Config& config = *image_->broker;
   if (!selects_by_rack(config) && !config.text("replica.selector.class").empty())
@@ -86,6 +87,7 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<void(BrokerId, B
                                         .self = self_,
                                         .epoch = epoch,
                                         .write_timeout = settings.stream_timeout,
+                                        .next_loop = std::move(next_loop),
                                         .on_events = [this] { flush_soon(); },
                                         .on_peer_down = std::move(on_peer_down)});
   progressed(registry_.stores().metadata_store());
@@ -183,11 +185,13 @@ asio::awaitable<void> ReplicationService::commit_proposals() {
 
 // -- the stores
 
-void ReplicationService::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) {
+void ReplicationService::appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where,
+                                  const storage::BatchLoan* loan) {
   HostedReplica& replica = *partition.replica();
   replica.add_uncommitted(batch.size());
   logs_.appended(where.end_position);
-  replicator_->appended(replica.key(), {where.base, where.end, partition.leader_epoch(), batch}, where.end_position);
+  replicator_->appended(replica.key(), {where.base, where.end, partition.leader_epoch(), batch, loan},
+                        where.end_position);
   flush_soon();
 }
 

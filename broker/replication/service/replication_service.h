@@ -33,8 +33,9 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
                      storage::FileSystem* files);
 
   DamageWatch& damage_watch() { return damage_watch_; }
-  /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callback.
-  void start(BrokerEpoch epoch, std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
+  /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callbacks.
+  void start(BrokerEpoch epoch, std::function<boost::asio::io_context&()> next_loop,
+             std::function<void(BrokerId, BrokerEpoch)> on_peer_down);
   /// Before start(). The listener is called when the reachability of other brokers may have changed.
   void on_contacts(std::function<void(const PeerContacts&)> listener) { on_contacts_ = std::move(listener); }
   /// Saves the high watermarks, once the lane and the workers have stopped.
@@ -46,7 +47,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
 
  private:
   // ReplicationHooks
-  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where) override;
+  void appended(Partition& partition, protocol::ByteView batch, const storage::Appended& where,
+                const storage::BatchLoan* loan) override;
   void progressed(HostedStore& store) override;
   void start_moved(Partition& partition) override;
   void found_corrupt(const Partition& partition, storage::Offset offset) override;

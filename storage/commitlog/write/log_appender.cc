@@ -29,14 +29,14 @@ EntryHeader LogAppender::append_control(EntryHeader header, ByteView payload) {
   return header;
 }
 
-EntryHeader LogAppender::append_batch(EntryHeader header, ByteView batch, bool wants_sync) {
+EntryHeader LogAppender::append_batch(EntryHeader header, ByteView batch, bool wants_sync, const BatchLoan* loan) {
   place(header, batch.size());
   tail_.append(encode(header, options_.seed));
   std::array<std::byte, protocol::kBatchHeaderBytes> begin;
   std::ranges::copy(batch.first(begin.size()), begin.begin());
   protocol::stamp(begin, header.base.value, header.epoch.value);
   tail_.append(begin);
-  tail_.append(batch.subspan(begin.size()));
+  tail_.append(batch.subspan(begin.size()), loan);
   finish(header, wants_sync);
   return header;
 }

@@ -29,7 +29,7 @@ class LogAppender {
   /// A control entry: what `header` says of its subject, and a payload. The header as it was written.
   EntryHeader append_control(EntryHeader header, ByteView payload);
   /// A batch as it came; the header's base offset and epoch are stamped into the copy.
-  EntryHeader append_batch(EntryHeader header, ByteView batch, bool wants_sync);
+  EntryHeader append_batch(EntryHeader header, ByteView batch, bool wants_sync, const BatchLoan* loan);
   /// Closes the file with a filler and starts the next with a sync mark, after LogRoom::skip_to_next_file().
   EntryHeader roll(std::int64_t append_time);
 

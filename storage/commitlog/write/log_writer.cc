@@ -72,6 +72,7 @@ Result<void> LogWriter::release_prepared_blocks() {
 }
 
 Result<void> LogWriter::write_group(LogPosition published, Instant now) {
+  tail_.finish_copies();
   const LogPosition begin = options_.geometry.entry_after(written_);
   TRY_DO(open_file(options_.geometry.file_of(begin)));
   stamp(begin);

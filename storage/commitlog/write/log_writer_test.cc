@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <memory>
 #include <vector>
 
@@ -78,6 +79,32 @@ class Writing : public testing::Test {
 };
 
 TEST_F(Writing, DoesNothingWithoutAnEntry) { EXPECT_EQ(step(), Step::kIdle); }
+
+TEST_F(Writing, CopiesLentBytesOnTheLendersThreadOrBeforeWritingThem) {
+  constexpr std::int32_t kEntryBytes = 10'000;  // more than a slab
+  for (const bool lender_helps : {true, false}) {
+    const LogPosition at = tail_.end();
+    const auto payload = std::make_shared<Bytes>(kEntryBytes - kEntryHeaderBytes, std::byte{1});
+    const auto copies = std::make_shared<CopyQueue>();
+    ASSERT_TRUE(tail_.make_room(kEntryBytes, progress_.written()).has_value());
+    tail_.append(encode(EntryHeader{.size_bytes = kEntryBytes, .type = EntryType::kSyncMark, .position = at}, kSeed));
+    {
+      const BatchLoan loan{payload, copies};
+      tail_.append(*payload, &loan);
+    }
+    progress_.publish(tail_.end(), true);
+    std::ranges::fill(*payload, std::byte{2});  // shows that the append has not copied it
+    if (lender_helps) copies->help();
+    EXPECT_EQ(payload.use_count() == 1, lender_helps);
+    EXPECT_EQ(step(), Step::kWorked);
+    EXPECT_EQ(payload.use_count(), 1);
+
+    Bytes stored(payload->size());
+    const auto file = files_.open(log_file_path(LogPosition{0}), {});
+    ASSERT_TRUE((*file)->read(static_cast<std::uint64_t>(at.value + kEntryHeaderBytes), stored).has_value());
+    EXPECT_TRUE(stored == *payload);
+  }
+}
 
 TEST_F(Writing, TakesAllThatGatheredInOneWriteAndOneSync) {
   for (int i = 0; i < 10; ++i) append(1000);

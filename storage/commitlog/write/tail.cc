@@ -68,7 +68,8 @@ void Tail::link(LogPosition begin) {
   chain_.push_back(std::move(slab));
 }
 
-void Tail::append(ByteView bytes) {
+void Tail::append(ByteView bytes, const BatchLoan* loan) {
+  const bool defers = loan != nullptr && loan->copies != nullptr && bytes.size() >= kLentBatchBytesMin;
   while (!bytes.empty()) {
     if (current_ == nullptr) {
       end_ = geometry_.entry_after(end_);
@@ -79,12 +80,29 @@ void Tail::append(ByteView bytes) {
     }
     const std::int64_t room = std::min(current_->capacity_end().value, geometry_.next_file(end_).value) - end_.value;
     const ByteView part = bytes.first(std::min(bytes.size(), static_cast<std::size_t>(room)));
-    std::memcpy(current_->memory.bytes().data() + current_->used_bytes, part.data(), part.size());
+    std::byte* const to = current_->memory.bytes().data() + current_->used_bytes;
+    if (defers) {
+      loan->copies->add(to, part, loan->owner);
+    } else {
+      std::memcpy(to, part.data(), part.size());
+    }
     current_->used_bytes += static_cast<std::int64_t>(part.size());
     end_.value += static_cast<std::int64_t>(part.size());
     if (geometry_.place_in_file(end_) == 0) current_ = nullptr;
     bytes = bytes.subspan(part.size());
   }
+  if (!defers) return;
+  const std::lock_guard lock(mutex_);
+  if (std::ranges::find(unfinished_, loan->copies) == unfinished_.end()) unfinished_.push_back(loan->copies);
+}
+
+void Tail::finish_copies() {
+  {
+    const std::lock_guard lock(mutex_);
+    finishing_.swap(unfinished_);
+  }
+  for (const std::shared_ptr<CopyQueue>& copies : finishing_) copies->finish();
+  finishing_.clear();
 }
 
 void Tail::end_file() {

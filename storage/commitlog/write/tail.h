@@ -9,6 +9,7 @@
 
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
+#include "storage/batch_loan.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/types.h"
@@ -36,6 +37,7 @@ class Tail {
     std::int64_t bytes_max = 0;   // of written slabs, kept for readers: what is not written may exceed it
   };
   Tail(LogGeometry geometry, Options options) : geometry_(geometry), options_(options) {}
+  ~Tail() { finish_copies(); }
 
   /// Lane, before anything else: the log ends at `end`; `block` is what its last block holds below that.
   Result<void> start(LogPosition end, ByteView block);
@@ -45,10 +47,13 @@ class Tail {
   /// `written` are used again. not_enough_memory.
   Result<void> make_room(std::int64_t bytes, LogPosition written);
   /// Lane: what does not fit into a slab goes on in the next, of the same file. Room was made.
-  void append(ByteView bytes);
+  /// With a loan, the bytes only get their place, and must not be read before finish_copies().
+  void append(ByteView bytes, const BatchLoan* loan = nullptr);
   /// Lane: the file ends here; the next append is the first entry of the next.
   void end_file();
 
+  /// Writer: completes the copies of all lent bytes that were appended before the call.
+  void finish_copies();
   /// Writer: what is to be written of [begin, published) in begin's file, from begin's block on. `begin` is no file's
   /// first byte. The views stay valid until that is written.
   struct Gathered {
@@ -91,9 +96,12 @@ class Tail {
   Slab* current_ = nullptr;
   std::vector<std::unique_ptr<Slab>> spare_;  // room that was made
 
+  std::vector<std::shared_ptr<CopyQueue>> finishing_;  // the writer's
+
   mutable std::mutex mutex_;
   // Under the mutex: rising positions.
   std::deque<std::unique_ptr<Slab>> chain_;
+  std::vector<std::shared_ptr<CopyQueue>> unfinished_;  // at most one for each loop and replication stream
 };
 
 }  // namespace braid::storage

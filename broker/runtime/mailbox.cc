@@ -1,0 +1,73 @@
+#include "broker/runtime/mailbox.h"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+
+namespace braid::broker {
+namespace {
+
+/// The loop that this thread runs, and the mailboxes that it has posted to in the current turn.
+struct MailSender {
+  boost::asio::io_context* loop = nullptr;
+  std::vector<Mailbox*> unwoken;
+};
+
+MailSender& mail_sender() {
+  thread_local MailSender sender;
+  return sender;
+}
+
+}  // namespace
+
+void Mailbox::run_loop(boost::asio::io_context& loop) {
+  MailSender& sender = mail_sender();
+  sender.loop = &loop;
+  loop.run();
+  sender = {};
+}
+
+void Mailbox::add(std::unique_ptr<Job> job) {
+  {
+    const std::lock_guard lock(mutex_);
+    jobs_.push_back(std::move(job));
+  }
+  MailSender& sender = mail_sender();
+  if (sender.loop == nullptr || sender.loop == &get_io_context()) return wake();
+  if (sender.unwoken.empty()) {
+    boost::asio::post(*sender.loop, [] {
+      std::vector<Mailbox*>& unwoken = mail_sender().unwoken;
+      for (Mailbox* const mailbox : unwoken) mailbox->wake();
+      unwoken.clear();
+    });
+  }
+  if (std::ranges::find(sender.unwoken, this) == sender.unwoken.end()) sender.unwoken.push_back(this);
+}
+
+void Mailbox::wake() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (jobs_.empty() || std::exchange(woken_, true)) return;
+  }
+  boost::asio::post(get_io_context(), [this] { run_jobs(); });
+}
+
+void Mailbox::run_jobs() {
+  {
+    const std::lock_guard lock(mutex_);
+    running_.swap(jobs_);
+    woken_ = false;
+  }
+  for (std::unique_ptr<Job>& job : running_) {
+    job->run();
+    job.reset();
+  }
+  running_.clear();
+}
+
+void Mailbox::shutdown() {
+  std::vector<std::unique_ptr<Job>> dropped;  // destroyed without the mutex
+  const std::lock_guard lock(mutex_);
+  dropped.swap(jobs_);
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <memory>
+#include <mutex>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace braid::broker {
+
+/// Jobs for an event loop from other threads. Waking a thread costs more than a small request does, so a loop that
+/// posts several jobs in one turn wakes their target once, at the end of that turn. Jobs run in the order of posting,
+/// but in no order with handlers that are posted to the loop directly. Any thread.
+class Mailbox final : public boost::asio::io_context::service {
+ public:
+  static inline boost::asio::execution_context::id id;
+
+  /// The loop owns its mailbox. Jobs that have not run are destroyed with it.
+  static Mailbox& of(boost::asio::io_context& loop) { return boost::asio::use_service<Mailbox>(loop); }
+  /// Runs `loop` on the calling thread. Threads that do not use this wake the target with every job.
+  static void run_loop(boost::asio::io_context& loop);
+
+  explicit Mailbox(boost::asio::io_context& loop) : service(loop) {}
+
+  template <class Function>
+  void post(Function&& function) {
+    add(std::make_unique<JobOf<std::decay_t<Function>>>(std::forward<Function>(function)));
+  }
+
+ private:
+  struct Job {
+    virtual ~Job() = default;
+    virtual void run() = 0;
+  };
+  template <class Function>
+  struct JobOf final : Job {
+    explicit JobOf(Function given) : function(std::move(given)) {}
+    void run() override { function(); }
+
+    Function function;
+  };
+
+  void add(std::unique_ptr<Job> job);
+  void wake();
+  void run_jobs();
+  void shutdown() override;
+
+  std::vector<std::unique_ptr<Job>> running_;  // the loop's
+  std::mutex mutex_;
+  // Under the mutex.
+  std::vector<std::unique_ptr<Job>> jobs_;
+  bool woken_ = false;
+};
+
+}  // namespace braid::broker
