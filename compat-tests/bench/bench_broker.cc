@@ -20,10 +20,10 @@ struct Measure {
   void (*run)(Bench&);
 };
 constexpr Measure kMeasures[] = {
-    {"start", measure_start},     {"partitions", measure_partitions},
-    {"durable", measure_durable}, {"unsynced", measure_unsynced},
-    {"read", measure_reads},      {"rebalance", measure_rebalance},
-    {"commits", measure_commits},
+    {"start", measure_start},         {"partitions", measure_partitions},
+    {"durable", measure_durable},     {"durable-batches", measure_durable_batches},
+    {"unsynced", measure_unsynced},   {"read", measure_reads},
+    {"rebalance", measure_rebalance}, {"commits", measure_commits},
 };
 
 constexpr BenchSizes kQuick = {.durable_answers = 20'000,
@@ -41,7 +41,7 @@ int usage() {
   std::fprintf(stderr,
                "usage: bench_broker [--full] [--data DIR] [--format table|json] [--rounds N] [--program BRAID]\n"
                "                    [MEASURE ...]\n"
-               "  measures (default: all): start partitions durable unsynced read rebalance commits\n"
+               "  measures (default: all): start partitions durable durable-batches unsynced read rebalance commits\n"
                "  --full   longer stretches\n"
                "  --data   where a directory for the data is made, and removed in the end (default: .)\n"
                "  --program  another build of the broker (default: the one beside this program)\n");

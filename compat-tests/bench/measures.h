@@ -42,6 +42,7 @@ Costs costs_between(const ProcessStatistics& before, const ProcessStatistics& af
 void measure_start(Bench& bench);
 void measure_partitions(Bench& bench);
 void measure_durable(Bench& bench);
+void measure_durable_batches(Bench& bench);
 void measure_unsynced(Bench& bench);
 void measure_reads(Bench& bench);
 void measure_rebalance(Bench& bench);

@@ -12,6 +12,8 @@ namespace {
 using storage::Row;
 using storage::Spread;
 
+constexpr double kDurableShareOfFloor = 0.85;
+
 /// The unit of a row.
 using Rate = double (Transfer::*)() const;
 
@@ -114,7 +116,7 @@ void measure_durable(Bench& bench) {
     row.measure = "durable, 1 KiB, 64 clients";
     row.unit = "acks/s";
     row.goal = Row::Goal::kAtLeast;
-    row.bound = 0.7;
+    row.bound = kDurableShareOfFloor;
     bench.report.add(row);
     rows.push_back(std::move(row));
   }
@@ -127,6 +129,18 @@ void measure_durable(Bench& bench) {
                     .figure = slowest->figure,
                     .goal = Row::Goal::kAtLeast,
                     .bound = 40'000});
+}
+
+void measure_durable_batches(Bench& bench) {
+  const ServerProcess floor({bench.floor, bench.workspace.path()});
+  const ProduceShape shape;
+  Row row = compare(bench, floor, 128, shape, bench.sizes.produced_bytes / shape.batch.batch_bytes,
+                    &Transfer::mib_per_second);
+  row.measure = "durable, 16 KiB batches, 4 clients";
+  row.unit = "MiB/s";
+  row.goal = Row::Goal::kAtLeast;
+  row.bound = kDurableShareOfFloor;
+  bench.report.add(row);
 }
 
 void measure_unsynced(Bench& bench) {
