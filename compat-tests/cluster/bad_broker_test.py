@@ -22,6 +22,7 @@ NOT_LEADER = 6
 FLOOD_CONNECTIONS = 8
 LARGE = record_batch(value=b"x" * 600_000)  # the smallest write buffer holds only one
 PATIENT = {"broker.session.timeout.ms": 600_000, "replica.lag.time.max.ms": 600_000, "min.insync.replicas": 2}
+BYTES_IN = "kafka_server_brokertopicmetrics_replicationbytesin_total"
 BYTES_OUT = "kafka_server_brokertopicmetrics_replicationbytesout_total"
 
 
@@ -181,6 +182,20 @@ class Overload(unittest.TestCase):
                 stack.callback(client.socket.shutdown, socket.SHUT_RDWR)
                 pool.submit(flood, client)
             yield
+
+    @on_both_layouts
+    def test_a_write_buffer_that_producers_have_filled_still_takes_a_replicated_batch(self, layout):
+        """No write ends, so replication cannot get its space by winning a race with the producers."""
+        own = {"commitlog.tail.bytes": MIB, "disk.stall.timeout.ms": 600_000}
+        with cluster_with_faults({"storage.layout": layout}, own) as (cluster, faults):
+            slow, other = cluster.brokers[1], cluster.brokers[2]
+            create(cluster, "own", [1])
+            create(cluster, "followed", [2, 1, 3])
+            faults.begin("write-milliseconds", 600_000)
+            with self.flooding(slow, "own"):
+                wait_until(lambda: gauge(slow, "braid_produce_waiting_for_room") >= FLOOD_CONNECTIONS, "a full write buffer")
+                self.assertEqual(calls.produce(other.port, {"followed": LARGE}, acks=1)[0].error, 0)
+                wait_until(lambda: gauge(slow, BYTES_IN) >= len(LARGE), "the follower to append the batch")
 
     @on_both_layouts
     def test_producers_and_replication_share_the_write_buffer_of_a_slow_disk(self, layout):
