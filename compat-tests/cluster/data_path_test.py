@@ -262,6 +262,7 @@ class DataPath(unittest.TestCase):
                 self.await_state(topic, damaged, [damaged])
                 eventually(lambda port=broker.port, topic=topic: calls.fetch(port, topic, 2).error == CORRUPT_MESSAGE, "the damage is found")
             self.await_records(damaged, topic, {0: "a", 1: "b", 2: "c", 3: "d"})
+            broker.logged(f"replaced a replica's log with its new copy topic={topic} ")
 
     def test_an_invalid_stream_is_closed_and_the_others_go_on(self):
         topic = self.create("undisturbed", [3, 1])

@@ -190,6 +190,7 @@ class OutdatedReplicas(unittest.TestCase):
         self.take_snapshot(node)
         self.delete_key(topic, "deleted")
         self.restore_snapshot(node)
+        await_isr(self.brokers[1], topic, [1])  # only a replica outside the ISR is throttled
         return kept
 
     def await_line(self, node, topic, *texts):

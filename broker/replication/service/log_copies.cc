@@ -154,7 +154,7 @@ asio::awaitable<void> LogCopies::write_buffered(SharedCopy copy) {
     }
   }
   copy->is_writing = false;
-  if (copy->is_complete) co_await install(copy);
+  if (copy->is_complete) asio::co_spawn(lane_.loop(), install(copy), asio::detached);
 }
 
 void LogCopies::fail(Copy& copy, const boost::system::error_code& error) {
@@ -224,15 +224,17 @@ asio::awaitable<void> LogCopies::install(SharedCopy copy) {
   }
   if (copy->is_usable()) {
     co_await installs_.enter();
-    const protocol::Result<void> replayed = co_await replay(copy);
+    auto replaying = replay(copy);
+    const protocol::Result<void> replayed = co_await std::move(replaying);
     installs_.leave();
     if (replayed.has_error() && !copy->is_dropped) fail(*copy, replayed.error());
   }
   if (copy->is_dropped) co_return;
   HostedStore& store = logs_.replica(copy->key).partition().store();
   const bool is_synced = co_await store.reached(storage::Durability::kSynced, logs_.sync());
-  if (!is_synced) co_return;  // the store has failed, and the next process repeats the install
-  if (!copy->is_dropped) co_await remove_files(copy);
+  if (!is_synced || copy->is_dropped) co_return;  // if the store has failed, the next process repeats the install
+  auto removing = remove_files(copy);
+  co_await std::move(removing);
   if (copy->is_dropped) co_return;
   forget(*copy);
   if (!copy->error) report(LogLevel::kInfo, *copy, "replaced a replica's log with its new copy");
@@ -253,7 +255,8 @@ asio::awaitable<protocol::Result<void>> LogCopies::replay(SharedCopy copy) {
       rest = rest.subspan(frame.consumed_bytes);
       const protocol::Result<StreamMessage> message = decode_stream_message(frame.body);
       if (message.has_error()) co_return message.error();
-      const protocol::Result<void> applied = co_await apply_when_possible(copy, *message);
+      auto applying = apply_when_possible(copy, *message);
+      const protocol::Result<void> applied = co_await std::move(applying);
       if (applied.has_error()) co_return applied;
     }
     copy->replayed_bytes += frames.size();
