@@ -2,10 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <span>
 #include <type_traits>
 
+#include "broker/runtime/request_hash.h"
 #include "protocol/base/arena.h"
 
 namespace braid::broker {
@@ -25,7 +25,7 @@ auto mapped(protocol::Arena& arena, std::span<Asked> asked, Tell tell) {
 inline std::span<const std::int32_t> distinct(protocol::Arena& arena, std::span<const std::int32_t> indexes) {
   const std::span<std::int32_t> kept = arena.array<std::int32_t>(indexes.size());
   if (kept.size() < indexes.size()) return {};
-  std::set<std::int32_t> seen;
+  RequestSet<std::int32_t> seen;
   std::size_t count = 0;
   for (const std::int32_t index : indexes)
     if (seen.insert(index).second) kept[count++] = index;

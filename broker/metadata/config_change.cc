@@ -1,12 +1,12 @@
 #include "broker/metadata/config_change.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/runtime/request_hash.h"
 
 namespace braid::broker {
 namespace {
@@ -16,7 +16,7 @@ using protocol::ErrorCode;
 std::string quoted(std::string_view key) { return "'" + excerpt(key) + "'"; }
 
 std::optional<ConfigObjection> form_objection(const std::vector<ConfigChange>& changes) {
-  std::set<std::string_view> seen;
+  RequestSet<std::string_view> seen;
   for (const ConfigChange& change : changes) {
     if (!seen.insert(change.key).second)
       return ConfigObjection{ErrorCode::kInvalidRequest, "Error due to duplicate config keys: " + quoted(change.key)};
@@ -32,13 +32,15 @@ std::optional<ConfigObjection> form_objection(const std::vector<ConfigChange>& c
 std::optional<std::string> changed_list(std::string_view list, const ConfigChange& change) {
   std::vector<std::string_view> items = split_list(list);
   const std::size_t before = items.size();
-  for (const std::string_view item : split_list(*change.value)) {
-    const auto found = std::ranges::find(items, item);
-    if (change.operation == ConfigOperation::kSubtract) {
-      if (found != items.end()) items.erase(found);
-    } else if (found == items.end()) {
-      items.push_back(item);
-    }
+  if (change.operation == ConfigOperation::kSubtract) {
+    RequestMap<std::string_view, int> removals;  // each mention removes one occurrence
+    for (const std::string_view item : split_list(*change.value)) ++removals[item];
+    for (const std::string_view item : std::exchange(items, {}))
+      if (removals[item]-- <= 0) items.push_back(item);
+  } else {
+    RequestSet<std::string_view> present(items.begin(), items.end());
+    for (const std::string_view item : split_list(*change.value))
+      if (present.insert(item).second) items.push_back(item);
   }
   return items.size() == before ? std::nullopt : std::optional(join_list(items));
 }

@@ -2,11 +2,11 @@
 
 #include <boost/intrusive/list.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_map.hpp>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/base/uuid.h"
@@ -115,14 +116,18 @@ class FetchSession {
 
  private:
   friend class FetchedPartition;
+  struct KeyHash {
+    std::size_t operator()(const FetchKey& key) const { return RequestHash{}(key.topic, key.name, key.partition); }
+  };
+
   void got_news(FetchedPartition& partition, std::size_t bytes);
 
   const std::int32_t id_;
   const bool by_id_;
   std::int32_t next_epoch_;
   // A fetch without a session has one for itself alone.
-  std::map<FetchKey, FetchedPartition, std::less<>,
-           protocol::RecyclingAllocator<std::pair<const FetchKey, FetchedPartition>>>
+  boost::unordered_map<FetchKey, FetchedPartition, KeyHash, std::equal_to<>,
+                       protocol::RecyclingAllocator<std::pair<const FetchKey, FetchedPartition>>>
       partitions_;
   News news_;
 };

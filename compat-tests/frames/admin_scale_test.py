@@ -7,10 +7,12 @@ import unittest
 from harness.admin_calls import TOPIC, array, create_partitions, describe_configs, request, set_config, string, topic_errors
 from harness.broker import SANITIZED, Broker
 from harness.group_calls import GroupClient
+from harness.schema_client import call
 
 NAMES = [f"t{number:06}" for number in range(100_000 if os.environ.get("BRAID_FULL") else 7_000)]
 TIMEOUT = struct.pack(">i", 600_000)
 ZERO = bytes(4)
+UNKNOWN_TOPIC = 3
 
 
 def each_topic(fields=b""):
@@ -21,6 +23,19 @@ def each_topic_flexible(fields):
     count = len(NAMES) + 1
     varint = bytes([count & 0x7F | 0x80, count >> 7 & 0x7F | 0x80, count >> 14])
     return varint + b"".join(bytes([len(name) + 1]) + name.encode() + fields + b"\0" for name in NAMES)
+
+
+class LongNames(unittest.TestCase):
+    def test_a_fetch_cannot_multiply_a_long_topic_name_by_its_partitions(self):
+        def fetch(broker, count):
+            topic = {"topic": "x" * 30_000, "partitions": [{"partition": index} for index in range(count)]}
+            return call(broker.port, "fetch", 10, {"topics": [topic]})["responses"][0]["partitions"]
+
+        for loops in (1, 3):
+            with Broker({"loop.threads": loops}) as broker:
+                self.assertEqual([each["error_code"] for each in fetch(broker, 2)], [UNKNOWN_TOPIC] * 2)
+                for _ in range(loops):
+                    self.assertRaisesRegex(AssertionError, "closed", fetch, broker, 5000)
 
 
 class ManyTopics(unittest.TestCase):

@@ -16,7 +16,6 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -28,6 +27,7 @@
 #include "broker/api/configs/logger_configs.h"
 #include "broker/api/limits.h"
 #include "broker/api/node.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/messages/32_describe_configs.h"
 
 namespace braid::broker {
@@ -64,7 +64,7 @@ class Describer {
     const std::vector<Entry> overrides = encoder_.encode_entries(override_lines(type, resource.resource_name, *image_));
     std::vector<const Entry*> entries = merge(shared_entries(type, resource.resource_name), overrides);
     if (resource.configuration_keys && !resource.configuration_keys->empty()) {
-      const std::set<std::string_view> keys(resource.configuration_keys->begin(), resource.configuration_keys->end());
+      const RequestSet<std::string_view> keys(resource.configuration_keys->begin(), resource.configuration_keys->end());
       std::erase_if(entries, [&](const Entry* entry) { return !keys.contains(entry->name); });
     }
     encoder_.add(result, entries);

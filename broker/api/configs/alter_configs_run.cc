@@ -1,17 +1,17 @@
 #include "broker/api/configs/alter_configs_run.h"
 
-#include <map>
 #include <string_view>
 #include <utility>
 
 #include "broker/api/configs/logger_configs.h"
 #include "broker/api/configs/tls_reload.h"
+#include "broker/runtime/request_hash.h"
 
 namespace braid::broker {
 
 std::vector<std::optional<ConfigObjection>> wish_objections(const std::vector<ConfigWish>& wishes,
                                                             std::int32_t node_id) {
-  std::map<std::pair<ConfigResource, std::string_view>, int> times;
+  RequestMap<std::pair<ConfigResource, std::string_view>, int> times;
   for (const ConfigWish& wish : wishes) ++times[{wish.type, wish.name}];
   std::vector<std::optional<ConfigObjection>> objections;
   objections.reserve(wishes.size());

@@ -49,6 +49,22 @@ constexpr std::int32_t kFirstEpoch = 0;
 constexpr std::int32_t kLastEpoch = -1;
 constexpr std::int8_t kReadCommitted = 1;
 
+/// A session copies a topic's name for each partition. Names that no topic can have may take only so much.
+constexpr std::size_t kLongestTopicNameBytes = 249;
+constexpr std::size_t kInvalidNameBytesMax = std::size_t{1} << 20;
+
+protocol::Result<void> check_names(const FetchRequest& request) {
+  std::size_t bytes = 0;
+  const auto add = [&](const auto& topics) {
+    for (const auto& topic : topics)
+      if (topic.topic.size() > kLongestTopicNameBytes) bytes += topic.topic.size() * topic.partitions.size();
+  };
+  add(request.topics);
+  add(request.forgotten_topics_data);
+  if (bytes > kInvalidNameBytesMax) return make_error_code(protocol::Errc::too_large);
+  return protocol::ok();
+}
+
 FetchKey key_of(const FetchRequest::FetchTopic& topic, std::int32_t partition) {
   return {topic.topic_id, std::string(topic.topic), partition};
 }
@@ -156,6 +172,7 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     FetchRequest request;
     protocol::Reader in(context.body);
     TRY_DO(protocol::decode(in, context.version(), context.arena, request));
+    TRY_DO(check_names(request));
     fetch(node,
           {context.head, context.promise(), node.facts.address_for(context.client.listener), context.client,
            QuotaMeter(node, QuotaKind::kFetch, context.client, context.client_id)},
@@ -163,6 +180,7 @@ protocol::Result<Answer> answer_fetch(RequestContext& context) {
     return Answer(Later{});
   }
   TRY(std::shared_ptr<KeptRequest<FetchRequest>> kept, keep<FetchRequest>(context));
+  TRY_DO(check_names(kept->message));
   node.lane.run([&node, kept] {
     const AdvertisedAddress& address = node.facts.address_for(kept->client.listener);
     fetch(node,

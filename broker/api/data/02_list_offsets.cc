@@ -19,7 +19,6 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <memory>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -29,6 +28,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/partition_reads.h"
 #include "broker/partition/time_lookup.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {
@@ -140,15 +140,19 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
 asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListOffsetsRequest>> request) {
   const auto& topics = request->message.topics;
   const auto image = node.metadata.image();
-  std::set<std::pair<std::string_view, std::int32_t>> seen;
-  std::set<std::pair<std::string_view, std::int32_t>> twice;
-  for (const auto& topic : topics)
+  RequestMap<std::string_view, std::size_t> numbers;  // so that a long name is not hashed for each partition
+  RequestSet<std::pair<std::size_t, std::int32_t>> seen;
+  RequestSet<std::pair<std::size_t, std::int32_t>> twice;
+  for (const auto& topic : topics) {
+    const std::size_t number = numbers.emplace(topic.name, numbers.size()).first->second;
     for (const Asked& asked : topic.partitions)
-      if (!seen.emplace(topic.name, asked.partition_index).second) twice.emplace(topic.name, asked.partition_index);
+      if (!seen.emplace(number, asked.partition_index).second) twice.emplace(number, asked.partition_index);
+  }
 
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<ListOffsetsResponse::ListOffsetsTopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
+    const std::size_t number = numbers.at(topics[i].name);
     const TopicImage* const named = image->find_stored(topics[i].name);
     const bool authorized =
         request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].name));
@@ -157,8 +161,8 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         Told& denied = told[i].emplace_back();
         denied.partition_index = asked.partition_index;
         denied.error_code = ErrorCode::kTopicAuthorizationFailed;
-      } else if (twice.contains({topics[i].name, asked.partition_index})) {
-        if (seen.erase({topics[i].name, asked.partition_index}) == 0) continue;  // it has its answer
+      } else if (twice.contains({number, asked.partition_index})) {
+        if (seen.erase({number, asked.partition_index}) == 0) continue;  // it has its answer
         Told& bad = told[i].emplace_back();
         bad.partition_index = asked.partition_index;
         bad.error_code = ErrorCode::kInvalidRequest;

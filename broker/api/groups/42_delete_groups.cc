@@ -5,13 +5,13 @@
 #include "broker/api/handlers.h"
 
 #include <memory>
-#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/messages/42_delete_groups.h"
 
 namespace braid::broker {
@@ -25,7 +25,7 @@ namespace delete_groups_api {
 
 boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<DeleteGroupsRequest>> request) {
   std::vector<DeleteGroupsResponse::DeletableGroupResult> results;
-  std::set<std::string_view> seen;
+  RequestSet<std::string_view> seen;
   const protocol::Instant deadline = node.groups.deadline();
   for (const std::string_view id : request->message.groups_names) {
     if (!seen.insert(id).second) continue;

@@ -5,14 +5,16 @@
 // - A user without credentials gets RESOURCE_NOT_FOUND, and one that is listed twice DUPLICATE_RESOURCE.
 #include "broker/api/handlers.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/api/security/security_request.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/messages/50_describe_user_scram_credentials.h"
 
 namespace braid::broker {
@@ -37,10 +39,12 @@ UserResult describe_user(const SecurityImage& security, std::string_view user, p
 
 std::vector<UserResult> describe_users(const SecurityImage& security, std::span<const Request::UserName> users,
                                        protocol::Arena& arena) {
-  std::map<std::string_view, int> mentions;
-  for (const auto& user : users) ++mentions[user.name];
+  RequestMap<std::string_view, int> counts;
+  for (const auto& user : users) ++counts[user.name];
   if (users.empty())
-    for (const auto& stored : security.scram_credentials) mentions[stored->user] = 1;
+    for (const auto& stored : security.scram_credentials) counts[stored->user] = 1;
+  std::vector<std::pair<std::string_view, int>> mentions(counts.begin(), counts.end());
+  std::ranges::sort(mentions);
   std::vector<UserResult> results;
   results.reserve(mentions.size());
   for (const auto& [user, count] : mentions)

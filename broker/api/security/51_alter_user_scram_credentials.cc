@@ -8,13 +8,13 @@
 #include "broker/api/handlers.h"
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string_view>
 #include <vector>
 
 #include "broker/api/later.h"
 #include "broker/api/security/security_request.h"
+#include "broker/runtime/request_hash.h"
 #include "protocol/messages/51_alter_user_scram_credentials.h"
 
 namespace braid::broker {
@@ -31,11 +31,13 @@ struct UserChange {
   SecurityStatus status = {};
 };
 
-std::map<std::string_view, UserChange> changes_by_user(const Request& request) {
-  std::map<std::string_view, UserChange> changes;
+std::vector<std::pair<std::string_view, UserChange>> changes_by_user(const Request& request) {
+  std::vector<std::pair<std::string_view, UserChange>> changes;
+  RequestMap<std::string_view, std::size_t> places;
   const auto add = [&](std::string_view user, const UserChange& change) {
-    const auto [place, is_new] = changes.emplace(user, change);
-    place->second.repeated = !is_new;
+    const auto [place, is_new] = places.emplace(user, changes.size());
+    if (is_new) changes.emplace_back(user, change);
+    changes[place->second].second.repeated = !is_new;
   };
   for (const auto& deletion : request.deletions) add(deletion.name, {ScramMechanism{deletion.mechanism}});
   for (const auto& upsertion : request.upsertions)

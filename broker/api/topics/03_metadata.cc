@@ -15,7 +15,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,6 +28,7 @@
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/topics.h"
+#include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/03_metadata.h"
 
@@ -132,7 +132,7 @@ class MetadataAnswer {
   void add_asked() {
     const auto has_id = [](const MetadataRequest::Topic& asked) { return !asked.topic_id.unset(); };
     const bool by_id = std::ranges::any_of(*question_.request.topics, has_id);
-    std::set<std::pair<std::string_view, protocol::Uuid>> seen;
+    RequestSet<std::pair<std::string_view, protocol::Uuid>> seen;
     for (const auto& asked : *question_.request.topics) {
       if (by_id && !has_id(asked)) continue;
       if (!seen.emplace(by_id ? "" : asked.name.value_or(""), asked.topic_id).second) continue;

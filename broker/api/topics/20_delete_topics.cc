@@ -10,7 +10,6 @@
 #include "broker/api/handlers.h"
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
@@ -21,6 +20,7 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/api/throttling.h"
+#include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
 #include "protocol/messages/20_delete_topics.h"
 
@@ -74,7 +74,7 @@ class Wishes {
 
   const MetadataImage& image_;
   std::vector<Wish> all_;
-  std::map<Key, std::size_t> places_;
+  RequestMap<Key, std::size_t> places_;
 };
 
 void refuse(Outcome& outcome, ErrorCode error, std::string_view message) {

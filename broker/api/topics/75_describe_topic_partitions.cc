@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
@@ -42,7 +41,7 @@ class Page {
                                                                request.response_partition_limit))) {}
 
   Reply build(const ReplyHead& head) {
-    const std::set<std::string_view> names = wanted_names();
+    const std::vector<std::string_view> names = wanted_names();
     DescribeTopicPartitionsResponse response;
     if (cursor_is_good(names)) {
       fill(names);
@@ -55,23 +54,25 @@ class Page {
   }
 
  private:
-  std::set<std::string_view> wanted_names() const {
+  std::vector<std::string_view> wanted_names() const {
     const std::string_view from = request_.cursor ? request_.cursor->topic_name : std::string_view{};
-    std::set<std::string_view> names;
+    std::vector<std::string_view> names;
     for (const auto& asked : request_.topics)
-      if (asked.name >= from) names.insert(asked.name);
+      if (asked.name >= from) names.push_back(asked.name);
+    std::ranges::sort(names);
+    names.erase(std::unique(names.begin(), names.end()), names.end());
     if (request_.topics.empty()) {
       // One page, the cursor's topic (which may have no partitions left) and the topic of the next cursor.
       const std::size_t names_max = static_cast<std::size_t>(room_) + 2;
       for (auto at = image_->by_name.from(from); at != image_->by_name.end() && names.size() < names_max; ++at)
-        if (permissions_.allows(AclOperation::kDescribe, topic_resource((*at)->name))) names.insert((*at)->name);
+        if (permissions_.allows(AclOperation::kDescribe, topic_resource((*at)->name))) names.push_back((*at)->name);
     }
     return names;
   }
 
-  bool cursor_is_good(const std::set<std::string_view>& names) const {
+  bool cursor_is_good(const std::vector<std::string_view>& names) const {
     if (!request_.cursor) return true;
-    const bool named = request_.topics.empty() || names.contains(request_.cursor->topic_name);
+    const bool named = request_.topics.empty() || std::ranges::binary_search(names, request_.cursor->topic_name);
     return named && request_.cursor->partition_index >= 0;
   }
 
@@ -79,7 +80,7 @@ class Page {
     for (const auto& asked : request_.topics) add_error(asked.name, ErrorCode::kInvalidRequest);
   }
 
-  void fill(const std::set<std::string_view>& names) {
+  void fill(const std::vector<std::string_view>& names) {
     for (const std::string_view name : names) {
       if (!permissions_.authorize(AclOperation::kDescribe, topic_resource(name))) {
         add_error(name, ErrorCode::kTopicAuthorizationFailed);

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -10,6 +9,7 @@
 #include "broker/api/limits.h"
 #include "broker/limits.h"
 #include "broker/metadata/topics.h"
+#include "broker/runtime/request_hash.h"
 
 namespace braid::broker {
 
@@ -25,7 +25,7 @@ struct NamedTopic {
 template <class Asked>
 std::vector<NamedTopic<Asked>> named_topics(std::span<const Asked> topics) {
   std::vector<NamedTopic<Asked>> named;
-  std::map<std::string_view, std::size_t> places;
+  RequestMap<std::string_view, std::size_t> places;
   for (const Asked& asked : topics) {
     const auto [place, is_new] = places.emplace(asked.name, named.size());
     if (is_new) {
