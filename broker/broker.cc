@@ -13,6 +13,7 @@
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/indexing/queue_format_service.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
@@ -114,6 +115,7 @@ std::string Broker::Wiring::open_storage() {
   while (limits_applied < limits_requested && !stopping) loops.front()->context().run_one();
   parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
   if (data->files() != nullptr) parts->indexer.start(*data->files(), data->queue_tags());
+  queue_formats = std::make_unique<QueueFormatService>(parts->stores, parts->metadata);
   parts->groups.start();
   parts->transactions.runtime().start();
   parts->producer_expiry.start();

@@ -25,6 +25,7 @@
 namespace braid::broker {
 
 class ClusterService;
+class QueueFormatService;
 class ReplicationService;
 
 /// The parts of a running broker. broker.cc has the startup, broker_network.cc the listeners and status pages,
@@ -88,6 +89,7 @@ struct Broker::Wiring final : StatusSource {
   std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<NodeParts> parts;
   std::unique_ptr<DiskMonitor> disk;
+  std::unique_ptr<QueueFormatService> queue_formats;
   std::unique_ptr<LogCleaner> cleaner;               // null for a store in memory
   std::unique_ptr<ReplicationService> replication;   // null on a single broker
   std::unique_ptr<ClusterService> cluster;           // null on a single broker

@@ -17,6 +17,7 @@
 #include "broker/cli/exit_code.h"
 #include "broker/cli/offline_metadata.h"
 #include "broker/cli/output.h"
+#include "broker/indexing/queue_format_service.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"
 #include "protocol/base/printable.h"
@@ -37,13 +38,13 @@ std::atomic<bool> conversion_interrupted{false};
 
 void report_conversion(std::string_view line) { std::cerr << "braid convert: " << protocol::printable(line) << "\n"; }
 
-/// Each topic's segment.bytes and related settings, from the store's metadata log.
-Result<std::map<storage::TopicId, storage::SegmentPolicy>> load_segment_policies(storage::LogStore& store) {
+/// Each topic's segment.bytes, consumequeue.format and related settings, from the store's metadata log.
+Result<storage::Conversion::Options> load_topic_options(storage::LogStore& store) {
   TRY(const StoredMetadata stored, load_offline_metadata(store));
-  std::map<storage::TopicId, storage::SegmentPolicy> policies;
   const std::shared_ptr<const MetadataImage> image = stored.state().image();
-  for (const auto& topic : image->by_id) policies.emplace(topic->id, topic->settings->segments);
-  return policies;
+  storage::Conversion::Options options{.compact_topics = compact_queue_topics(*image)};
+  for (const auto& topic : image->by_id) options.policies.emplace(topic->id, topic->settings->segments);
+  return options;
 }
 
 /// One run of the command. Functions that return a string return the problem, or nothing. Path operations throw.
@@ -134,15 +135,14 @@ class ConvertCommand {
   }
 
   std::string write_target(storage::LogStore& source, storage::FileSystem& source_files) {
-    const auto policies = load_segment_policies(source);
-    if (policies.has_error())
-      return "cannot read the topic metadata of " + from_.string() + ": " + policies.error().message();
-    const storage::Conversion::Options options{
-        .target = options_for(layout_),
-        .policies = *policies,
-        .progress = [this](std::string_view phase, std::int64_t done, std::int64_t total) {
-          return show_progress(phase, done, total);
-        }};
+    auto loaded = load_topic_options(source);
+    if (loaded.has_error())
+      return "cannot read the topic metadata of " + from_.string() + ": " + loaded.error().message();
+    storage::Conversion::Options options = *std::move(loaded);
+    options.target = options_for(layout_);
+    options.progress = [this](std::string_view phase, std::int64_t done, std::int64_t total) {
+      return show_progress(phase, done, total);
+    };
     for (const int number : {SIGINT, SIGTERM})
       static_cast<void>(std::signal(number, [](int) { conversion_interrupted = true; }));
 

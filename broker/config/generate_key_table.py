@@ -109,7 +109,8 @@ std::span<const ConfigKey> config_keys() {{ return kKeys; }}
 
 
 RESOURCES = ("topic", "group", "client_metrics")
-OWN_TOPIC_KEYS = ("commitlog.relocate.after.ms", "flush.mode", "index.enable", "replication.mode", "tag.header", "view.index", "view.source", "view.tags")
+OWN_TOPIC_KEYS = ("commitlog.relocate.after.ms", "consumequeue.format", "flush.mode", "index.enable", "replication.mode", "tag.header",
+                  "view.index", "view.source", "view.tags")
 
 
 def resource_row(row, acting):

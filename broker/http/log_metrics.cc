@@ -16,6 +16,10 @@ void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels
              "bytes appended since the last checkpoint, which crash recovery would scan")
       .add(snapshot.log.appended.value - footprint.checkpoint.value, layout);
   page.gauge("braid_consumequeue_units", "ConsumeQueue entries of all partitions").add(snapshot.queue_units, layout);
+  page.gauge("braid_consumequeue_bytes", "size of all ConsumeQueues, including entries that are not in files yet")
+      .add(snapshot.queue_bytes, layout);
+  page.gauge("braid_consumequeue_converting_partitions", "partitions whose queue is being rebuilt in another format")
+      .add(snapshot.converting_queues, layout);
   page.gauge("braid_storage_read_amplification", "bytes read from log files per byte requested")
       .add(footprint.asked_bytes == 0
                ? 1

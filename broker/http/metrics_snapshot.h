@@ -126,6 +126,8 @@ struct MetricsSnapshot {
   std::shared_ptr<const storage::CleanerStatus> cleaner;  // null without a data directory
   std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition
   std::int64_t queue_units = 0;
+  std::int64_t queue_bytes = 0;
+  std::size_t converting_queues = 0;
   std::size_t fetch_sessions = 0;
   MappedReadStatistics mapped_reads;
   std::size_t waiting_for_room = 0;

@@ -11,6 +11,7 @@
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/http/high_watermarks.h"
 #include "broker/http/limits.h"
+#include "broker/partition/data_directory.h"
 #include "broker/partition/fetch_session.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
@@ -166,12 +167,23 @@ void add_metadata_log(const Node& node, MetricsSnapshot& snapshot) {
   snapshot.growing.metadata_end = view.end.value;
 }
 
+void add_queue_figures(const Node& node, MetricsSnapshot& snapshot) {
+  for (const HostedStore* const store : node.stores.all()) {
+    DataDirectory* const directory = store->failed() ? nullptr : store->parts().directory;
+    const storage::QueueFormats* const formats = directory == nullptr ? nullptr : directory->queue_formats();
+    if (formats == nullptr) continue;
+    for (const auto& [topic, usage] : formats->usage()) snapshot.queue_bytes += usage.queue_bytes;
+    snapshot.converting_queues += formats->pending_count();
+  }
+}
+
 }  // namespace
 
 asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
   snapshot->log = node.stores.metadata_store().figures();
   snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);
+  add_queue_figures(node, *snapshot);
   co_await add_topics(node, snapshot);
   co_await add_all_groups(node, snapshot);
   snapshot->transactions = transaction_figures(node);

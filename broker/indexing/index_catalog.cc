@@ -96,12 +96,16 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   const bool truncated = is_truncated(*partition, old) || start < old.start;
   const bool moved = start != old.start || (old.checksums && old.checksums->covered.begin < hashes_start);
   const storage::LeaderEpoch epoch = indexed_epoch(*partition, truncated ? start : old.ends().end);
+  const Wanted& wanted = wanted_.at(id.topic);
+  const bool has_hashes = tags_ != nullptr && !wanted.tag_header.empty() && tags_->stores_hashes(id.topic, id.queue);
+  if (has_hashes != old.checksums.has_value()) entry.outdated = true;
   if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == epoch) return partition;
 
   IndexedPartition state = truncated ? IndexedPartition{} : old;
   if (entry.queues_corrupt) state.queues.clear();
   entry.outdated = entry.queues_corrupt = false;
-  apply(wanted_.at(id.topic), state);
+  apply(wanted, state);
+  if (!has_hashes) state.checksums.reset();
   state.epoch = epoch;
   state.expire(start);
   if (state.checksums) state.checksums->expire(hashes_start);

@@ -13,6 +13,7 @@
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"
 #include "storage/cleaner/grace_period.h"
+#include "storage/consumequeue/limits.h"
 #include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
@@ -45,6 +46,9 @@ class ShardDirectory final : public DataDirectory {
   storage::FileSystem* files() override { return files_.get(); }
   const storage::DiskActivity* activity() const override { return activity_.get(); }
   storage::QueueTags* queue_tags() override { return opened_.commit_log ? &opened_.commit_log->queue_tags() : nullptr; }
+  storage::QueueFormats* queue_formats() override {
+    return opened_.commit_log ? &opened_.commit_log->queue_formats() : nullptr;
+  }
   std::unique_ptr<storage::LayoutSpace> space() override { return storage::space_of(opened_, *files_); }
   storage::PartitionStore* partition_store() override { return opened_.partition.get(); }
   storage::LogFootprint footprint() const override { return opened_.footprint(); }
@@ -88,13 +92,16 @@ std::string explanation(const boost::system::error_code& error, const std::strin
 }  // namespace
 
 std::int64_t segment_descriptors_max(const StorageSettings& settings) {
-  if (settings.layout != storage::Layout::kPartition) return 0;
+  if (settings.layout != storage::Layout::kPartition)
+    return std::clamp<std::int64_t>((raise_descriptor_limit() - storage::kSmallDescriptorLimit) / 4, 0,
+                                    storage::kExtraQueueFilesMax);
   return std::clamp<std::int64_t>((raise_descriptor_limit() - kReservedDescriptors) / 2, 1, storage::kOpenSegmentsMax);
 }
 
 storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock) {
   storage::StoreOptions options{
       .layout = settings.layout, .commit_log = options_from(settings), .now = clock.wall_now()};
+  options.commit_log.open_queue_files_max += static_cast<std::size_t>(segment_descriptors_max(settings));
   options.partition = {.new_store = options.commit_log.new_store,
                        .buffer_bytes = static_cast<std::size_t>(settings.tail_bytes),
                        .recent_bytes = static_cast<std::size_t>(settings.tail_bytes),

@@ -28,6 +28,7 @@ class DataDirectory {
   virtual const storage::DiskActivity* activity() const { return nullptr; }
   /// Null if the layout has no ConsumeQueues.
   virtual storage::QueueTags* queue_tags() { return nullptr; }
+  virtual storage::QueueFormats* queue_formats() { return nullptr; }
   /// The same store if it has the partition layout, otherwise null.
   virtual storage::PartitionStore* partition_store() { return nullptr; }
   /// What the cleaner needs of the store. Null for a store in memory.
@@ -42,7 +43,7 @@ class DataDirectory {
   virtual std::string close() = 0;
 };
 
-/// How many of the process's file descriptors the partition layout may keep open. Connections get the rest.
+/// How many of the process's file descriptors the store may keep open for segments or queues. Connections get the rest.
 std::int64_t segment_descriptors_max(const StorageSettings& settings);
 /// The options for opening a store, with fresh ids in case it is created. The clock must outlive the store.
 storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock);

@@ -7,6 +7,7 @@
 
 #include "broker/cluster/model/partition_state.h"
 #include "broker/config/value.h"
+#include "broker/partition/queue_format_setting.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -125,6 +126,12 @@ storage::CleaningPolicy cleaning_policy(const Values& values) {
 }
 
 }  // namespace
+
+storage::QueueFormat derive_queue_format(const OwnConfigs& own, const Config& broker) {
+  const Values values(own, broker);
+  const bool is_compact = trimmed(values.text("consumequeue.format")) == "compact";
+  return is_compact ? storage::QueueFormat::kCompact : storage::QueueFormat::kRocketMq;
+}
 
 std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own, const Config& broker) {
   const Values values(own, broker);

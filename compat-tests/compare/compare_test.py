@@ -86,6 +86,8 @@ class Runs(CompareTest):
         self.assertAlmostEqual(medians(results, "index_size", 2)["commitlog"], 100 * 20 / 1024, delta=0.3)
         tiny = medians(results, "tiny_index_size", 2)
         self.assertTrue(tiny["commitlog"] > 300 and 0 < tiny["partition"] < 1, tiny)
+        compact = medians(results, "compact_index_size", 2)
+        self.assertTrue(0.3 < compact["commitlog"] <= 2 and compact["partition"] == tiny["partition"], compact)
         if results["machine"]["file_system"] == "ext4":
             self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
             lagging = medians(results, "lagging_disk_reads", 70)

@@ -9,6 +9,7 @@ import unittest
 
 from explored_broker import NOW, ExploredBroker, batch
 from harness.broker import eventually
+from harness.config_calls import TOPIC, alter
 from harness.group_calls import GroupClient
 from harness.records_on_the_wire import delete_records, delete_topic
 from harness.wire import Client
@@ -140,6 +141,23 @@ class SharedLog(EitherLayout, unittest.TestCase):
             queue = broker.api("trace", topic="long", partition=0, offset=7)["queue"]
             unit = queue["units"][2]
             self.assertEqual(broker.read_file(queue["file"], queue["file_position"], 20), struct.pack(">qiq", unit["position"], unit["size_bytes"], ord("1")))
+
+    def test_a_trace_shows_the_entry_of_a_compact_queue(self):
+        with ExploredBroker() as broker:
+            broker.create("long", 1, {"tag.header": "kind"})
+            broker.produce("long", 0, *[batch([(None, None, b"%d" % (n % 2)) for n in range(5000)])] * 50)  # Enough runs to trigger a flush.
+
+            def queue(offset=5007):
+                return broker.api("trace", topic="long", partition=0, offset=offset)["queue"]
+            eventually(lambda: queue()["flushed"], "the queue to be flushed")
+            with Client(broker.port) as client:
+                self.assertEqual(alter(client, TOPIC, "long", "consumequeue.format", "compact"), 0)
+            eventually(lambda: queue()["format"] == "compact", "the conversion")
+            unit = queue()["units"][2]
+            stored = broker.read_file(queue()["file"], queue()["file_position"], 20)
+            self.assertEqual(stored, struct.pack(">iiqi", 5000, 5000, unit["position"], unit["size_bytes"]))
+            broker.produce("long", 0, ORDERS[0])
+            self.assertEqual((queue(250_000)["flushed"], queue(250_000)["file_position"]), (False, None))
 
     def test_a_trace_follows_relocation(self):
         self.broker = self.enterContext(ExploredBroker({"storage.layout": self.layout}))

@@ -1,5 +1,5 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, a streams group, compaction, relocation, retention, tags, views and the key index.
+group offsets, a streams group, compaction, relocation, retention, tags, views, the key index and both ConsumeQueue formats.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -25,6 +25,7 @@ from harness.broker import eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_faults import FAULTS, repair
+from harness.config_calls import TOPIC
 from harness.faults import Faults
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
@@ -44,7 +45,7 @@ SETTINGS = TLS | SASL | AUTHORIZER | {
     "disk.stall.timeout.ms": 3000,
     "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
-LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog"}, 3: {"storage.layout": "partition"}}
+LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact"}, 3: {"storage.layout": "partition"}}
 EXPIRING = "expiring"
 FAULT_SECONDS = (1, 6)
 
@@ -111,15 +112,23 @@ class Soak(unittest.TestCase):
         eventually(lambda: all(map(is_in_sync, self.ports)), "all replicas to be in sync")
 
     def write_expiring_records(self):
-        """Large records that keep the log's files turning over."""
+        """Large batches that keep the log's files turning over, with enough records for queues to reach their files."""
         with contextlib.closing(Session(*self.ports)) as session:
             session.create(EXPIRING, 3, {"replication.mode": "async", "retention.ms": 1000, "segment.ms": 500}, 3)
-            batch = record_batch(value=b"x" * 60_000)
+            batch = record_batch(8000, b"")
             for index in itertools.cycle(range(3)):
                 if self.stopped.wait(0.1):
                     break
                 data = [{"name": EXPIRING, "partition_data": [{"index": index, "records": batch}]}]
                 session.call((EXPIRING, index), "produce", 9, acks=1, timeout_ms=5000, topic_data=data)
+
+    def set_queue_format(self, name):
+        def is_set():
+            try:
+                return Admin(self.ports[0]).configure(TOPIC, EXPIRING, {"consumequeue.format": name}) == 0
+            except (OSError, AssertionError):
+                return False
+        eventually(is_set, f"consumequeue.format={name}")
 
     def inject_faults(self, workload, table, writers):
         end = time.monotonic() + SECONDS
@@ -133,6 +142,7 @@ class Soak(unittest.TestCase):
                 return number
             victim = self.chance.choice(list(self.cluster.brokers.values()))
             print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
+            self.set_queue_format("compact" if number % 4 == 2 else "rocketmq")
             inject(victim)
             repair(self.cluster)
             self.await_health()

@@ -4,7 +4,7 @@ A fixture is written once, by the release that introduces its format, and never 
 
     PYTHONPATH=compat-tests python3 compat-tests/upgrade/stored_directories_test.py write NAME [KEY=VALUE ...]
 
-The keys are broker settings, which the test uses again. version_1 was written by commit 8796006.
+The keys are broker settings, which the test uses again. version_1 was written by commit 8796006, and version_3_compact with consumequeue.format=compact.
 """
 
 import hashlib

@@ -196,6 +196,8 @@ Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) 
 Result<void> CommitLogStore::close() {
   const Instant now{};
   queue_write_out_.close();
+  queue_formats_.close();
+  if (queue_formats_.needs_checkpoint()) kept_changed_ = true;
   // Upkeep may append: a few rounds, until a checkpoint names the end.
   for (int round = 0; round < 8 && (checkpointed_ != tail_.end() || kept_changed_ || tag_backfill_.backlog() > 0);
        ++round) {

@@ -42,7 +42,7 @@ CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, cons
       appender_({geometry_, identity.seed, state_.incarnation() + 1}, tail_, progress_, room_),
       control_(appender_, progress_, state_),
       log_files_(files, kOpenLogFilesMax),
-      queue_files_(files, kOpenQueueFilesMax),
+      queue_files_(files, options_.open_queue_files_max),
       queues_(files, queue_files_, "consumequeue"),
       reader_(
           {geometry_, identity.seed, std::min(geometry_.entry_bytes_max(), identity.unsynced_bytes_max), recovered.end},
@@ -66,7 +66,8 @@ CommitLogStore::CommitLogStore(FileSystem& files, CommitLogOptions options, cons
                      .report = report_,
                      .geometry = geometry_,
                      .store = identity.store,
-                     .seed = identity.seed},
+                     .seed = identity.seed,
+                     .step_bytes = options_.queue_rebuild_step_bytes},
                     {std::move(recovered.unchecked_queues), recovered.unchecked_slot}),
       dead_files_({.files = files,
                    .open_files = log_files_,
@@ -91,7 +92,9 @@ Result<Created> CommitLogStore::create(const PartitionSpec& spec) {
   header.queue = spec.queue;
   header.base = spec.start;
   TRY(const LogPosition end, control_.append(header, encode_created(0, spec.name)));
-  return Created{*state_.find(spec.topic, spec.queue), end};
+  const PartitionId created = *state_.find(spec.topic, spec.queue);
+  queue_formats_.created(created);
+  return Created{created, end};
 }
 
 Result<LogPosition> CommitLogStore::remove(PartitionId partition) {
@@ -165,7 +168,7 @@ Appended CommitLogStore::append(PartitionId partition, const Batch& batch, Reser
   state_.apply(header, {}, batch.tag_hashes, progress_.synced());
   blocks_.appended(header.size_bytes);
   if (geometry_.place_in_file(header.position) == kSuperblockBytes) dead_files_.look_again();
-  queue_write_out_.grown(partition, to->queue, waiting_before, header.count);
+  queue_write_out_.grown(*to, waiting_before, header.count);
   return {header.base, to->queue.end(), header.position, header.end()};
 }
 
@@ -281,7 +284,7 @@ Result<Offset> CommitLogStore::batch_base(const ShardPartition& partition, Offse
   } else {
     std::array<QueueUnit, 1> unit;
     const PartitionIdentity& identity = *partition.identity;
-    const auto unit_read = queues_.read({identity.topic, identity.name, identity.queue}, within, unit);
+    const auto unit_read = queues_.read(identity.queue_name(), within, unit);
     if (unit_read.has_error()) {
       reader_.doubt(identity);
       return unit_read.error();

@@ -13,6 +13,7 @@
 #include "storage/commitlog/format/identity.h"
 #include "storage/commitlog/maintenance/block_supply.h"
 #include "storage/commitlog/maintenance/dead_files.h"
+#include "storage/commitlog/maintenance/queue_formats.h"
 #include "storage/commitlog/maintenance/queue_repair.h"
 #include "storage/commitlog/maintenance/queue_trim.h"
 #include "storage/commitlog/maintenance/queue_write_out.h"
@@ -46,6 +47,7 @@ struct CommitLogOptions {
   AsyncBounds bounds;
   bool from_log_only = false;  // build everything derived anew
   bool raises_epochs = true;   // after a torn tail; in a cluster only the metadata raises epochs
+  std::size_t open_queue_files_max = kOpenQueueFilesMax;
 
   // Sizes that tests make small.
   std::int64_t slab_bytes = kSlabBytes;
@@ -58,6 +60,7 @@ struct CommitLogOptions {
   std::size_t queue_memory_bytes = kQueueMemoryBytes;
   std::size_t queue_round_bytes = kQueueRoundBytes;
   std::size_t queues_checked_at_open = kQueuesCheckedAtOpenMax;
+  std::int64_t queue_rebuild_step_bytes = kQueueRebuildStepBytes;
 };
 
 /// The shared log of a shard with its queues: docs/storage.md. Contract and threads: LogStore.
@@ -73,6 +76,7 @@ class CommitLogStore final : public LogStore, public BackgroundWork, private Con
   /// Costs the same however many partitions there are. Lane.
   LogFootprint footprint() const;
   QueueTags& queue_tags() { return tag_backfill_; }
+  QueueFormats& queue_formats() { return queue_formats_; }
   /// The clean stop: all is synced, a checkpoint says so, prepared blocks are given back. No other thread is in the
   /// store; nothing but the destructor follows. Without it the next open recovers.
   Result<void> close();
@@ -177,6 +181,8 @@ class CommitLogStore final : public LogStore, public BackgroundWork, private Con
   QueueWriteOut queue_write_out_;
   TagBackfill tag_backfill_{state_, queues_, queue_write_out_};
   QueueRepair queue_repair_;
+  QueueFormats queue_formats_{
+      {files_, state_, geometry_, identity_.seed, options_.queue_rebuild_step_bytes}, queues_, progress_};
   DeadFiles dead_files_;
   QueueTrim queue_trim_{queues_, state_};
   std::map<LogPosition, std::int64_t> skipped_bytes_;  // of the files that were rolled early since the open

@@ -22,6 +22,7 @@ std::unique_ptr<Chore> CommitLogStore::next_chore(Instant now) {
   blocks_.watch_growth(now);
   mark_idle(now);
   dead_files_.step(freed_may_go());
+  queue_formats_.step();
   std::unique_ptr<Chore> chore = choose_chore();
   running_chore_ = chore.get();
   return chore;
@@ -37,6 +38,7 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   if (!chore) chore = dead_files_.next_chore(freed_may_go(), !may_grow);
   if (!chore) chore = removal_chore();
   if (!chore) chore = queue_trim_.next_chore(progress_.synced());
+  if (!chore) chore = queue_formats_.removal_chore();
   // Dead files wait for it, and on a full disk blocks can be prepared only when they are gone.
   if (!chore && may_grow && dead_files_.needs_checkpoint(freed_may_go())) chore = checkpoint_chore();
   if (!chore && may_grow && allocates) chore = allocation_chore();
@@ -58,6 +60,7 @@ std::unique_ptr<StoreChore> CommitLogStore::choose_chore() {
   }
   if (!chore && may_grow) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_repair_.rebuild_chore();
+  if (!chore && may_grow) chore = queue_formats_.next_chore();
   return chore;
 }
 
@@ -153,7 +156,7 @@ std::unique_ptr<StoreChore> CommitLogStore::checkpoint_chore() {
   const std::int64_t uncovered_bytes = tail_.end().value - checkpointed_.value;
   const bool is_due = uncovered_bytes >= options_.checkpoint_interval_bytes;
   const bool is_awaited = dead_files_.needs_checkpoint(freed_may_go());
-  const bool is_wanted = is_due || checkpoint_wanted_ || is_awaited;
+  const bool is_wanted = is_due || checkpoint_wanted_ || is_awaited || queue_formats_.needs_checkpoint();
   if (checkpoint_.empty() && (is_wanted || uncovered_bytes >= early_checkpoint_bytes())) begin_checkpoint();
   // An early checkpoint waits for an fsync that comes anyway.
   if (is_wanted && progress_.sync_wanted() < checkpoint_position_) progress_.want_sync();
@@ -167,6 +170,7 @@ std::unique_ptr<StoreChore> CommitLogStore::checkpoint_chore() {
     } else {
       checkpoint_slot_ = slot;
       checkpointed_ = position;
+      queue_formats_.checkpoint_stored();
     }
   });
   return chore;
@@ -175,6 +179,7 @@ std::unique_ptr<StoreChore> CommitLogStore::checkpoint_chore() {
 void CommitLogStore::begin_checkpoint() {
   checkpoint_wanted_ = false;
   kept_changed_ = false;
+  queue_formats_.checkpoint_begun();
   checkpoint_position_ = tail_.end();
   checkpoint_ =
       encode_checkpoint({++checkpoint_sequence_, checkpoint_position_, state_.append_time(), state_.incarnation()},

@@ -77,6 +77,7 @@ bool ConsumeQueue::take(LogPosition log_synced, QueueWrite& write, std::int64_t 
   write.first = written_end_;
   write.end = written_end_;
   write.page_timestamp = page_timestamp_;
+  write.begins_queue = written_end_ == begin_;
   const Offset limit{written_end_.value + units_max};
   const auto runs_max = std::min<std::size_t>(runs_.size(), kQueueWriteUnitsMax);
   write.runs.reserve(runs_max);

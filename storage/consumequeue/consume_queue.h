@@ -26,6 +26,7 @@ struct QueueWrite {
   Offset end;
   std::int64_t page_timestamp = kNoTimestamp;  // greatest of the units between their page's begin and `first`
   std::vector<QueueRun> runs;                  // reused: cleared by take(), keeps its capacity
+  bool begins_queue = false;                   // nothing that the files hold below `first` is needed
 };
 
 /// The consume queue of one partition, as its lane knows it: where it begins and ends, and the units that its files

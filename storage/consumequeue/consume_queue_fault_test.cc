@@ -108,7 +108,7 @@ TEST(ConsumeQueueFaults, AReadThatFailsAtAnyCallSaysSo) {
     scene.open.forget("cq");
     return scene.files.read(scene.name, scene.queue.begin(), units);
   };
-  EXPECT_GE(fail_each_call({.operation = std::nullopt, .error = EIO}, kWritten, act, kAllWritten), 5U);
+  EXPECT_GE(fail_each_call({.operation = std::nullopt, .error = EIO}, kWritten, act, kAllWritten), 4U);
 }
 
 TEST(ConsumeQueueFaults, ALookUpByTimeThatFailsAtAnyCallSaysSo) {

@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <boost/system/errc.hpp>
+#include <cstring>
 #include <utility>
 #include <vector>
 
 #include "protocol/base/check.h"
+#include "storage/consumequeue/limits.h"
 #include "storage/consumequeue/queue_times_format.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
+#include "storage/resource_shortage.h"
 
 namespace braid::storage {
 namespace {
@@ -18,6 +21,15 @@ using protocol::check;
 
 constexpr std::int64_t kFilePages = kQueueFileUnits / kQueuePageUnits;
 constexpr std::size_t kBufferUnits = kQueueBufferBytes / kQueueUnitBytes;
+
+using UnitBuffer = std::array<std::byte, kUnitsReadAtOnceMax * kQueueUnitBytes>;
+
+/// How many units probably cover `bytes` of batches.
+std::int64_t units_for(std::size_t bytes, std::int64_t record_bytes) {
+  const std::size_t units = bytes / static_cast<std::size_t>(std::max<std::int64_t>(record_bytes, 1));
+  const auto bounded = static_cast<std::int64_t>(std::min<std::size_t>(units, kUnitsReadAtOnceMax));
+  return bounded + bounded / 8 + kUnitsReadExtra;
+}
 
 std::int64_t page_of(Offset offset) { return offset.value / kQueuePageUnits; }
 Offset page_begin(std::int64_t page) { return Offset{page * kQueuePageUnits}; }
@@ -61,11 +73,13 @@ ConsumeQueueFiles::ConsumeQueueFiles(FileSystem& files, OpenFiles& open_files, s
       open_files_(open_files),
       directory_(std::move(directory)),
       topics_(files, directory_),
+      compact_(files, open_files, directory_),
       buffer_(kBufferUnits * kQueueUnitBytes) {}
 
 Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& units) {
   check(units.first < units.end && units.end.value <= kQueueOffsetEnd, "there are units to write");
   TRY_DO(own_directory(name));
+  if (name.format == QueueFormat::kCompact) return compact_.write(name, units);
   RunEncoder encoder(units);
   for (Offset first = units.first; first < units.end;) {
     const Offset end = std::min(units.end, file_end(place_of(first.value).file_number));
@@ -76,7 +90,7 @@ Result<void> ConsumeQueueFiles::write(const QueueName& name, const QueueWrite& u
 }
 
 Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes) {
-  while (!hashes.empty()) {
+  while (name.format == QueueFormat::kRocketMq && !hashes.empty()) {
     const UnitPlace place = place_of(first.value);
     const auto left_in_file = static_cast<std::size_t>(file_end(place.file_number).value - first.value);
     std::vector<QueueUnit> units(std::min({hashes.size(), kBufferUnits, left_in_file}));
@@ -86,7 +100,7 @@ Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, 
       units[i].tag_hash = hashes[i];
       encode(units[i], bytes.subspan(i * kQueueUnitBytes).first<kQueueUnitBytes>());
     }
-    TRY(const std::shared_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
+    TRY(const std::unique_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
     TRY_DO(file->write(place.at_bytes, bytes));
     first.value += std::ssize(units);
     hashes = hashes.subspan(units.size());
@@ -94,22 +108,84 @@ Result<void> ConsumeQueueFiles::write_tags(const QueueName& name, Offset first, 
   return protocol::ok();
 }
 
+Result<ByteView> ConsumeQueueFiles::load_units(const QueueName& name, Offset from, std::int64_t count,
+                                               MutableBytes buffer) {
+  const UnitPlace place = place_of(from.value);
+  count = std::min({count, kUnitsReadAtOnceMax, file_end(place.file_number).value - from.value});
+  const auto file = open_files_.open_to_read(unit_path(name, place.file_number));
+  if (file.has_error()) return is_missing(file.error()) ? make_error_code(StorageErrc::corrupt) : file.error();
+  TRY(const std::size_t read,
+      (*file)->read(place.at_bytes, buffer.first(static_cast<std::size_t>(count) * kQueueUnitBytes)));
+  if (read < kQueueUnitBytes) return make_error_code(StorageErrc::corrupt);
+  return ByteView(buffer.first(read - read % kQueueUnitBytes));
+}
+
 Result<void> ConsumeQueueFiles::read(const QueueName& name, Offset from, std::span<QueueUnit> into) {
-  std::array<std::byte, static_cast<std::size_t>(kQueuePageUnits) * kQueueUnitBytes> bytes;
+  if (name.format == QueueFormat::kCompact) return read_compact(name, from, into);
+  UnitBuffer buffer;
   while (!into.empty()) {
-    const UnitPlace place = place_of(from.value);
-    const auto count = static_cast<std::size_t>(std::min(
-        {kQueuePageUnits, static_cast<std::int64_t>(into.size()), file_end(place.file_number).value - from.value}));
-    const auto file = open_files_.open_to_read(unit_path(name, place.file_number));
-    if (file.has_error()) return is_missing(file.error()) ? make_error_code(StorageErrc::corrupt) : file.error();
-    TRY(const std::size_t read, (*file)->read(place.at_bytes, std::span(bytes).first(count * kQueueUnitBytes)));
-    if (read < count * kQueueUnitBytes) return make_error_code(StorageErrc::corrupt);
-    for (std::size_t i = 0; i < count; ++i) {
-      into[i] = decode(std::span(bytes).subspan(i * kQueueUnitBytes).first<kQueueUnitBytes>());
-      if (kind_of(into[i]) != UnitKind::kEntry) return make_error_code(StorageErrc::corrupt);
+    TRY(ByteView bytes, load_units(name, from, std::ssize(into), buffer));
+    for (; !bytes.empty(); bytes = bytes.subspan(kQueueUnitBytes), into = into.subspan(1), ++from.value) {
+      into.front() = decode(bytes.first<kQueueUnitBytes>());
+      if (kind_of(into.front()) != UnitKind::kEntry) return make_error_code(StorageErrc::corrupt);
     }
+  }
+  return protocol::ok();
+}
+
+Result<void> ConsumeQueueFiles::read_compact(const QueueName& name, Offset from, std::span<QueueUnit> into) {
+  TRY_DO(compact_.for_each(name, from, Offset{from.value + std::ssize(into)}, [&](const CompactEntry& entry) {
+    if (entry.size_bytes == 0) return false;
+    const auto count = static_cast<std::size_t>(entry.end.value - entry.first.value);
+    std::ranges::fill(into.first(count), QueueUnit{.position = entry.position.value, .size_bytes = entry.size_bytes});
     into = into.subspan(count);
-    from.value += static_cast<std::int64_t>(count);
+    return true;
+  }));
+  return into.empty() ? protocol::ok() : make_error_code(StorageErrc::corrupt);
+}
+
+Result<void> ConsumeQueueFiles::scan(const QueueName& name, const QueueScan& range,
+                                     const std::function<bool(const Extent&)>& visit) {
+  if (name.format == QueueFormat::kRocketMq) return scan_units(name, range, visit);
+  bool is_lost = false;
+  TRY_DO(compact_.for_each(name, range.from, range.end, [&](const CompactEntry& entry) {
+    is_lost = entry.size_bytes == 0;
+    return !is_lost && visit({entry.position, entry.size_bytes});
+  }));
+  return is_lost ? make_error_code(StorageErrc::corrupt) : protocol::ok();
+}
+
+Result<void> ConsumeQueueFiles::scan_units(const QueueName& name, const QueueScan& range,
+                                           const std::function<bool(const Extent&)>& visit) {
+  constexpr std::size_t kLocatorBytes = 12;  // position and size
+  UnitBuffer buffer;
+  std::size_t seen_bytes = 0;
+  std::int64_t count = units_for(range.bytes_wanted, kAssumedRecordBytes);
+  std::int64_t count_max = kUnitsReadAtOnceMax;
+  Extent last = {};
+  for (Offset at = range.from; at < range.end;) {
+    count = std::min({count, count_max, range.end.value - at.value});
+    const Result<ByteView> loaded = load_units(name, at, count, buffer);
+    if (loaded.has_error()) {
+      const bool is_final =
+          count == 1 || is_resource_shortage(loaded.error()) || loaded.error() == make_error_code(StorageErrc::corrupt);
+      if (is_final) return loaded.error();
+      count_max = count / 2;  // the units before an unreadable page are still served
+      continue;
+    }
+    for (std::size_t byte = 0; byte < loaded->size(); byte += kQueueUnitBytes, ++at.value) {
+      const std::byte* const bytes = loaded->data() + byte;
+      if (byte > 0 && std::memcmp(bytes, bytes - kQueueUnitBytes, kLocatorBytes) == 0) continue;
+      const QueueUnit unit = decode(loaded->subspan(byte).first<kQueueUnitBytes>());
+      if (kind_of(unit) != UnitKind::kEntry) return make_error_code(StorageErrc::corrupt);
+      const Extent extent{LogPosition{unit.position}, unit.size_bytes};
+      if (extent == std::exchange(last, extent)) continue;
+      if (!visit(extent)) return protocol::ok();
+      seen_bytes += static_cast<std::size_t>(unit.size_bytes);
+    }
+    count = units_for(range.bytes_wanted - std::min(range.bytes_wanted, seen_bytes),
+                      static_cast<std::int64_t>(seen_bytes) / (at.value - range.from.value));
+    count = std::max(count, (at.value - range.from.value) / 2);  // a batch may have any number of records
   }
   return protocol::ok();
 }
@@ -117,6 +193,14 @@ Result<void> ConsumeQueueFiles::read(const QueueName& name, Offset from, std::sp
 Result<std::optional<Offset>> ConsumeQueueFiles::find_time_page(const QueueName& name, std::int64_t timestamp,
                                                                 Offset from, Offset end) {
   if (from >= end) return std::nullopt;
+  if (name.format == QueueFormat::kCompact) {
+    std::optional<Offset> found;
+    TRY_DO(compact_.for_each(name, from, end, [&](const CompactEntry& entry) {
+      if (entry.timestamp_max >= timestamp || entry.size_bytes == 0) found = entry.first;
+      return !found;
+    }));
+    return found;
+  }
   std::array<std::byte, static_cast<std::size_t>(kFilePages) * kQueueTimeBytes> times;
   std::int64_t page = page_of(from);
   while (page_begin(page) < end) {
@@ -137,6 +221,7 @@ Result<std::optional<Offset>> ConsumeQueueFiles::find_time_page(const QueueName&
 }
 
 Result<void> ConsumeQueueFiles::trim(const QueueName& name, Offset begin) {
+  if (name.format == QueueFormat::kCompact) return compact_.trim(name, begin);
   const auto entries = files_.list(queue_directory(name));
   if (entries.has_error()) return is_missing(entries.error()) ? protocol::ok() : entries.error();
   for (const DirectoryEntry& entry : *entries) {
@@ -150,9 +235,19 @@ Result<void> ConsumeQueueFiles::trim(const QueueName& name, Offset begin) {
 }
 
 Result<void> ConsumeQueueFiles::remove_queue(const QueueName& name) {
+  TRY_DO(remove_format({name.topic_id, name.topic, name.queue, QueueFormat::kRocketMq}));
+  return remove_format({name.topic_id, name.topic, name.queue, QueueFormat::kCompact});
+}
+
+Result<void> ConsumeQueueFiles::remove_format(const QueueName& name) {
   TRY_DO(trim(name, Offset{kQueueOffsetEnd}));
+  TRY_DO(remove_tree(files_, queue_directory(name)));
   open_files_.forget(queue_directory(name));
-  return remove_tree(files_, queue_directory(name));
+  return protocol::ok();
+}
+
+bool ConsumeQueueFiles::has_format(const QueueName& name) const {
+  return files_.list(queue_directory(name)).has_value();
 }
 
 Result<void> ConsumeQueueFiles::own_directory(const QueueName& name) {
@@ -169,11 +264,13 @@ Result<void> ConsumeQueueFiles::own_directory(const QueueName& name) {
 
 Result<void> ConsumeQueueFiles::remove_topic(std::string_view topic) {
   owned_topic_.clear();
+  TRY_DO(remove_tree(files_, topics_.path(topic)));
   open_files_.forget(topics_.path(topic));
-  return remove_tree(files_, topics_.path(topic));
+  return protocol::ok();
 }
 
 std::string ConsumeQueueFiles::queue_directory(const QueueName& name) const {
+  if (name.format == QueueFormat::kCompact) return compact_.directory(name);
   return topics_.path(name.topic) + "/" + std::to_string(name.queue.value);
 }
 
@@ -185,16 +282,20 @@ std::string ConsumeQueueFiles::time_path(const QueueName& name, std::int64_t fil
   return queue_directory(name) + "-" + queue_file_name(file_number) + ".times";
 }
 
-Result<std::shared_ptr<File>> ConsumeQueueFiles::open_to_write(const QueueName& name, const std::string& path) {
-  auto file = open_files_.open_to_write(path, true);
-  if (file.has_value() || !is_missing(file.error())) return file;
-  TRY_DO(files_.make_directory(queue_directory(name)));
-  return open_files_.open_to_write(path, true);
+/// Writers do not keep files open, so that only partitions that are read from disk take descriptors.
+Result<std::unique_ptr<File>> ConsumeQueueFiles::open_to_write(const QueueName& name, const std::string& path) {
+  auto file = files_.open(path, {.mode = OpenMode::kCreate});
+  if (file.has_error() && is_missing(file.error())) {
+    TRY_DO(files_.make_directory(queue_directory(name)));
+    file = files_.open(path, {.mode = OpenMode::kCreate});
+  }
+  open_files_.forget(path);  // readers may hold a predecessor that was deleted from outside
+  return file;
 }
 
 Result<void> ConsumeQueueFiles::write_in_one_file(const QueueName& name, Offset first, Offset end, RunEncoder& units) {
   const UnitPlace place = place_of(first.value);
-  TRY(const std::shared_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
+  TRY(const std::unique_ptr<File> file, open_to_write(name, unit_path(name, place.file_number)));
   TRY_DO(fill_up(*file, place.at_bytes, buffer_));
   std::uint64_t at = place.at_bytes;
   for (auto left = static_cast<std::size_t>(end.value - first.value); left > 0;) {
@@ -218,7 +319,7 @@ Result<void> ConsumeQueueFiles::write_times(const QueueName& name, const QueueWr
     std::array<std::byte, static_cast<std::size_t>(kFilePages) * kQueueTimeBytes> times;
     for (std::int64_t i = 0; i < count; ++i)
       encode_time(page_begin(page + i), page_timestamp(units, page + i), time_slot(times, i));
-    TRY(const std::shared_ptr<File> file, open_to_write(name, time_path(name, file_number)));
+    TRY(const std::unique_ptr<File> file, open_to_write(name, time_path(name, file_number)));
     const auto at = static_cast<std::uint64_t>(page % kFilePages) * kQueueTimeBytes;
     TRY_DO(file->write(at, std::span(times).first(static_cast<std::size_t>(count) * kQueueTimeBytes)));
     page += count;
@@ -228,8 +329,8 @@ Result<void> ConsumeQueueFiles::write_times(const QueueName& name, const QueueWr
 
 /// One that is not there is removed already.
 Result<void> ConsumeQueueFiles::remove_file(const std::string& path) {
-  open_files_.forget(path);
   const Result<void> removed = files_.remove_file(path);
+  open_files_.forget(path);
   if (removed.has_error() && !is_missing(removed.error())) return removed.error();
   return protocol::ok();
 }

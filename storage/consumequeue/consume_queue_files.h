@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -8,8 +10,10 @@
 #include <string_view>
 
 #include "protocol/base/bytes.h"
+#include "storage/consumequeue/compact_queue_files.h"
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/consumequeue/queue_name.h"
 #include "storage/consumequeue/run_encoder.h"
 #include "storage/consumequeue/topic_directory.h"
 #include "storage/env/file_system.h"
@@ -18,15 +22,15 @@
 
 namespace braid::storage {
 
-/// Whose queue it is. `topic` is borrowed for the call.
-struct QueueName {
-  TopicId topic_id;
-  std::string_view topic;
-  QueueId queue;
+/// The offsets [from, end) of a queue, of which the caller expects to need about `bytes_wanted` bytes of batches.
+struct QueueScan {
+  Offset from;
+  Offset end;
+  std::size_t bytes_wanted = 0;
 };
 
-/// The files of all consume queues of a shard, as docs/formats/consume_queue.md describes them. It knows no queue by
-/// itself: callers say which, and up to where its files count; what lies beyond is never read.
+/// The files of all consume queues of a shard, in both formats, as docs/formats/consume_queue.md describes them. It
+/// knows no queue by itself: callers say which, and up to where its files count; what lies beyond is never read.
 ///
 /// Reads: any thread. Everything else: maintenance, one call at a time, and only for what the log is synced beyond.
 /// Nothing is durable before FileSystem::sync_all (a sync a queue would cost more than all the rest). Errors of the
@@ -41,14 +45,20 @@ class ConsumeQueueFiles {
   Result<void> write(const QueueName& name, const QueueWrite& units);
 
   /// Replaces the tag hashes of units that are in the files. Fails with corrupt if those cannot be read.
+  /// A compact queue has no hashes, and stays as it is.
   Result<void> write_tags(const QueueName& name, Offset first, std::span<const std::int64_t> hashes);
 
   /// Fills `into` from `from` on; the caller knows that all these units are in the files. StorageErrc::corrupt when one
   /// is not there, or is no locator of an entry: that queue has to be rebuilt.
   Result<void> read(const QueueName& name, Offset from, std::span<QueueUnit> into);
 
+  /// Visits the CommitLog entry of each batch in order, until `visit` returns false. A batch may be visited twice in a
+  /// row. Fails like read(), after visiting the batches before the failure.
+  Result<void> scan(const QueueName& name, const QueueScan& range, const std::function<bool(const Extent&)>& visit);
+
   /// The begin of the first page at or behind that of `from` that may hold a batch with this timestamp or a later one
   /// (or `from` itself in its own page); nullopt when none below `end` does. `end` is the queue's written_end.
+  /// In a compact queue, each batch is a page.
   Result<std::optional<Offset>> find_time_page(const QueueName& name, std::int64_t timestamp, Offset from, Offset end);
 
   /// Removes the files of which all units are below `begin`.
@@ -56,18 +66,29 @@ class ConsumeQueueFiles {
   /// Removes one queue, or a topic with all its queues; one that is not there is removed already.
   Result<void> remove_queue(const QueueName& name);
   Result<void> remove_topic(std::string_view topic);
+  /// Removes the queue's files of `name.format` only.
+  Result<void> remove_format(const QueueName& name);
+  /// Whether the queue has a directory of `name.format`.
+  bool has_format(const QueueName& name) const;
+
+  std::string queue_directory(const QueueName& name) const;
+  CompactQueueFiles& compact() { return compact_; }
 
   /// Which topics have a directory, and whose each is: for finding stale ones.
   const TopicDirectories& topics() const { return topics_; }
 
  private:
-  std::string queue_directory(const QueueName& name) const;
   std::string unit_path(const QueueName& name, std::int64_t file_number) const;
   std::string time_path(const QueueName& name, std::int64_t file_number) const;
 
   /// The topic's directory is there and carries its id.
   Result<void> own_directory(const QueueName& name);
-  Result<std::shared_ptr<File>> open_to_write(const QueueName& name, const std::string& path);
+  Result<std::unique_ptr<File>> open_to_write(const QueueName& name, const std::string& path);
+  /// Reads at least one and at most `count` units from one file into `buffer`.
+  Result<ByteView> load_units(const QueueName& name, Offset from, std::int64_t count, MutableBytes buffer);
+  Result<void> scan_units(const QueueName& name, const QueueScan& range,
+                          const std::function<bool(const Extent&)>& visit);
+  Result<void> read_compact(const QueueName& name, Offset from, std::span<QueueUnit> into);
   Result<void> write_in_one_file(const QueueName& name, Offset first, Offset end, RunEncoder& units);
   Result<void> write_times(const QueueName& name, const QueueWrite& units);
   Result<void> remove_file(const std::string& path);
@@ -76,6 +97,7 @@ class ConsumeQueueFiles {
   OpenFiles& open_files_;
   const std::string directory_;
   const TopicDirectories topics_;
+  CompactQueueFiles compact_;
   // Maintenance's.
   protocol::Bytes buffer_;   // for units on their way
   std::string owned_topic_;  // whose directory was found, or made, with owned_id_ last; "": of none

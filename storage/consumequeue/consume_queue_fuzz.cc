@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "protocol/base/check.h"
+#include "protocol/wire/writer.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
@@ -42,6 +43,33 @@ class Disk {
     for (const char* directory : {"cq", "cq/t", "cq/t/0"}) check(files_.make_directory(directory).has_value());
     put("cq/t/0/00000000000006000000", units);
     put("cq/t/0-00000000000006000000.times", times);
+  }
+
+  /// Gives some of the entries a valid checksum, which a fuzzer would not find, and searches them.
+  void search_compact(ByteView input) {
+    const QueueName name{name_.topic_id, name_.topic, name_.queue, QueueFormat::kCompact};
+    const CompactFileId file = compact_file_id(name.topic_id, name.queue, Offset{0});
+    protocol::Bytes bytes(input.begin(), input.end());
+    for (std::size_t index = 0; index < bytes.size() / kCompactEntryBytes; ++index) {
+      const auto entry = MutableBytes(bytes).subspan(index * kCompactEntryBytes).first<kCompactEntryBytes>();
+      if (entry.back() == std::byte{1}) continue;
+      std::ranges::fill(entry.last<4>(), std::byte{0});
+      const std::uint32_t checksum = implied_seed(entry, static_cast<std::int64_t>(index)) ^ file.seed;
+      protocol::Writer(entry.last<4>()).u32(checksum);
+    }
+    check(files_.make_directory("cq/t/0.compact").has_value());
+    put(queues_.compact().path(name, Offset{0}), bytes);
+    for (const std::int64_t from : {0, 1, 255, 70'000}) {
+      Offset next{from};
+      const Offset end{from + 100'000};
+      const Result<void> done = queues_.compact().for_each(name, next, end, [&](const CompactEntry& entry) {
+        check(entry.first == next && entry.first < entry.end && entry.end <= end, "entries follow each other");
+        next = entry.end;
+        return true;
+      });
+      check(done.has_value() == (next == end), "a search covers its range or fails");
+    }
+    check(inspected_rows("cq/t/0.compact") <= bytes.size() / kCompactEntryBytes);
   }
 
   /// Every single unit, and all in one read, agree with the bytes. Returns how many are entries.
@@ -107,6 +135,7 @@ void fuzz_consume_queue(ByteView input) {
   const std::uint64_t entries = disk.look_up_all(units);
   disk.look_for_times(timestamp, static_cast<std::int64_t>(units.size() / kQueueUnitBytes));
   disk.look_for_times(timestamp, 1000);
+  disk.search_compact(units);
   check(disk.inspected_rows("cq/t/0") >= entries, "what is served is shown");
   check(disk.inspected_rows("cq/t/0-00000000000006000000.times") <= times_bytes / kQueueUnitBytes);
 }

@@ -1,22 +1,15 @@
 #include "storage/env/open_files.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "protocol/base/check.h"
 
 namespace braid::storage {
-namespace {
-
-bool is_at_or_below(std::string_view path, std::string_view directory) {
-  return path.starts_with(directory) && (path.size() == directory.size() || path[directory.size()] == '/');
-}
-
-}  // namespace
 
 OpenFiles::OpenFiles(FileSystem& files, std::size_t files_max) : files_(files), files_max_(files_max) {
   protocol::check(files_max > 0, "one file can be open");
-  slots_.reserve(files_max);
 }
 
 Result<std::shared_ptr<File>> OpenFiles::open_to_read(std::string_view path) { return open(path, OpenMode::kRead); }
@@ -30,19 +23,22 @@ Result<std::shared_ptr<File>> OpenFiles::open_to_write(std::string_view path, bo
 }
 
 void OpenFiles::forget(std::string_view path) {
-  std::vector<Slot> closing;  // closed after the mutex is free
+  const std::string below = std::string(path) + "/";
+  Slots closing;  // closed after the mutex is free
   const std::lock_guard guard(mutex_);
   ++forgotten_;
-  const auto kept =
-      std::partition(slots_.begin(), slots_.end(), [&](const Slot& slot) { return !is_at_or_below(slot.path, path); });
-  closing.assign(std::move_iterator(kept), std::move_iterator(slots_.end()));
-  slots_.erase(kept, slots_.end());
+  for (Index& index : indexes_) {
+    if (const auto same = index.find(path); same != index.end()) drop(same->second, closing);
+    for (auto next = index.lower_bound(below); next != index.end() && next->first.starts_with(below);)
+      drop((next++)->second, closing);
+  }
 }
 
 bool OpenFiles::is_used(std::string_view path) {
   const std::lock_guard guard(mutex_);
-  prune_given();
-  return opening_ > 0 || std::ranges::find(given_, path, &Given::path) != given_.end();
+  const auto is_held = [&](const Given& given) { return given.path == path && !given.file.expired(); };
+  return opening_ > 0 || index_of(false).contains(path) || index_of(true).contains(path) ||
+         std::ranges::any_of(given_, is_held);
 }
 
 std::size_t OpenFiles::open_count() const {
@@ -52,55 +48,50 @@ std::size_t OpenFiles::open_count() const {
 
 Result<std::shared_ptr<File>> OpenFiles::open(std::string_view path, OpenMode mode, bool reads_ahead) {
   const bool writable = mode != OpenMode::kRead;
+  Index& index = index_of(reads_ahead);
   std::uint64_t forgotten_before = 0;
   {
     const std::lock_guard guard(mutex_);
-    const auto slot = slot_of(path, reads_ahead);
-    if (slot != slots_.end() && (slot->writable || !writable)) {
-      slot->last_use = ++uses_;
-      return slot->file;
+    if (const auto same = index.find(path); same != index.end() && (same->second->writable || !writable)) {
+      slots_.splice(slots_.begin(), slots_, same->second);
+      return same->second->file;
     }
     forgotten_before = forgotten_;
     ++opening_;
   }
   Result<std::unique_ptr<File>> opened = files_.open(path, {.mode = mode});
 
-  Slot closing;  // closed after the mutex is free
+  Slots closing;  // closed after the mutex is free, like `opened`
   const std::lock_guard guard(mutex_);
   --opening_;
   if (opened.has_error()) return opened.error();
+  const bool may_be_removed = forgotten_ != forgotten_before;
+  const auto same = index.find(path);
+  // Somebody else opened it meanwhile, and may have asked for what is read ahead.
+  if (!may_be_removed && same != index.end() && (same->second->writable || !writable)) return same->second->file;
   std::shared_ptr<File> file = *std::move(opened);
-  prune_given();
-  given_.push_back({std::string(path), file});
-  // Removed in the meantime, perhaps: used this once.
-  if (forgotten_ != forgotten_before) return file;
-  const auto same = slot_of(path, reads_ahead);
-  if (same != slots_.end() && (same->writable || !writable)) {
-    // Somebody else opened it meanwhile, and may have asked for what is read ahead.
-    closing.file = std::move(file);
-    return same->file;
+  if (may_be_removed) {
+    add_given(path, file);
+    return file;
   }
-  const auto place =
-      same != slots_.end() || slots_.size() < files_max_ ? same : std::ranges::min_element(slots_, {}, &Slot::last_use);
-  Slot slot{
-      .path = std::string(path), .file = file, .writable = writable, .reads_ahead = reads_ahead, .last_use = ++uses_};
-  if (place == slots_.end()) {
-    slots_.push_back(std::move(slot));
-  } else {
-    closing = std::exchange(*place, std::move(slot));
-  }
+  if (same != index.end()) drop(same->second, closing);
+  if (slots_.size() >= files_max_) drop(std::prev(slots_.end()), closing);
+  slots_.push_front({.path = std::string(path), .file = file, .writable = writable, .reads_ahead = reads_ahead});
+  index.emplace(slots_.front().path, slots_.begin());
   return file;
 }
 
-/// Under the mutex. What is left is as many as are open, and one a thread that uses one.
-void OpenFiles::prune_given() {
-  std::erase_if(given_, [](const Given& given) { return given.file.expired(); });
+/// Under the mutex.
+void OpenFiles::drop(Slots::iterator slot, Slots& closing) {
+  if (slot->file.use_count() > 1) add_given(slot->path, slot->file);
+  index_of(slot->reads_ahead).erase(slot->path);
+  closing.splice(closing.end(), slots_, slot);
 }
 
-/// Under the mutex.
-std::vector<OpenFiles::Slot>::iterator OpenFiles::slot_of(std::string_view path, bool reads_ahead) {
-  return std::ranges::find_if(slots_,
-                              [&](const Slot& slot) { return slot.path == path && slot.reads_ahead == reads_ahead; });
+/// Under the mutex. The list holds about one file per thread.
+void OpenFiles::add_given(std::string_view path, const std::shared_ptr<File>& file) {
+  std::erase_if(given_, [](const Given& given) { return given.file.expired(); });
+  given_.push_back({std::string(path), file});
 }
 
 }  // namespace braid::storage

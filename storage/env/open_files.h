@@ -1,7 +1,10 @@
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -12,8 +15,8 @@
 
 namespace braid::storage {
 
-/// The few files that are open out of the many that exist: the least recently used one is closed for the next. No file
-/// is held per partition.
+/// Keeps some of many files open, and closes the least recently used one for the next. Operations take logarithmic
+/// time.
 ///
 /// Any thread: a mutex guards the table, never a call to the disk (docs/decisions/storage.md).
 class OpenFiles {
@@ -43,25 +46,27 @@ class OpenFiles {
     std::shared_ptr<File> file;
     bool writable = false;
     bool reads_ahead = false;
-    std::uint64_t last_use = 0;
   };
-  /// Handed out once; gone when nobody has it any more.
+  using Slots = std::list<Slot>;
+  using Index = std::map<std::string_view, Slots::iterator>;
+  /// A file that is not in the table, but may still be in use.
   struct Given {
     std::string path;
     std::weak_ptr<File> file;
   };
 
   Result<std::shared_ptr<File>> open(std::string_view path, OpenMode mode, bool reads_ahead = false);
-  std::vector<Slot>::iterator slot_of(std::string_view path, bool reads_ahead);
-  void prune_given();
+  Index& index_of(bool reads_ahead) { return indexes_[reads_ahead ? 1 : 0]; }
+  void drop(Slots::iterator slot, Slots& closing);
+  void add_given(std::string_view path, const std::shared_ptr<File>& file);
 
   FileSystem& files_;
   const std::size_t files_max_;
 
   mutable std::mutex mutex_;
   // Under the mutex.
-  std::vector<Slot> slots_;
-  std::uint64_t uses_ = 0;
+  Slots slots_;  // most recently used first
+  std::array<Index, 2> indexes_;
   std::uint64_t forgotten_ = 0;  // counts forget(): a file opened before it is not kept
   std::size_t opening_ = 0;      // calls that are opening a file just now
   std::vector<Given> given_;

@@ -19,6 +19,8 @@ class QueueTags {
 
   /// The offsets that have ConsumeQueue entries. Relocated records are below them.
   virtual OffsetSpan offsets(const TopicId& topic, QueueId queue) const = 0;
+  /// False for a compact ConsumeQueue, which has no hashes to read or rewrite.
+  virtual bool stores_hashes(const TopicId& topic, QueueId queue) const = 0;
   /// `span` must lie within offsets().
   virtual Read plan_read(const TopicId& topic, QueueId queue, OffsetSpan span) = 0;
   /// Replaces the hashes from `first` on, in the background and not durably.

@@ -93,6 +93,7 @@ void CheckpointTeller::partitions(const ShardState& state) {
       row.number("start", partition.start.decided().value);
       row.number("end", queue.end().value);
       row.number("written_end", queue.written_end().value);
+      row.text("queue_format", name_of(partition.identity->queue_format.load()));
       row.number("runs", queue.run_count());
       row.number("indexing", partition.indexing);
       row.member("leader_epochs", "[" + epochs + "]");

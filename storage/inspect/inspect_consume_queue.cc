@@ -13,6 +13,7 @@
 #include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/errors.h"
+#include "storage/inspect/inspect_compact_queue.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/read_only_files.h"
 
@@ -296,8 +297,12 @@ InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path,
   const std::string number = std::to_string(partition.value);
   for (const auto& [id, stored] : reading->state.partitions()) {
     if (stored.identity->name != topic || stored.identity->queue != partition) continue;
-    tell_queue(files, path_in(place->shard, "consumequeue/" + stored.identity->name + "/" + number), stored.queue,
-               options, out);
+    const std::string queues = path_in(place->shard, "consumequeue");
+    if (stored.identity->queue_format.load() == QueueFormat::kCompact) {
+      list_compact_partition(files, queues, stored, options, out);
+    } else {
+      tell_queue(files, queues + "/" + stored.identity->name + "/" + number, stored.queue, options, out);
+    }
     return out.summary();
   }
   out.finding({.what = "unknown partition " + protocol::printable(topic) + "-" + number});
@@ -307,6 +312,7 @@ InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path,
 InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
                                      InspectSink& sink) {
   InspectOutput out(options.format, sink);
+  if (list_compact_files(files, path, options, out)) return out.summary();
   UnitTeller teller(options, out);
   const auto file =
       path.empty() ? Result<std::unique_ptr<File>>(file_error(EISDIR)) : files.open(path, {.mode = OpenMode::kRead});

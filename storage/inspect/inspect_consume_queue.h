@@ -21,6 +21,8 @@ struct QueueInspection {
 /// A file may hold units beyond the queue's end, left from before a cut, and never holds those that are still in
 /// memory.
 ///
+/// A compact queue has a row per batch instead, with `count` and `max_timestamp` in place of `tag_hash`.
+///
 /// What can't be opened or listed is a finding, like what goes wrong inside.
 InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
                                      InspectSink& sink);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base/printable.h"
+#include "storage/consumequeue/compact_queue_files.h"
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/topic_directory.h"
 #include "storage/inspect/entry_text.h"
@@ -20,7 +21,8 @@ namespace {
 /// The unit as the queue's file has it.
 struct UnitInFile {
   std::string path;
-  std::int64_t at = 0;
+  std::optional<std::int64_t> at;  // the place of a compact entry is unknown until it is written
+  std::int64_t bytes = kQueueUnitBytes;
   std::optional<QueueUnit> unit;  // nullopt: the file does not reach there
 };
 
@@ -42,6 +44,7 @@ class OffsetTrail {
 
   void tell_partition(const SoughtOffset& sought);
   UnitInFile read_unit(const SoughtOffset& sought);
+  UnitInFile read_compact_entry(const SoughtOffset& sought);
   /// The unit to go on with; nullopt: there is none.
   std::optional<QueueUnit> settle_unit(const SoughtOffset& sought);
   void tell_unit(const QueueUnit& unit, std::string_view said_by, const UnitInFile& in_file);
@@ -101,10 +104,26 @@ UnitInFile OffsetTrail::read_unit(const SoughtOffset& sought) {
   return in_file;
 }
 
+UnitInFile OffsetTrail::read_compact_entry(const SoughtOffset& sought) {
+  OpenFiles open_files(files_, 1);
+  CompactQueueFiles compact(files_, open_files, path_in(place_.shard, "consumequeue"));
+  const QueueName name{sought.topic, options_.topic, options_.partition, QueueFormat::kCompact};
+  UnitInFile in_file;
+  in_file.path = compact.path(name, options_.offset);
+  in_file.bytes = kCompactEntryBytes;
+  const auto found = compact.for_each(name, options_.offset, Offset{options_.offset.value + 1}, [&](const auto& entry) {
+    in_file.at = entry.at_bytes();
+    in_file.unit = QueueUnit{.position = entry.position.value, .size_bytes = entry.size_bytes};
+    return false;
+  });
+  if (found.has_error()) in_file.unit.reset();
+  return in_file;
+}
+
 std::optional<QueueUnit> OffsetTrail::settle_unit(const SoughtOffset& sought) {
-  const UnitInFile in_file = read_unit(sought);
+  const UnitInFile in_file = sought.format == QueueFormat::kCompact ? read_compact_entry(sought) : read_unit(sought);
   const auto bad_file = [&](const std::string& what) {
-    out_.finding({.what = what, .path = in_file.path, .at = in_file.at, .bytes = kQueueUnitBytes});
+    out_.finding({.what = what, .path = in_file.path, .at = in_file.at, .bytes = in_file.bytes});
   };
   if (!sought.unit && !in_file.unit) {
     bad_file("no queue file, checkpoint or log entry locates the record");
@@ -126,7 +145,7 @@ void OffsetTrail::tell_unit(const QueueUnit& unit, std::string_view said_by, con
     row.number("index", options_.offset.value);
     row.text("said_by", is_in_file ? "the queue's file" : said_by);
     row.text("file", in_file.path);
-    row.number("at", in_file.at);
+    row.member("at", in_file.at ? std::to_string(*in_file.at) : "null");
     row.flag("in_file", is_in_file);
     row.number("position", unit.position);
     row.number("size", unit.size_bytes);
@@ -138,7 +157,7 @@ void OffsetTrail::tell_unit(const QueueUnit& unit, std::string_view said_by, con
                      std::to_string(unit.position) + ", size " + std::to_string(unit.size_bytes) + ", tag hash " +
                      std::to_string(tag);
   out_.row(line);
-  const std::string where = in_file.path + " at " + std::to_string(in_file.at);
+  const std::string where = in_file.path + (in_file.at ? " at " + std::to_string(*in_file.at) : "");
   out_.row(is_in_file ? "    in " + where : "    said by " + std::string(said_by) + "; not in " + where + " yet");
 }
 

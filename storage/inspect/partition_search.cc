@@ -83,6 +83,7 @@ std::optional<SoughtOffset> in_checkpoint(const ShardState& state, const SoughtN
     if (partition.identity->queue != sought.queue || partition.identity->name != sought.topic) continue;
     SoughtOffset known{
         .topic = partition.identity->topic, .start = partition.start.decided(), .end = partition.queue.end()};
+    known.format = partition.identity->queue_format.load();
     if (sought.offset < partition.queue.begin() || sought.offset >= partition.queue.end()) return known;
     if (const auto found = partition.queue.find(sought.offset)) {
       const QueueRun& run = found->run;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/consumequeue/queue_name.h"
 #include "storage/env/file_system.h"
 #include "storage/inspect/checkpoint_reading.h"
 #include "storage/inspect/inspect.h"
@@ -22,6 +23,7 @@ struct SoughtOffset {
   /// The unit, where something other than the queue's files says it.
   std::optional<QueueUnit> unit = {};
   std::string_view said_by = {};  // the checkpoint, the log
+  QueueFormat format = QueueFormat::kRocketMq;
 };
 
 /// What is asked for.

@@ -14,6 +14,7 @@
 #include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/consumequeue/consume_queue_files.h"
+#include "storage/consumequeue/limits.h"
 #include "storage/env/file_system.h"
 #include "storage/env/open_files.h"
 #include "storage/errors.h"
@@ -50,7 +51,8 @@ class Rebuild {
   FileSystem& files_;
   const CommitLogOptions& options_;
   InspectOutput& out_;
-  LogPosition end_;  // of the log
+  LogPosition end_;                                // of the log
+  std::set<std::pair<TopicId, QueueId>> compact_;  // the log does not record the formats
   bool removed_ = false;
   bool built_ = false;
   std::uint64_t queues_ = 0;
@@ -86,6 +88,10 @@ Result<void> Rebuild::settle_log(protocol::WallTime now) {
   }
   TRY_DO(store->close());
   end_ = store->progress().synced;
+  for (const auto& [id, partition] : store->state().partitions()) {
+    const PartitionIdentity& identity = *partition.identity;
+    if (identity.queue_format.load() == QueueFormat::kCompact) compact_.emplace(identity.topic, identity.queue);
+  }
   return protocol::ok();
 }
 
@@ -150,11 +156,14 @@ Result<void> Rebuild::build(const Identity& identity, const CheckpointHeader& be
 /// Writes out the queues that hold more than a checkpoint should.
 Result<void> Rebuild::flush(ShardState& state, ConsumeQueueFiles& queues, LogPosition synced) {
   for (auto& [id, partition] : state.partitions()) {
-    const PartitionIdentity& identity = *partition.identity;
+    PartitionIdentity& identity = *partition.identity;
+    if (compact_.contains({identity.topic, identity.queue})) identity.queue_format.store(QueueFormat::kCompact);
     if (identity.name.empty() || partition.queue.memory_bytes() <= options_.queue_memory_bytes) continue;
     QueueWrite units;
-    while (partition.queue.take(synced, units)) {
-      TRY_DO(queues.write({identity.topic, identity.name, identity.queue}, units));
+    const QueueName name = identity.queue_name();
+    const std::int64_t units_max = name.format == QueueFormat::kCompact ? kCompactWriteOffsetsMax : kQueueWriteUnitsMax;
+    while (partition.queue.take(synced, units, units_max)) {
+      TRY_DO(queues.write(name, units));
       partition.queue.written();
     }
     partition.queue.release();
@@ -170,8 +179,7 @@ Result<void> Rebuild::finish_queues(ShardState& state, ConsumeQueueFiles& queues
   TRY_DO(removals.outcome());
   for (auto& [id, partition] : state.partitions()) {
     const PartitionIdentity& identity = *partition.identity;
-    if (!identity.name.empty())
-      TRY_DO(queues.trim({identity.topic, identity.name, identity.queue}, partition.start.decided()));
+    if (!identity.name.empty()) TRY_DO(queues.trim(identity.queue_name(), partition.start.decided()));
     ++queues_;
     units_ += static_cast<std::uint64_t>(partition.queue.end().value - partition.queue.begin().value);
   }

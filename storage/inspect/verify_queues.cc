@@ -9,8 +9,10 @@
 #include "protocol/base/printable.h"
 #include "protocol/records/record_scanner.h"
 #include "storage/commitlog/format/commit_log_format.h"
+#include "storage/consumequeue/compact_queue_files.h"
 #include "storage/consumequeue/queue_times_format.h"
 #include "storage/consumequeue/topic_directory.h"
+#include "storage/errors.h"
 #include "storage/inspect/entry_text.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/limits.h"
@@ -78,8 +80,12 @@ QueueVerification::Findings QueueVerification::check_queue(const ShardPartition&
   Findings findings;
   const ConsumeQueue& queue = partition.queue;
   if (queue.written_end() > queue.begin() && check_owner(partition, findings)) {
-    check_units(partition, findings);
-    check_times(partition, findings);
+    if (partition.identity->queue_format.load() == QueueFormat::kCompact) {
+      check_batches(partition, findings);
+    } else {
+      check_units(partition, findings);
+      check_times(partition, findings);
+    }
   }
   check_memory(partition, findings);
   return findings;
@@ -159,6 +165,36 @@ void QueueVerification::check_units(const ShardPartition& partition, Findings& f
   end_run(queue.written_end());
 }
 
+void QueueVerification::check_batches(const ShardPartition& partition, Findings& findings) {
+  const PartitionIdentity& identity = *partition.identity;
+  const QueueName name = identity.queue_name();
+  OpenFiles open_files(files_, 1);
+  CompactQueueFiles compact(files_, open_files, queues_);
+  for (Offset at = partition.queue.begin(); at < partition.queue.written_end();) {
+    const Offset end =
+        std::min(partition.queue.written_end(), Offset{compact_file_begin(at).value + kCompactFileOffsets});
+    const std::string path = compact.path(name, at);
+    const auto checked = compact.for_each(name, at, end, [&](const CompactEntry& entry) {
+      const std::string what =
+          entry_fault(identity, entry.first, entry.end, {entry.position.value, entry.size_bytes}, entry.timestamp_max);
+      if (!what.empty())
+        findings.push_back({.what = queue_text(identity) + ", " + range_text(entry.first, entry.end) + ": " + what,
+                            .path = path,
+                            .at = entry.at_bytes()});
+      counts_.units += static_cast<std::uint64_t>(entry.end.value - entry.first.value);
+      at = entry.end;
+      return true;
+    });
+    if (checked.has_error()) {
+      const bool is_corrupt = checked.error() == make_error_code(StorageErrc::corrupt);
+      findings.push_back({.what = queue_text(identity) + ", " + range_text(at, end) + ": " +
+                                  (is_corrupt ? "the entries are missing or corrupt" : checked.error().message()),
+                          .path = path});
+    }
+    at = end;
+  }
+}
+
 void QueueVerification::check_times(const ShardPartition& partition, Findings& findings) {
   constexpr std::int64_t kFilePages = kQueueFileUnits / kQueuePageUnits;
   const ConsumeQueue& queue = partition.queue;
@@ -205,7 +241,7 @@ void QueueVerification::check_memory(const ShardPartition& partition, Findings& 
 }
 
 std::string QueueVerification::entry_fault(const PartitionIdentity& identity, Offset begin, Offset end,
-                                           const QueueUnit& unit) {
+                                           const QueueUnit& unit, std::optional<std::int64_t> timestamp_max) {
   if (unit.position == 0 && unit.size_bytes == 0) return "the records are lost";
   if (kind_of(unit) != UnitKind::kEntry) return "the unit does not point to an entry";
   const LogPosition position{unit.position};
@@ -225,6 +261,9 @@ std::string QueueVerification::entry_fault(const PartitionIdentity& identity, Of
            number(header.base.value + header.count - 1);
   if (header.size_bytes != unit.size_bytes)
     return "size " + number(unit.size_bytes) + ", and the entry in " + place + " has " + number(header.size_bytes);
+  if (timestamp_max && *timestamp_max != header.timestamp_max)
+    return "timestamp " + number(*timestamp_max) + ", and the entry in " + place + " has " +
+           number(header.timestamp_max);
   return {};
 }
 

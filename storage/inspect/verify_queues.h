@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -43,11 +44,13 @@ class QueueVerification {
   /// Whether the batch has a header that tag.header may name now, or may have named earlier.
   bool may_have_tags(const QueueUnit& unit);
   void check_units(const ShardPartition& partition, Findings& findings);
+  void check_batches(const ShardPartition& partition, Findings& findings);
   void check_times(const ShardPartition& partition, Findings& findings);
   void check_memory(const ShardPartition& partition, Findings& findings);
   bool check_owner(const ShardPartition& partition, Findings& findings);
   /// What is wrong with units [begin, end) that say the same; empty: nothing.
-  std::string entry_fault(const PartitionIdentity& identity, Offset begin, Offset end, const QueueUnit& unit);
+  std::string entry_fault(const PartitionIdentity& identity, Offset begin, Offset end, const QueueUnit& unit,
+                          std::optional<std::int64_t> timestamp_max = std::nullopt);
   void note_stale_directories(const ShardState& state);
   std::string queue_path(const PartitionIdentity& identity) const;
 

@@ -71,9 +71,10 @@ Result<void> Conversion::check_space() {
   for (const PartitionId partition : source_->partitions()) {
     const PartitionView view = source_->view(partition);
     if (view.end > view.start) total_bytes_ += view.size_bytes;
-    overhead += options_.target.layout == Layout::kPartition
-                    ? kEmptyPartitionBytes
-                    : (view.end.value - view.start.value) * std::int64_t{kQueueUnitBytes};
+    std::int64_t queue_bytes = (view.end.value - view.start.value) * std::int64_t{kQueueUnitBytes};
+    // A compact entry is about half as large as the smallest batch.
+    if (options_.compact_topics.contains(view.topic)) queue_bytes = std::min(queue_bytes, view.size_bytes / 2);
+    overhead += options_.target.layout == Layout::kPartition ? kEmptyPartitionBytes : queue_bytes;
   }
   context_ = "cannot determine the free space of the target";
   TRY(const DiskSpace space, target_files_.space());
@@ -105,6 +106,7 @@ Result<void> Conversion::copy() {
   TRY_DO(check_space());
   TRY(const OpenedStore opened, open_target(target_files_));
   OfflineStore target(opened.store());
+  if (opened.commit_log) opened.commit_log->queue_formats().configure(options_.compact_topics);
   context_ = "cannot write the target";
   // In separate passes, so that the partitions share their fsyncs.
   for (const PartitionId partition : source_->partitions()) TRY_DO(create_partition(partition, target));

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,7 @@ class Conversion {
   struct Options {
     StoreOptions target = {};
     std::map<TopicId, SegmentPolicy> policies = {};  // other topics get the default
+    std::set<TopicId> compact_topics = {};           // with consumequeue.format=compact
     /// Called often, with the bytes done in this phase. Returning false cancels the conversion.
     std::function<bool(std::string_view phase, std::int64_t done, std::int64_t total)> progress = {};
   };

@@ -7,6 +7,7 @@
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/writer.h"
 #include "storage/errors.h"
+#include "storage/testing/queue_format_choice.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/test_batch.h"
 
@@ -58,6 +59,11 @@ std::string CrashJudge::run() {
   for (int i = 0; i < options_.operations && failure_.empty(); ++i) {
     operate();
     if (random_.chance(1, 3)) work();
+    if (options_.changes_queue_formats) {
+      if (random_.chance(1, 30)) compact_bits_ = random_.next() | random_.next();
+      choose_queue_formats(*store_, compact_bits_);
+      work();
+    }
     if (random_.chance(1, 40)) {
       // The process dies and starts again.
       store_.reset();
@@ -87,7 +93,9 @@ void CrashJudge::open() {
   const auto copy = files_.after_cut({CutVariant::kKeepAll, 0});
   if (const auto tried = CommitLogStore::open(*copy, small_store_options(), {}); tried.has_value())
     history_.recovered((*tried)->report().end, (*tried)->report().was_cut);
-  auto opened = CommitLogStore::open(files_, small_store_options(), {});
+  CommitLogOptions options = small_store_options();
+  options.queue_rebuild_step_bytes = 64 * 1024;
+  auto opened = CommitLogStore::open(files_, options, {});
   if (opened.has_error()) {
     failure_ = "open: " + opened.error().message();
     return;

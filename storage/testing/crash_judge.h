@@ -49,6 +49,7 @@ class CrashJudge {
     bool only_near_recycling = false;  // from where a log file goes into the pool, or becomes the log's next, on
     Lies lies = {};                    // mutations: the judge must notice
     bool acknowledge_early = false;
+    bool changes_queue_formats = false;  // most queues are compact, and some are being converted
   };
 
   explicit CrashJudge(Options options) : options_(options), random_(options.seed) {}
@@ -90,6 +91,7 @@ class CrashJudge {
   std::uint64_t crash_points_ = 0;
   int changes_near_recycling_ = 0;
   std::int64_t clock_ms_ = 0;
+  std::uint64_t compact_bits_ = ~std::uint64_t{0};
   std::string failure_;
 };
 

@@ -46,6 +46,13 @@ TEST(StoreCrash, LosesNothingAcknowledgedAtAnyCallInAnyVariant) {
   EXPECT_EQ(judged.failure, "");
 }
 
+TEST(StoreCrash, LosesNothingWithCompactQueuesAndConversions) {
+  const Judged judged = judge_runs(test_scale(1'500, 60'000), [](std::uint64_t) {
+    return CrashJudge::Options{.operations = 600, .one_in = 4, .changes_queue_formats = true};
+  });
+  EXPECT_EQ(judged.failure, "");
+}
+
 TEST(StoreCrash, ReachesTheSameStateWhereverItsRecoveryIsCutShort) {
   const Judged judged = judge_runs(test_scale(1'500, 20'000), [](std::uint64_t run) {
     const bool is_long = run % 2 == 1;

@@ -125,6 +125,20 @@ TEST(StoreDamage, RandomBitsCostTheirEntriesOnly) {
   print_count(rounds, "logs with random bits flipped");
 }
 
+TEST(StoreDamage, WithCompactQueuesACorruptBatchCostsThatBatchOnly) {
+  const StoreImage compact(QueueFormat::kCompact);
+  SplitMix random(test_seed());
+  for (std::uint64_t round = test_scale(40, 1000); round > 0; --round) {
+    const StoreImage::Entry& entry = compact.entries()[random.below(compact.entries().size() - 1)];
+    if (entry.header.type != EntryType::kBatch) continue;
+    const auto files = compact.copy();
+    const std::uint64_t at = entry.at + random.below(static_cast<std::uint64_t>(entry.header.size_bytes));
+    flip(*files, entry.path, at, static_cast<unsigned>(random.below(8)));
+    RecoveryReport report;
+    ASSERT_EQ(compact.judge(*files, harm_of(entry.path, at, at + 1, false), report), "") << entry.path << " at " << at;
+  }
+}
+
 /// With a checkpoint behind it nothing but the page's own batches is lost, whatever else the page held.
 std::string judge_page(const std::string& path, std::uint64_t at, ByteView page) {
   const auto files = image().copy();

@@ -158,6 +158,29 @@ TEST(StoreDerivedFiles, ZeroedForeignAndDuplicatedUnitsAreBuiltAnew) {
   }
 }
 
+TEST(StoreDerivedFiles, ACompactQueueThatIsDamagedCutOrDeletedIsRebuilt) {
+  const StoreImage compact(QueueFormat::kCompact);
+  SplitMix random(test_seed());
+  for (const char* const queue : {"a/0", "a/1", "b/0", "c/0"}) {
+    const std::string path = std::string("consumequeue/") + queue + ".compact/00000000000000000000.batches";
+    const Bytes now = content_of(*compact.copy(), path);
+    for (std::uint64_t round = 0; round < test_scale(12, 400); ++round) {
+      const auto files = compact.copy();
+      // In the second half, because the first entries are below the log start.
+      const std::size_t at = now.size() / 2 + random.below(now.size() / 4);
+      const Result<void> harmed =
+          round % 4 == 0   ? files->damage(path, at, Bytes{now[at] ^ (std::byte{1} << random.below(8))})
+          : round % 4 == 1 ? files->damage(path, at - at % kCompactEntryBytes, ByteView(now).first(64))
+          : round % 4 == 2 ? (*files->open(path, {.mode = OpenMode::kWrite}))->truncate(at)
+                           : files->remove_file(path);
+      ASSERT_TRUE(harmed.has_value());
+      bool found = false;
+      ASSERT_EQ(heals(*files, found, random.chance(1, 2)), "") << path << " at " << at << ", round " << round;
+      EXPECT_TRUE(found) << path << " at " << at << ", round " << round;
+    }
+  }
+}
+
 TEST(StoreDerivedFiles, AFileCutShortIsBuiltAnew) {
   for (const std::string& path : derived_files()) {
     for (const std::uint64_t size : {0U, 1U, 19U, 64U, 100U, 207U, 400U}) {

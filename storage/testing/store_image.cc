@@ -6,6 +6,7 @@
 #include "protocol/base/check.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
+#include "storage/testing/queue_format_choice.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/test_batch.h"
 
@@ -104,12 +105,12 @@ bool StoreImage::Harm::hits(const Entry& entry) const {
   });
 }
 
-StoreImage::StoreImage() {
-  live();
+StoreImage::StoreImage(QueueFormat format) {
+  live(format);
   find_entries();
 }
 
-void StoreImage::live() {
+void StoreImage::live(QueueFormat format) {
   Life life(files_, model_);
   const auto a = life.create("a", 1, 0);
   const auto a1 = life.create("a", 1, 1, 500);
@@ -124,6 +125,7 @@ void StoreImage::live() {
   life.remove(gone);
   life.trim(b, life.store().view(life.id(b)).end.value);
   const auto again = life.create("c", 4, 0);
+  if (format == QueueFormat::kCompact) choose_queue_formats(life.store(), kAllCompact);
   for (int i = 0; i < 150; ++i) {
     life.append(a, 1 + i % 4, i % 10 == 3 ? std::size_t{6000} : std::size_t{300});
     life.append(i % 3 == 0 ? b : a1, 1 + i % 2, 900);

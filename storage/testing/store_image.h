@@ -19,7 +19,7 @@ namespace braid::storage {
 /// thread.
 class StoreImage {
  public:
-  StoreImage();
+  explicit StoreImage(QueueFormat format = QueueFormat::kRocketMq);
 
   /// An entry of the log, and whose it is.
   struct Entry {
@@ -50,7 +50,7 @@ class StoreImage {
   std::string judge(MemoryFileSystem& files, const Harm& harm, RecoveryReport& report) const;
 
  private:
-  void live();
+  void live(QueueFormat format);
   void find_entries();
   /// What only a control entry says may be gone with it: starts, ends, epochs.
   bool hits_control(const Harm& harm) const;

@@ -5,8 +5,10 @@
 #include "protocol/base/check.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/env/memory_file_system.h"
+#include "storage/env/split_mix.h"
 #include "storage/memory_store.h"
 #include "storage/partition/partition_store.h"
+#include "storage/testing/queue_format_choice.h"
 #include "storage/testing/small_partition_store.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/store_subject.h"
@@ -29,8 +31,15 @@ class MemorySubject final : public StoreSubject {
 /// A CommitLogStore over a file system in memory, with everything small so that files roll and queues are written out.
 class CommitLogSubject final : public StoreSubject {
  public:
-  CommitLogSubject() { open(); }
-  LogStore& store() override { return *store_; }
+  enum class Queues { kDefault, kCompact, kChanging };
+
+  explicit CommitLogSubject(Queues queues = Queues::kDefault) : queues_(queues) { open(); }
+  LogStore& store() override {
+    if (queues_ == Queues::kCompact) choose_queue_formats(*store_, kAllCompact);
+    const auto period = static_cast<std::uint64_t>(store_->progress().written.value / 8192);
+    if (queues_ == Queues::kChanging) choose_queue_formats(*store_, SplitMix(period).next());
+    return *store_;
+  }
   bool reopen() override {
     protocol::check(store_->close().has_value(), "closing works");
     open();
@@ -46,6 +55,7 @@ class CommitLogSubject final : public StoreSubject {
     protocol::check(store_->report().findings.empty(), "nothing is found after a clean stop");
   }
 
+  const Queues queues_;
   MemoryFileSystem files_;
   std::unique_ptr<CommitLogStore> store_;
 };
@@ -78,6 +88,8 @@ class PartitionSubject final : public StoreSubject {
 std::vector<StoreKind> store_kinds() {
   return {{"memory", [] { return std::make_unique<MemorySubject>(); }},
           {"commitlog", [] { return std::make_unique<CommitLogSubject>(); }},
+          {"compact", [] { return std::make_unique<CommitLogSubject>(CommitLogSubject::Queues::kCompact); }},
+          {"converting", [] { return std::make_unique<CommitLogSubject>(CommitLogSubject::Queues::kChanging); }},
           {"partition", [] { return std::make_unique<PartitionSubject>(); }}};
 }
 

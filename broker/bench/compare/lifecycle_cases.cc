@@ -71,20 +71,20 @@ std::uint64_t relocated_bytes(const Trial& trial) {
 struct IndexedTopic {
   std::string name;
   std::uint64_t data_bytes = 0;
-  std::uint64_t queue_entries = 0;
+  std::uint64_t queue_bytes = 0;
 };
 
-Outcome<std::uint64_t> queue_entries(const Trial& trial) {
+Outcome<std::uint64_t> queue_bytes(const Trial& trial) {
   if (trial.broker.column() != kCommitLogColumn) return std::uint64_t{0};
-  return trial.broker.metric(R"(braid_consumequeue_units{layout="commitlog"})", trial.deadline);
+  return trial.broker.metric(R"(braid_consumequeue_bytes{layout="commitlog"})", trial.deadline);
 }
 
 Outcome<IndexedTopic> write_indexed(Trial& trial, const std::string& prefix, const Workload& workload,
-                                    std::uint64_t bytes) {
-  TRY(Traffic traffic, traffic_on_new_topic(trial, prefix, {}));
-  TRY(const std::uint64_t before, queue_entries(trial));
+                                    std::uint64_t bytes, Settings configs = {}) {
+  TRY(Traffic traffic, traffic_on_new_topic(trial, prefix, std::move(configs)));
+  TRY(const std::uint64_t before, queue_bytes(trial));
   TRY_DO(traffic.run(workload, {.bytes = bytes}, trial.deadline));
-  TRY(const std::uint64_t after, queue_entries(trial));
+  TRY(const std::uint64_t after, queue_bytes(trial));
   if (after < before) return Failure{"records were deleted during the measurement"};
   return IndexedTopic{traffic.topic().name, traffic.ledger().bytes(), after - before};
 }
@@ -92,12 +92,11 @@ Outcome<IndexedTopic> write_indexed(Trial& trial, const std::string& prefix, con
 /// ConsumeQueues are measured by their entries. Their files would understate the lasting cost, because the newest
 /// entries stay in the checkpoint, in a compact form, even after a clean shutdown.
 double index_percent(const Trial& trial, const IndexedTopic& topic) {
-  constexpr std::uint64_t kQueueEntryBytes = 20;  // docs/formats/consume_queue.md
   const std::uint64_t segment_index_bytes = sum_over_files(trial, [&](const FileUsage& file) {
     const bool is_index = file.path.ends_with(".index") || file.path.ends_with(".timeindex");
     return is_index && file.path.find(topic.name) != std::string::npos ? file.size_bytes : 0;
   });
-  return 100 * ratio(segment_index_bytes + topic.queue_entries * kQueueEntryBytes, topic.data_bytes);
+  return 100 * ratio(segment_index_bytes + topic.queue_bytes, topic.data_bytes);
 }
 
 }  // namespace
@@ -140,8 +139,15 @@ Outcome<Samples> measure_indexes(Trial& trial) {
       .produce = {.batch = {.record_bytes = 2, .batch_bytes = 2000, .codec = protocol::Codec::kZstd}, .acks = 1}};
   TRY(const IndexedTopic plain, write_indexed(trial, "plain", kBulkWorkload, trial.options.quota.bytes));
   TRY(const IndexedTopic tiny, write_indexed(trial, "tiny", kTinyRecords, trial.options.quota.bytes / 16));
+  IndexedTopic compact = tiny;  // segments have only one kind of index
+  if (trial.broker.column() == kCommitLogColumn) {
+    TRY(compact, write_indexed(trial, "compact", kTinyRecords, trial.options.quota.bytes / 16,
+                               {{"consumequeue.format", "compact"}}));
+  }
   TRY_DO(trial.broker.process().stop(trial.deadline));
-  return Samples{{"index_size", index_percent(trial, plain)}, {"tiny_index_size", index_percent(trial, tiny)}};
+  return Samples{{"index_size", index_percent(trial, plain)},
+                 {"tiny_index_size", index_percent(trial, tiny)},
+                 {"compact_index_size", index_percent(trial, compact)}};
 }
 
 }  // namespace braid::bench

@@ -92,6 +92,9 @@ constexpr Metric kMetrics[] = {
     {"tiny_index_size", "index", kCause, "Index size, tiny compressed records", "% of data", kLower,
      "These are 2-byte values in zstd batches of 1,000. The ConsumeQueue still takes 20 bytes per record, so it "
      "outgrows the log itself."},
+    {"compact_index_size", "index", kCause, "Index size, tiny compressed records, compact queue", "% of data", kLower,
+     "The same records with consumequeue.format=compact, which takes 32 bytes per batch. The other columns have no "
+     "ConsumeQueue and repeat the previous result."},
     {"retention_write_amplification", "retention", kCause, "Bytes written per byte, mixed retention", "bytes/byte",
      kLower,
      "Separate logs expire records by deleting files. The shared log must first copy the surviving records out of a "

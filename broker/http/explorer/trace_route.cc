@@ -65,16 +65,33 @@ class QueueLocator {
                                       {"tag_hash", unit.tag_hash}});
       if (offset == offset_) trace["entry"] = target_json(unit);
     }
-    const storage::UnitPlace place = storage::place_of(offset_.value);
-    const std::string directory = "consumequeue/" + partition_->name + "/" + std::to_string(partition_->queue.value);
-    trace["queue"] = {{"file", directory + "/" + storage::queue_file_name(place.file_number)},
-                      {"file_position", place.at_bytes},
-                      {"flushed", !units_.at(offset_)},
-                      {"units", std::move(units)}};
+    TRY(json::object queue, place_json());
+    queue["flushed"] = !units_.at(offset_);
+    queue["units"] = std::move(units);
+    trace["queue"] = std::move(queue);
     return protocol::ok();
   }
 
  private:
+  Result<json::object> place_json() const {
+    const storage::QueueFormat format = partition_->queue_format.load();
+    const std::string directory = "consumequeue/" + partition_->name + "/" + std::to_string(partition_->queue.value);
+    json::object queue{{"format", name_of(format)}};
+    if (format == storage::QueueFormat::kRocketMq) {
+      const storage::UnitPlace place = storage::place_of(offset_.value);
+      queue["file"] = directory + "/" + storage::queue_file_name(place.file_number);
+      queue["file_position"] = place.at_bytes;
+      return queue;
+    }
+    queue["file"] =
+        directory + std::string(storage::kCompactDirectorySuffix) + "/" + storage::compact_file_name(offset_);
+    queue["file_position"] = nullptr;  // until the entry is written
+    if (!units_.at(offset_)) {
+      TRY(queue["file_position"], browser_.compact_entry_place(*partition_, offset_));
+    }
+    return queue;
+  }
+
   json::object target_json(const storage::QueueUnit& unit) const {
     const storage::LogPosition position{unit.position};
     return {{"file", storage::log_file_path(geometry_.file_of(position))},

@@ -13,10 +13,12 @@ Result<void> QueueRepair::rebuild_now(const std::vector<PartitionId>& damaged) {
   const std::shared_ptr<QueueRebuild> rebuild = rebuild_of(damaged);
   if (!rebuild) return protocol::ok();
   Result<void> built = protocol::ok();
-  while (built.has_value() && !rebuild->done()) built = rebuild->step(shard_.queues);
-  if (built.has_value()) built = shard_.files.sync_all();
+  do {
+    built = rebuild->step(shard_.queues);
+  } while (built.has_value() && !rebuild->done());
+  if (built.has_value()) built = rebuild->commit(shard_.queues);
   if (is_disk_full(built)) {
-    rebuild_ = rebuild;
+    retry(rebuild);
     return protocol::ok();
   }
   mark_done(*rebuild);
@@ -50,13 +52,23 @@ std::unique_ptr<StoreChore> QueueRepair::rebuild_chore() {
   if (rebuild_) std::ranges::copy(rebuild_->drop_stale(), std::back_inserter(damaged_));
   if (!rebuild_ && !damaged_.empty()) rebuild_ = rebuild_of(std::exchange(damaged_, {}));
   if (!rebuild_) return nullptr;
-  auto chore = std::make_unique<RebuildQueues>(shard_.files, shard_.queues, rebuild_);
+  rebuild_->catch_up(shard_.progress.synced());
+  auto chore = std::make_unique<RebuildQueues>(shard_.queues, rebuild_);
   chore->then([this](bool disk_full) {
-    if (disk_full || !rebuild_->done()) return;
+    if (disk_full) return retry(std::exchange(rebuild_, nullptr));
+    if (!rebuild_->done()) return;
     mark_done(*rebuild_);
     rebuild_.reset();
   });
   return chore;
+}
+
+void QueueRepair::retry(std::shared_ptr<QueueRebuild> rebuild) {
+  if (rebuild->is_spent()) {
+    for (const PartitionId id : rebuild->partitions()) rebuild_later(id);
+  } else {
+    rebuild_ = std::move(rebuild);
+  }
 }
 
 void QueueRepair::rebuild_later(PartitionId id) {
@@ -75,23 +87,19 @@ std::shared_ptr<QueueRebuild> QueueRepair::rebuild_of(const std::vector<Partitio
     const std::span<const Slice> living = partition->slices.living(queue.begin());
     if (living.empty() || queue.written_end() <= queue.begin()) continue;
     const PartitionIdentity& identity = *partition->identity;
-    shard_.report.add({RecoveryFinding::Kind::kBadQueue,
-                       "consumequeue/" + identity.name + "/" + std::to_string(identity.queue.value),
+    shard_.report.add({RecoveryFinding::Kind::kBadQueue, shard_.queues.queue_directory(identity.queue_name()),
                        living.front().file, 0});
-    queues.push_back({.partition = id,
-                      .identity = partition->identity,
-                      .begin = queue.begin(),
-                      .end = queue.written_end(),
-                      .from = living.front().file});
+    queues.push_back({id, identity.queue_format.load()});
   }
   if (queues.empty()) return nullptr;
-  const QueueRebuild::Options options{.seed = shard_.seed, .to = shard_.progress.synced()};
-  return std::make_shared<QueueRebuild>(shard_.files, shard_.geometry, shard_.state.files(), options,
-                                        std::move(queues));
+  const QueueRebuild::Source source{shard_.files, shard_.state, shard_.geometry, shard_.seed, shard_.step_bytes};
+  return std::make_shared<QueueRebuild>(source, queues, shard_.progress.synced());
 }
 
-void QueueRepair::mark_done(const QueueRebuild& rebuild) {
-  for (const QueueRebuild::Queue& queue : rebuild.queues()) queue.identity->queue_rebuilt.store(true);
+void QueueRepair::mark_done(const QueueRebuild& rebuild) const {
+  for (const PartitionId id : rebuild.partitions())
+    if (const ShardPartition* const partition = shard_.state.partition(id))
+      partition->identity->queue_rebuilt.store(true);
 }
 
 }  // namespace braid::storage

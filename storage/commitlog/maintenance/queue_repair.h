@@ -36,6 +36,7 @@ class QueueRepair {
     LogGeometry geometry;
     protocol::Uuid store;
     std::uint32_t seed = 0;
+    std::int64_t step_bytes = kQueueRebuildStepBytes;
   };
   /// What an open left unread: queues, the last ones first, and a checkpoint slot.
   struct Unchecked {
@@ -56,7 +57,9 @@ class QueueRepair {
   void rebuild_later(PartitionId partition);
   std::shared_ptr<QueueRebuild> rebuild_of(const std::vector<PartitionId>& partitions);
   /// They stand, or the log itself is damaged: another look would find the same.
-  static void mark_done(const QueueRebuild& rebuild);
+  void mark_done(const QueueRebuild& rebuild) const;
+  /// Continues a rebuild that met a full disk, or starts it over.
+  void retry(std::shared_ptr<QueueRebuild> rebuild);
 
   const Shard shard_;
   Unchecked unchecked_;

@@ -13,7 +13,7 @@ std::unique_ptr<StoreChore> QueueTrim::next_chore(LogPosition synced) {
     const ShardPartition* const partition = state_.partition(due_at_.extract(due_at_.begin()).key());
     if (partition == nullptr || partition->identity->name.empty()) continue;
     return std::make_unique<FreeSpace>([this, identity = partition->identity, start = partition->start.shown(synced)] {
-      return queues_.trim({identity->topic, identity->name, identity->queue}, start);
+      return queues_.trim(identity->queue_name(), start);
     });
   }
   return nullptr;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/consumequeue/limits.h"
 #include "storage/gap_batch.h"
 #include "storage/limits.h"
 
@@ -28,27 +29,39 @@ bool is_mostly_gaps(const ConsumeQueue& queue) {
   return units > units_min;
 }
 
+bool is_compact(const ShardPartition& partition) {
+  return partition.identity->queue_format.load() == QueueFormat::kCompact;
+}
+
+/// The first write to a compact queue discards what the file holds, so the log start must be durable before it.
+bool awaits_log_start(const ShardPartition& partition, LogPosition synced) {
+  return is_compact(partition) && partition.queue.written_end() == partition.queue.begin() &&
+         partition.start.shown(synced) != partition.start.decided();
+}
+
 }  // namespace
 
 QueueWriteOut::QueueWriteOut(FileSystem& files, ConsumeQueueFiles& queues, const LogProgress& progress,
                              ShardState& state, const Options& options)
     : files_(files), queues_(queues), progress_(progress), state_(state), options_(options) {
   for (const auto& [id, partition] : state.partitions())
-    if (is_full(partition.queue)) full_.insert(id);
+    if (is_full(partition)) full_.insert(id);
 }
 
-bool QueueWriteOut::is_full(const ConsumeQueue& queue) const {
+bool QueueWriteOut::is_full(const ShardPartition& partition) const {
+  const ConsumeQueue& queue = partition.queue;
   if (queue.waiting_bytes() > options_.queue_bytes_max) return true;
   // A range of lost offsets can have any length and is no reason to write.
-  return unwritten_units(queue) > kFullQueueUnits && queue.run(0).run.size_bytes > 0;
+  return !is_compact(partition) && unwritten_units(queue) > kFullQueueUnits && queue.run(0).run.size_bytes > 0;
 }
 
-void QueueWriteOut::grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes,
-                          std::int64_t units) {
+void QueueWriteOut::grown(const ShardPartition& partition, std::size_t from_bytes, std::int64_t units) {
+  const ConsumeQueue& queue = partition.queue;
+  if (is_compact(partition)) units = 0;  // its entries take less space in the files than in memory
   const bool filled_memory = from_bytes <= options_.queue_bytes_max && queue.waiting_bytes() > options_.queue_bytes_max;
   const bool filled_file =
       unwritten_units(queue) - units <= kFullQueueUnits && unwritten_units(queue) > kFullQueueUnits;
-  if (filled_memory || filled_file) full_.insert(partition);
+  if (filled_memory || filled_file) full_.insert(partition.id);
   gathered_bytes_ += queue.waiting_bytes() - from_bytes;
   gathered_units_ += units;
 }
@@ -75,15 +88,18 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
     round_.pop_back();
     ShardPartition* const partition = state_.partition(id);
     if (partition == nullptr || partition->identity->name.empty() || partition->queue.is_taken() ||
-        !is_full(partition->queue))
+        !is_full(*partition))
       continue;
     WriteQueues::Item item{.partition = id, .identity = {}, .begin = {}, .units = {}};
-    if (is_mostly_gaps(partition->queue) || !partition->queue.take(synced, item.units, units_left)) {
+    const std::int64_t units_max = is_compact(*partition) ? kCompactWriteOffsetsMax : units_left;
+    if (is_mostly_gaps(partition->queue) || awaits_log_start(*partition, synced) ||
+        !partition->queue.take(synced, item.units, units_max)) {
       full_.insert(id);  // for a later round
       continue;
     }
-    units_left -= item.units.end.value - item.units.first.value;
-    item.is_partial = units_left == 0 || std::ssize(item.units.runs) == kQueueWriteUnitsMax;
+    const std::int64_t units = item.units.end.value - item.units.first.value;
+    units_left -= is_compact(*partition) ? 2 * std::ssize(item.units.runs) : units;  // an entry is less than two units
+    item.is_partial = units == units_max || std::ssize(item.units.runs) == kQueueWriteUnitsMax;
     item.identity = partition->identity;
     item.begin = partition->start.shown(synced);
     items.push_back(std::move(item));
@@ -104,7 +120,7 @@ void QueueWriteOut::finish(const WriteQueues& chore, bool disk_full) {
     } else {
       partition->queue.written();
     }
-    if (is_full(partition->queue) && (disk_full || item.is_partial)) {
+    if (is_full(*partition) && (disk_full || item.is_partial)) {
       round_.push_back(item.partition);
     } else {
       full_.insert(item.partition);  // if it stays idle, the next round frees its memory

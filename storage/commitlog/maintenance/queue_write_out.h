@@ -31,7 +31,7 @@ class QueueWriteOut {
                 const Options& options);
 
   /// After an append of `units` records to a queue that had `from_bytes` waiting in memory.
-  void grown(PartitionId partition, const ConsumeQueue& queue, std::size_t from_bytes, std::int64_t units);
+  void grown(const ShardPartition& partition, std::size_t from_bytes, std::int64_t units);
   /// Whether write-out is so far behind that appends should wait for it.
   bool is_overloaded() const { return gathered_bytes_ > kQueueBacklogBytesMax; }
   /// Makes the next write-out the last one. The final checkpoint holds the rest far more compactly.
@@ -40,7 +40,7 @@ class QueueWriteOut {
   std::unique_ptr<StoreChore> next_chore();
 
  private:
-  bool is_full(const ConsumeQueue& queue) const;
+  bool is_full(const ShardPartition& partition) const;
   void begin_round_if_due();
   void finish(const WriteQueues& chore, bool disk_full);
 

@@ -18,7 +18,7 @@ Result<void> AllocateBlocks::work() {
 
 Result<void> WriteQueues::work() {
   for (const Item& item : items_) {
-    const QueueName name{item.identity->topic, item.identity->name, item.identity->queue};
+    const QueueName name = item.identity->queue_name();
     TRY_DO(queues_.write(name, item.units));
     // Below the first file's end there is none to remove.
     if (item.begin.value >= kQueueFileUnits) TRY_DO(queues_.trim(name, item.begin));
@@ -61,7 +61,7 @@ Result<void> CheckDerived::work() {
 
 Result<void> RebuildQueues::work() {
   TRY_DO(rebuild_->step(queues_));
-  return rebuild_->done() ? files_.sync_all() : protocol::ok();
+  return rebuild_->done() ? rebuild_->commit(queues_) : protocol::ok();
 }
 
 Result<void> RemoveFiles::work() {

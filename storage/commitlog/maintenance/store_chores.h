@@ -214,16 +214,15 @@ class CheckDerived final : public StoreChore {
   std::vector<PartitionId> bad_queues_;
 };
 
-/// One step of building damaged queues anew.
+/// One step of a QueueRebuild.
 class RebuildQueues final : public StoreChore {
  public:
-  RebuildQueues(FileSystem& files, ConsumeQueueFiles& queues, std::shared_ptr<QueueRebuild> rebuild)
-      : files_(files), queues_(queues), rebuild_(std::move(rebuild)) {}
+  RebuildQueues(ConsumeQueueFiles& queues, std::shared_ptr<QueueRebuild> rebuild)
+      : queues_(queues), rebuild_(std::move(rebuild)) {}
 
  private:
   Result<void> work() override;
 
-  FileSystem& files_;
   ConsumeQueueFiles& queues_;
   const std::shared_ptr<QueueRebuild> rebuild_;
 };

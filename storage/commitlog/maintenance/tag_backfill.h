@@ -22,6 +22,7 @@ class TagBackfill final : public QueueTags {
       : state_(state), queues_(queues), write_out_(write_out) {}
 
   OffsetSpan offsets(const TopicId& topic, QueueId queue) const override;
+  bool stores_hashes(const TopicId& topic, QueueId queue) const override;
   Read plan_read(const TopicId& topic, QueueId queue, OffsetSpan span) override;
   void rewrite(const TopicId& topic, QueueId queue, Offset first, std::vector<std::int64_t> hashes) override;
   std::size_t backlog() const override { return backlog_; }

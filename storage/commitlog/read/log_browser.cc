@@ -37,9 +37,18 @@ Result<LogBrowser::Entries> LogBrowser::entries(const Search& search) const {
 
 Result<QueueUnit> LogBrowser::flushed_unit(const PartitionIdentity& partition, Offset offset) const {
   QueueUnit unit;
-  const QueueName name{partition.topic, partition.name, partition.queue};
-  TRY_DO(queues_.read(name, offset, std::span(&unit, 1)));
+  TRY_DO(queues_.read(partition.queue_name(), offset, std::span(&unit, 1)));
   return unit;
+}
+
+Result<std::int64_t> LogBrowser::compact_entry_place(const PartitionIdentity& partition, Offset offset) const {
+  std::int64_t at_bytes = 0;
+  TRY_DO(queues_.compact().for_each(partition.queue_name(QueueFormat::kCompact), offset, Offset{offset.value + 1},
+                                    [&](const CompactEntry& entry) {
+                                      at_bytes = entry.at_bytes();
+                                      return false;
+                                    }));
+  return at_bytes;
 }
 
 // A file that was rolled early is shorter than its range of positions, and one that was freed meanwhile has no data.

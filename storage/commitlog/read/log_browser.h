@@ -39,6 +39,8 @@ class LogBrowser {
 
   /// Reads a unit that has been flushed to the partition's queue files.
   Result<QueueUnit> flushed_unit(const PartitionIdentity& partition, Offset offset) const;
+  /// The byte in its file at which the flushed entry for this offset of a compact queue begins.
+  Result<std::int64_t> compact_entry_place(const PartitionIdentity& partition, Offset offset) const;
 
  private:
   Result<LogPosition> data_end(LogPosition file, LogPosition written) const;

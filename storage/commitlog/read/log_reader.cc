@@ -1,7 +1,7 @@
 #include "storage/commitlog/read/log_reader.h"
 
 #include <algorithm>
-#include <array>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -143,7 +143,7 @@ Result<ReadBatches> LogReader::finish(const ReadPlan& plan, const Selection& sel
 }
 
 ReadPlan LogReader::without_earlier(ReadPlan plan, const PlannedRead& planned) {
-  const QueueName name{planned.identity->topic, planned.identity->name, planned.identity->queue};
+  const QueueName name = planned.identity->queue_name();
   const auto page = queues_.find_time_page(name, *plan.request.timestamp_min, plan.request.from, planned.files_end);
   if (page.has_value()) plan.request.from = page->value_or(planned.files_end);
   return plan;
@@ -163,51 +163,35 @@ Result<Extents> LogReader::extents_of(const ReadPlan& plan, const PlannedRead& p
 }
 
 Result<Extents> LogReader::extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete) {
-  const QueueName name{planned.identity->topic, planned.identity->name, planned.identity->queue};
+  const QueueName name = planned.identity->queue_name();
+  const std::size_t bytes_max = plan.request.bytes_max;
   Extents extents;
   std::size_t bytes = 0;
-  std::array<QueueUnit, kReadUnits> units;
-  Offset at = plan.request.from;
+  bool is_sound = true;
+  complete = true;
+  const auto take = [&](const Extent& extent) {
+    is_sound = is_possible(extent);  // nothing is allocated because a damaged unit says so
+    if (is_sound) bytes += add(extents, extent.begin, extent.size_bytes);
+    complete = is_sound && bytes <= bytes_max;
+    return complete;
+  };
+  const Result<void> scanned = queues_.scan(name, {plan.request.from, planned.files_end, bytes_max}, std::cref(take));
+  if (scanned.has_value() && is_sound) return extents;
   complete = false;
-  std::size_t count_max = units.size();
-  while (at < planned.files_end) {
-    const std::size_t count = std::min(count_max, static_cast<std::size_t>(planned.files_end.value - at.value));
-    const auto some = std::span(units).first(count);
-    if (const auto loaded = queues_.read(name, at, some); loaded.has_error()) {
-      if (is_resource_shortage(loaded.error())) return loaded.error();
-      // One bad unit fails all: halved until it stands alone, what comes before it is served.
-      if (count == 1) {
-        doubt_unless_trimmed(plan, planned);
-        if (!extents.empty()) return extents;
-        return make_error_code(answer_without_units(*planned.identity));
-      }
-      count_max = count / 2;
-      continue;
-    }
-    for (const QueueUnit& unit : some) {
-      if (!is_possible(unit)) {
-        // Nothing is allocated because a damaged unit says so: here the read ends.
-        doubt_unless_trimmed(plan, planned);
-        if (extents.empty()) return make_error_code(answer_without_units(*planned.identity));
-        add(extents, LogPosition{unit.position}, 0);
-        return extents;
-      }
-      const bool is_new = extents.empty() || extents.back().begin.value != unit.position;
-      if (is_new && bytes > plan.request.bytes_max) return extents;
-      bytes += add(extents, LogPosition{unit.position}, unit.size_bytes);
-    }
-    at.value += static_cast<std::int64_t>(count);
-  }
-  complete = at >= planned.files_end;
+  if (is_resource_shortage(scanned.error())) return scanned.error();
+  // The files of a format that was replaced meanwhile are rightly gone.
+  if (name.format != planned.identity->queue_format.load()) return extents_in_files(plan, planned, complete);
+  doubt_unless_trimmed(plan, planned);
+  if (extents.empty()) return make_error_code(answer_without_units(*planned.identity));
   return extents;
 }
 
-bool LogReader::is_possible(const QueueUnit& unit) const {
+bool LogReader::is_possible(const Extent& entry) const {
   const std::int64_t file_bytes = options_.geometry.file_bytes;
-  if (unit.position < 0 || unit.position > INT64_MAX - file_bytes) return false;
-  const std::int64_t place = options_.geometry.place_in_file(LogPosition{unit.position});
-  return unit.size_bytes >= kEntryHeaderBytes && unit.size_bytes <= options_.entry_bytes_max &&
-         place >= kSuperblockBytes && unit.size_bytes <= file_bytes - place;
+  if (entry.begin.value < 0 || entry.begin.value > INT64_MAX - file_bytes) return false;
+  const std::int64_t place = options_.geometry.place_in_file(entry.begin);
+  return entry.size_bytes >= kEntryHeaderBytes && entry.size_bytes <= options_.entry_bytes_max &&
+         place >= kSuperblockBytes && entry.size_bytes <= file_bytes - place;
 }
 
 void LogReader::fetch_ahead(std::span<const Selection> selections) {

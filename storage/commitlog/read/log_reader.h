@@ -98,7 +98,7 @@ class LogReader {
   /// The extents of units in the queue's files, from the request on; `complete` if they reach files_end.
   Result<Extents> extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete);
   /// An entry can lie there.
-  bool is_possible(const QueueUnit& unit) const;
+  bool is_possible(const Extent& entry) const;
   /// Has the disk fetch what readers will come to next, where they take all of the log.
   void fetch_ahead(std::span<const Selection> selections);
 

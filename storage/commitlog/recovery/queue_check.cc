@@ -10,7 +10,7 @@ bool stands(ConsumeQueueFiles& queues, const QueueInFiles& queue) {
   if (owner.has_error() || *owner != identity.topic) return false;
   std::array<QueueUnit, 1> unit;
   for (const Offset at : {queue.begin, Offset{queue.end.value - 1}})
-    if (queues.read({identity.topic, identity.name, identity.queue}, at, unit).has_error()) return false;
+    if (queues.read(identity.queue_name(), at, unit).has_error()) return false;
   return true;
 }
 

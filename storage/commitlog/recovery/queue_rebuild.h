@@ -1,8 +1,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
-#include <set>
+#include <optional>
+#include <span>
 #include <vector>
 
 #include "protocol/base/result.h"
@@ -10,12 +12,15 @@
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/consumequeue/consume_queue.h"
 #include "storage/consumequeue/consume_queue_files.h"
+#include "storage/limits.h"
 #include "storage/types.h"
 
 namespace braid::storage {
 
-/// Builds queues anew from the log and writes their units over those in their files, a piece of the log at a time,
-/// while the partitions go on: a read met a unit that leads nowhere. One look at the log serves all of them.
+/// Builds queue files from the log, a piece of the log at a time, while the partitions go on. One pass over the log
+/// serves all queues. It repairs a queue in its own format, or builds it in the other one.
+///
+/// Units are repaired in place. All other files are built beside the ones in use, and have to catch up with them.
 ///
 /// Made by the lane; steps are maintenance's, one at a time. A cut of a partition makes its part worthless: the lane
 /// then drops it before anything else is written to the queue's files.
@@ -23,32 +28,47 @@ class QueueRebuild {
  public:
   struct Queue {
     PartitionId partition;
-    std::shared_ptr<const PartitionIdentity> identity;
-    Offset begin;      // units [begin, end) are in the files
-    Offset end;        // and of entries in
-    LogPosition from;  // [from, the options' to) of the log
+    QueueFormat format = QueueFormat::kRocketMq;  // to build
   };
-  struct Options {
+  /// The shard whose queues are rebuilt. Everything must outlive the rebuild.
+  struct Source {
+    FileSystem& files;
+    const ShardState& state;
+    LogGeometry geometry;
     std::uint32_t seed = 0;
-    LogPosition to;
+    std::int64_t step_bytes = kQueueRebuildStepBytes;
   };
-  /// `files` outlives it; `existing` are the log's. At least one queue, no partition twice.
-  QueueRebuild(FileSystem& files, LogGeometry geometry, std::set<LogPosition> existing, Options options,
-               std::vector<Queue> queues);
+  /// Takes at least one queue. Each must exist, have something in its files and be named once.
+  QueueRebuild(const Source& source, std::span<const Queue> queues, LogPosition synced);
 
-  /// Lane, between steps: leaves out the partitions that were cut or removed since, and says which.
+  /// Lane, between steps: leaves out the partitions that were cut, removed or converted since, and says which.
   std::vector<PartitionId> drop_stale();
-  bool done() const { return at_ >= options_.to || targets_.empty(); }
+  /// Lane, between steps: leaves out the partitions that match.
+  void drop_if(const std::function<bool(PartitionId)>& matches);
+  /// Lane, after drop_stale() and right before a step: includes what was written to the queues' files meanwhile.
+  void catch_up(LogPosition synced);
+  bool done() const { return at_ >= to_ || targets_.empty(); }
+  std::int64_t remaining_bytes() const { return done() ? 0 : to_.value - at_.value; }
   /// The next piece. After an error it may be tried again.
   Result<void> step(ConsumeQueueFiles& queues);
+  /// Right after the last step: makes the files durable and puts repaired ones in place.
+  Result<void> commit(ConsumeQueueFiles& queues);
+  /// Whether commit() has moved files, so that a failed rebuild must start over.
+  bool is_spent() const { return is_spent_; }
   /// All that are in it. Lane, between steps.
-  std::vector<Queue> queues() const;
+  std::vector<PartitionId> partitions() const;
 
  private:
   struct Target {
     Queue of;
+    std::shared_ptr<const PartitionIdentity> identity;
     std::uint64_t generation = 0;
+    QueueFormat current_format = QueueFormat::kRocketMq;
+    Offset end;  // of what the files must hold
     ConsumeQueue queue;
+
+    bool is_in_place() const { return of.format == current_format && of.format == QueueFormat::kRocketMq; }
+    QueueName name() const;
   };
 
   Target* find(const EntryHeader& header);
@@ -56,9 +76,10 @@ class QueueRebuild {
   void append(Target& to, const LogScan::Found& found);
   Result<void> write_out(ConsumeQueueFiles& queues, Target& target);
 
-  const LogGeometry geometry_;
-  const Options options_;
-  LogScan scan_;
+  const Source source_;
+  std::optional<LogScan> scan_;
+  LogPosition to_;
+  bool is_spent_ = false;
   LogPosition at_;
   std::uint32_t incarnation_ = 0;
   std::vector<Target> targets_;  // by topic and queue

@@ -217,6 +217,29 @@ void decode_removals(ShardState& state, Reader& in) {
   }
 }
 
+/// The list is left out when it is empty. Programs that do not know the compact format reject a slot that has it, and
+/// so never mistake leftover files for a queue.
+std::size_t size_of_compact(std::span<const std::uint32_t> numbers) {
+  return numbers.empty() ? 0 : 4 + 4 * numbers.size();
+}
+
+void encode_compact(std::span<const std::uint32_t> numbers, Writer& out) {
+  if (numbers.empty()) return;
+  out.u32(static_cast<std::uint32_t>(numbers.size()));
+  for (const std::uint32_t number : numbers) out.u32(number);
+}
+
+void decode_compact_list(const std::vector<Restored>& partitions, Reader& in) {
+  if (in.remaining() == 0) return;
+  const std::uint32_t count = in.u32();
+  if (count == 0) in.fail();
+  for (std::uint32_t i = 0; in.ok() && i < count; ++i) {
+    const std::uint32_t number = in.u32();
+    if (number >= partitions.size()) in.fail();
+    if (in.ok()) partitions[number].partition->identity->queue_format.store(QueueFormat::kCompact);
+  }
+}
+
 /// What a slot's first bytes say of the rest.
 struct ReadHead {
   ReadCheckpoint read;
@@ -261,8 +284,11 @@ Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& st
   for (const LogPosition file : state.files()) files.try_emplace(file);
   std::vector<Encoding> partitions;
   partitions.reserve(state.partitions().size());
+  std::vector<std::uint32_t> compact;
   std::size_t size = 0;
   for (const auto& [id, partition] : state.partitions()) {
+    if (partition.identity->queue_format.load() == QueueFormat::kCompact)
+      compact.push_back(static_cast<std::uint32_t>(partitions.size()));
     const std::span<const Slice> slices = partition.slices.all();
     add_unsealed(slices, static_cast<std::uint32_t>(partitions.size()), state, files);
     const LogPosition first_file = slices.empty() ? LogPosition{INT64_MAX} : slices.front().file;
@@ -271,6 +297,7 @@ Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& st
     size += encoded_size(one.record) + 8 + 4 + one.runs * kRunBytes + 8;
   }
   size += kHeaderBytes + 4 + encoded_size(files) + 4 * state.sealed().size() + size_of_removals(state);
+  size += size_of_compact(compact);
   Bytes slot(size);
   Writer payload(MutableBytes(slot).subspan(kHeaderBytes));
   payload.u32(static_cast<std::uint32_t>(partitions.size()));
@@ -281,6 +308,7 @@ Bytes encode_checkpoint(const CheckpointHeader& header, const protocol::Uuid& st
   }
   encode_files(files, state, payload);
   encode_removals(state, payload);
+  encode_compact(compact, payload);
   protocol::check(payload.position() == size - kHeaderBytes, "the size was computed before");
 
   Writer out(slot);
@@ -334,6 +362,7 @@ std::optional<ShardState> decode_checkpoint(ByteView slot, const LogGeometry& ge
   }
   decode_files(restored, files, state, in);
   decode_removals(state, in);
+  decode_compact_list(restored, in);
   return in.ok() && in.remaining() == 0 ? std::optional(std::move(state)) : std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include "protocol/base/bytes.h"
 #include "storage/commitlog/state/partition_slices.h"
 #include "storage/consumequeue/consume_queue.h"
+#include "storage/consumequeue/queue_name.h"
 #include "storage/epoch_history.h"
 #include "storage/start_offset.h"
 #include "storage/types.h"
@@ -23,10 +24,15 @@ struct PartitionIdentity {
   mutable std::atomic<bool> queue_doubted{false};
   /// The queue's files were built anew while the store is open: what is wrong in them now, the log says.
   mutable std::atomic<bool> queue_rebuilt{false};
+  /// The format of the queue's files. The lane changes it when the files of both formats are complete.
+  std::atomic<QueueFormat> queue_format{QueueFormat::kRocketMq};
   bool provisional = false;  // the lane's: batches of it were replayed, but nothing yet said that it exists
   std::string name;
   std::atomic<std::uint64_t> generation{0};
   std::atomic<std::int64_t> start{0};  // as the lane decided it: what is below may be gone
+
+  QueueName queue_name() const { return queue_name(queue_format.load()); }
+  QueueName queue_name(QueueFormat format) const { return {topic, name, queue, format}; }
 };
 
 /// A partition as the log's entries have made it. Its end is its queue's. There are tens of thousands, most of them

@@ -130,7 +130,7 @@ void ShardState::apply_batch(const EntryHeader& header, std::span<const std::int
   if (header.base < to.queue.end()) truncate(to, header.base);
   if (header.base > to.queue.end()) to.queue.append_lost(header.base.value - to.queue.end().value);
   const QueuedEntry entry{header.position, header.size_bytes, header.timestamp_max};
-  if (tags.empty()) {
+  if (tags.empty() || to.identity->queue_format.load() == QueueFormat::kCompact) {
     to.queue.append(entry, header.count);
   } else {
     check(static_cast<std::int64_t>(tags.size()) == header.count, "a tag for each offset");

@@ -20,7 +20,7 @@
  * @typedef {{partition: number, offset: number, timestamp: number, key: Bytes, value: Bytes, header_count: number,
  *   headers: {key: Bytes, value: Bytes}[]}} KafkaRecord
  * @typedef {{offset: number, position: number, size_bytes: number, tag_hash: number}} Unit
- * @typedef {{file: string, file_position: number, flushed: boolean, units: Unit[]}} QueueStep
+ * @typedef {{format: string, file: string, file_position: number | null, flushed: boolean, units: Unit[]}} QueueStep
  * @typedef {{file: string, file_position: number, position: number, size_bytes: number}} EntryStep
  * @typedef {{file: string, offset: number, file_position: number}} IndexStep
  * @typedef {{base_offset: number, end_offset: number, records: number, size_bytes: number, compression: string,

@@ -16,9 +16,11 @@ export const traceForm = (query) => form("trace", { partition: "0", offset: "0",
 /** @param {Trace} trace */
 function commitLogSteps({ topic, queue, entry, record }) {
   if (!queue || !entry) return [];
+  const byte = queue.file_position === null ? "unknown" : count(queue.file_position);
   return [
-    card("ConsumeQueue", "The offset is an index into an array of 20-byte units.",
-      facts({ File: code(queue.file), Byte: `${count(queue.file_position)}${queue.flushed ? "" : " (in memory, not flushed yet)"}` }),
+    card("ConsumeQueue",
+      queue.format === "compact" ? "A search finds the 32-byte entry of the offset's batch." : "The offset is an index into an array of 20-byte units.",
+      facts({ File: code(queue.file), Byte: `${byte}${queue.flushed ? "" : " (in memory, not flushed yet)"}` }),
       table(queue.units, [
         ["Offset", ({ offset }) =>
           (offset === record.offset ? html("mark", {}, count(offset)) : link("trace", { topic, partition: record.partition, offset }, count(offset)))],

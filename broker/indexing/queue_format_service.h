@@ -1,0 +1,42 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <cstddef>
+#include <memory>
+#include <set>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/partition/store_set.h"
+#include "protocol/base/clock.h"
+#include "storage/types.h"
+
+namespace braid::broker {
+
+/// The topics whose consumequeue.format is compact.
+std::set<storage::TopicId> compact_queue_topics(const MetadataImage& image);
+
+/// Passes consumequeue.format on to the stores and logs their conversions. It warns about topics whose queues outgrow
+/// their data, and about the key on the partition layout. Belongs to the lane.
+class QueueFormatService {
+ public:
+  /// The arguments must outlive this object, and this object the lane's work. The metadata must have been loaded.
+  QueueFormatService(StoreSet& stores, MetadataLog& metadata);
+
+ private:
+  void tick();
+  void configure();
+  void log_progress(protocol::Instant now);
+  void check_sizes(protocol::Instant now);
+
+  StoreSet& stores_;
+  MetadataLog& metadata_;
+  boost::asio::steady_timer timer_;
+  std::shared_ptr<const MetadataImage> image_;
+  std::size_t configured_stores_ = 0;
+  bool is_converting_ = false;
+  protocol::Instant next_progress_ = {};
+  protocol::Instant next_size_check_ = {};
+  std::set<storage::TopicId> oversized_;  // each is reported once
+};
+
+}  // namespace braid::broker

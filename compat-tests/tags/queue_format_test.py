@@ -1,0 +1,114 @@
+"""consumequeue.format as users meet it: conversions beside clients and views, kills, sizes and warnings."""
+
+import json
+import struct
+import tempfile
+import unittest
+
+from harness.broker import eventually, run
+from harness.config_calls import BROKER, TOPIC, alter
+from harness.records_on_the_wire import create_topic, delete_topic, fetch, produce, record_batch
+from views_test import HASHES, INDEXED, LAYOUT, WithSource
+
+KEY = "consumequeue.format"
+DIRECTORIES = {"rocketmq": "0", "compact": "0.compact"}
+TINY = record_batch(1000, b"xy", compressed=True)
+INVALID_CONFIG = 40
+
+
+class WithQueueFiles(WithSource):
+    def directories(self, topic="orders"):
+        return sorted(path.name for path in (self.shard / "consumequeue" / topic).glob("0*") if path.is_dir())
+
+    def flush_queues(self):
+        """A broker keeps short queues in its checkpoint. A rebuild writes them to their files."""
+        self.stop()
+        self.assertEqual(run("inspect", "rebuild", self.data).returncode, 0)
+        self.start()
+
+    def await_format(self, name, topic="orders"):
+        eventually(lambda: self.directories(topic) == [DIRECTORIES[name]], f"only the {name} files")
+
+    def verify(self):
+        self.stop()
+        verified = run("inspect", "verify", self.data)
+        self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
+
+
+@unittest.skipUnless(LAYOUT == "commitlog", "only the CommitLog has ConsumeQueues")
+class Formats(WithQueueFiles):
+    def test_views_and_lookups_give_the_same_answers_through_conversions_and_kills(self):
+        self.create_source()
+        self.create_views("paid,Aa")
+        self.fill(80, size=10)
+        self.flush_queues()
+        for name, kills in (("compact", False), ("rocketmq", True), ("compact", True), ("rocketmq", False)):
+            self.configure(KEY, name)
+            self.fill(3)
+            if kills:
+                self.broker.kill()
+                self.start()
+            self.check_views()
+            self.await_format(name)
+            self.check()
+
+        def has_hashes():
+            units = (self.shard / "consumequeue/orders/0" / ("0" * 20)).read_bytes()
+            return [tag for tag, in struct.iter_unpack(">12xq", units[:800 * 20])] == [HASHES[self.model[0][at].headers.get("tag")] for at in range(800)]
+        eventually(has_hashes, "the tag hashes to be backfilled")
+        self.assertNotIn("consumequeue/", self.broker.log(), "no queue needed a repair")
+        self.verify()
+
+    def test_the_broker_default_applies_unless_the_topic_has_its_own_value(self):
+        self.create_source()
+        create_topic(self.broker.port, "own", 1, [(KEY, "rocketmq")])
+        self.fill(70, size=1)
+        for _ in range(70):
+            produce(self.client, "own", 0)
+        self.flush_queues()
+        self.assertEqual(alter(self.client, BROKER, "", KEY, "compact"), 0)
+        self.await_format("compact")
+        self.assertEqual(self.directories("own"), ["0"])
+        self.assertEqual(alter(self.client, TOPIC, "own", KEY, "batch"), INVALID_CONFIG)
+        delete_topic(self.client, "orders")
+        eventually(lambda: not (self.shard / "consumequeue/orders").exists(), "the deleted topic's queue to go")
+
+    def test_an_oversized_queue_is_reported_and_shrinks_below_two_percent(self):
+        self.create_source(configs={})
+        create_topic(self.broker.port, "small", 1, [(KEY, "compact")])
+        for _ in range(70):
+            for topic in ("small", "orders"):
+                self.assertEqual(produce(self.client, topic, 0, batch=TINY).error, 0)
+
+        def warnings():
+            return [line for line in self.broker.log_lines if f"{KEY}=compact" in line]
+        eventually(warnings, "the warning")
+        self.assertEqual(["topic=orders" in line for line in warnings()], [True])
+        self.flush_queues()
+        self.assertEqual(self.directories("small"), ["0.compact"])
+        before = fetch(self.client, "orders", 0, 1500)
+        self.configure(KEY, "compact")
+        self.await_format("compact")
+        self.assertEqual(fetch(self.client, "orders", 0, 1500), before)
+        queue_bytes = sum(path.stat().st_size for path in (self.shard / "consumequeue/orders").rglob("*") if path.is_file())
+        self.assertLess(queue_bytes, 0.02 * 70 * len(TINY))
+        listed = run("inspect", "consumequeue", self.shard / "consumequeue/orders/0.compact", "--format", "json")
+        self.assertEqual([(row["index"], row["count"]) for row in map(json.loads, listed.stdout.splitlines())], [(1000 * n, 1000) for n in range(70)])
+        self.verify()
+
+
+@unittest.skipUnless(LAYOUT == "partition", "the key acts on the CommitLog")
+class PartitionLayout(WithQueueFiles):
+    def test_the_key_warns_and_applies_after_a_conversion_to_the_commitlog(self):
+        self.create_source(configs={**INDEXED, KEY: "compact"})
+        eventually(lambda: f"{KEY} has no effect with storage.layout=partition" in self.broker.log(), "the warning")
+        self.fill(3)
+        self.stop()
+        target = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
+        self.assertEqual(run("convert", "--from", self.data, "--to", target, "--layout", "commitlog").returncode, 0)
+        listed = run("inspect", "consumequeue", target, "orders", "0", "--format", "json")
+        self.assertEqual([json.loads(line)["count"] for line in listed.stdout.splitlines()], [50] * 3)
+
+
+if __name__ == "__main__":
+    unittest.main()

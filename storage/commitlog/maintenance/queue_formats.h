@@ -1,0 +1,87 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "storage/commitlog/maintenance/store_chores.h"
+#include "storage/commitlog/recovery/queue_rebuild.h"
+#include "storage/commitlog/state/shard_state.h"
+#include "storage/commitlog/write/log_progress.h"
+#include "storage/consumequeue/consume_queue_files.h"
+
+namespace braid::storage {
+
+/// The size of a topic's queues, including what is not in files yet, and of the batches that they index.
+struct QueueUsage {
+  std::int64_t queue_bytes = 0;
+  std::int64_t data_bytes = 0;
+};
+
+/// Brings each queue into the format that its topic asks for. Belongs to the lane.
+///
+/// The new files are built from the log while the old ones are still read and written. When they have caught up, the
+/// partition switches between two tasks. The old files are deleted once both checkpoint slots name the new format, so
+/// whichever slot a recovery uses, it finds the files that the slot describes.
+class QueueFormats {
+ public:
+  /// All arguments must outlive this object.
+  QueueFormats(const QueueRebuild::Source& source, ConsumeQueueFiles& queues, const LogProgress& progress)
+      : source_(source), queues_(queues), progress_(progress) {}
+
+  /// Says which topics want compact queues; the others want RocketMQ's. Until the first call, no format changes.
+  void configure(std::set<TopicId> compact_topics);
+  /// The partitions whose queue does not have its format yet.
+  std::size_t pending_count() const { return pending_.size(); }
+  /// What the running conversion still has to read of the log.
+  std::int64_t remaining_bytes() const { return remaining_bytes_; }
+  /// Takes time proportional to the partitions, and to the log files of the compact ones.
+  std::map<TopicId, QueueUsage> usage() const;
+
+  // -- for the store
+
+  void created(PartitionId partition);
+  /// Switches the queues that have nothing in their files. No task may be running.
+  void step();
+  bool needs_checkpoint() const { return !retired_.empty() && older_slot_ <= last_retired_at_; }
+  void checkpoint_begun() { ++checkpoints_begun_; }
+  /// The checkpoint that was begun last is durable.
+  void checkpoint_stored();
+  /// The task that deletes files of the wrong format, or null.
+  std::unique_ptr<StoreChore> removal_chore();
+  /// The next step of a conversion, or null.
+  std::unique_ptr<StoreChore> next_chore();
+  /// Abandons conversions, so that they do not delay a shutdown.
+  void close() { is_closing_ = true; }
+
+ private:
+  QueueFormat wanted(const ShardPartition& partition) const;
+  void switch_format(const ShardPartition& partition);
+  void retire(PartitionId partition);
+  std::unique_ptr<StoreChore> leftover_chore();
+  void finish_pass();
+
+  const QueueRebuild::Source source_;
+  ConsumeQueueFiles& queues_;
+  const LogProgress& progress_;
+  std::optional<std::set<TopicId>> compact_topics_;
+  std::set<PartitionId> pending_;
+  bool has_new_pending_ = false;
+  std::shared_ptr<QueueRebuild> rebuild_;
+  std::int64_t remaining_bytes_ = 0;
+  std::vector<PartitionId> unchecked_;  // a crash may have left files of the other format
+  std::set<PartitionId> retired_;       // their files of the other format are to be deleted
+  bool is_closing_ = false;
+
+  // Checkpoints are numbered from 1 since the store was opened.
+  std::uint64_t checkpoints_begun_ = 0;
+  std::uint64_t last_retired_at_ = 0;
+  std::uint64_t older_slot_ = 0;
+  std::uint64_t newer_slot_ = 0;
+};
+
+}  // namespace braid::storage

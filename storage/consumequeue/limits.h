@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::storage {
+
+/// A broker whose descriptor limit is above the usual default gives a quarter of the surplus to queue files that are
+/// being read, in addition to kOpenQueueFilesMax. The maximum covers 10,000 partitions, and takes about 5 MiB when
+/// used.
+inline constexpr std::int64_t kSmallDescriptorLimit = 1024;
+inline constexpr std::int64_t kExtraQueueFilesMax = 16'384;
+
+/// Units that one system call reads, 60 KB on the stack: 1 MiB of records of 350 bytes or more.
+inline constexpr std::int64_t kUnitsReadAtOnceMax = 3000;
+/// A lookup reads this many units more than it expects to need, to reach the end of its last batch.
+inline constexpr std::int64_t kUnitsReadExtra = 128;
+/// The record size that a lookup assumes until it has seen some units. A wrong guess reads 4 % of the data in vain.
+inline constexpr std::int64_t kAssumedRecordBytes = 512;
+
+/// Compact entries that one system call reads, 16 KiB on the stack.
+inline constexpr std::int64_t kCompactWindowEntries = 512;
+/// A search of a compact file interpolates this often and then bisects, which bounds the cost of uneven batches.
+inline constexpr int kCompactInterpolationsMax = 3;
+/// Offsets in one write to a compact queue. It touches at most nine files.
+inline constexpr std::int64_t kCompactWriteOffsetsMax = 9'600'000;
+
+}  // namespace braid::storage
