@@ -58,7 +58,7 @@ TEST(ApiTable, HasRowsByRisingKeyWithinWhatTheProtocolHas) {
     EXPECT_NE(served.handler, nullptr);
     EXPECT_EQ(find_served(served_apis(), key), &served);
   }
-  EXPECT_EQ(find_served(served_apis(), 38), nullptr);
+  EXPECT_EQ(find_served(served_apis(), 52), nullptr);
   EXPECT_EQ(find_served(served_apis(), 58), nullptr);
 }
 

@@ -115,6 +115,23 @@ Outcome<MaybeGroup> describe_streams_group(Connection& coordinator, std::string_
   return MaybeGroup(std::move(description));
 }
 
+/// A subtopology has as many tasks as its widest input has partitions, so a task may lack a partition of another.
+Outcome<> drop_missing_partitions(Cluster& cluster, GroupDescription& group, const Deadline& deadline) {
+  std::map<std::string, std::int32_t> counts;
+  for (GroupMember& member : group.members) {
+    for (auto& [topic, partitions] : member.assignment) {
+      if (!counts.contains(topic)) {
+        const Outcome<TopicMetadata> metadata = cluster.topic(topic, IfMissing::kFail, deadline);
+        if (metadata.has_error() && metadata.error().code != ErrorCode::kUnknownTopicOrPartition)
+          return metadata.error();
+        counts[topic] = metadata.has_value() ? metadata->partition_count() : 0;
+      }
+      std::erase_if(partitions, [count = counts[topic]](std::int32_t index) { return index >= count; });
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline) {
@@ -145,8 +162,9 @@ Outcome<MaybeGroup> describe_group(Cluster& cluster, const std::string& group, c
     TRY(MaybeGroup found, describe_consumer_group(*coordinator, group, limit));
     if (found) return found;
     TRY(found, describe_streams_group(*coordinator, group, limit));
-    if (found) return found;
-    return describe_classic_group(*coordinator, group, limit);
+    if (!found) return describe_classic_group(*coordinator, group, limit);
+    TRY_DO(drop_missing_partitions(cluster, *found, deadline));
+    return found;
   });
 }
 

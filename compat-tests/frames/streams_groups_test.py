@@ -102,6 +102,16 @@ class StreamsGroups(unittest.TestCase):
         self.assertEqual((shown["type"], shown["state"], shown["assignor"]), ("streams", "Stable", "sticky"))
         self.assertEqual([each["assignment"] for each in shown["members"]], [{"t": member.partitions()} for member in members])
 
+    def test_the_command_line_lists_only_partitions_that_exist(self):
+        self.start()
+        self.session.create("t", 3)
+        self.session.create("narrow", 1)
+        member = self.member()
+        member.topology["subtopologies"][0]["source_topics"].append("narrow")
+        member.await_tasks()
+        shown = json.loads(run("group", "describe", "g", "--bootstrap-server", f"127.0.0.1:{self.broker.port}", "--format", "json").stdout)
+        self.assertEqual(shown["members"][0]["assignment"], {"narrow": [0], "t": [0, 1, 2]})
+
 
 if __name__ == "__main__":
     unittest.main()

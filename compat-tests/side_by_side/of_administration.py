@@ -124,7 +124,8 @@ SCENARIOS = {
                                             for level, kind, allowed in ((0, 1, False), (-1, 2, True), (0, 2, True), (0, 3, True), (highest, 2, True),
                                                                          (highest + 1, 1, False), (1, 1, False), (highest, 1, False)))),
         call("update_features", 2, levels(("group.version", 0, 2), ("transaction.version", 3))),
-        call("update_features", 2, levels(("group.version", 0, 2), validate_only=True)), call("api_versions", 4, SOFTWARE),
+        call("update_features", 2, levels(("group.version", 0, 2), validate_only=True)),
+        TOPICS, call("api_versions", 4, SOFTWARE),  # after creating topics, the comparison waits until Kafka has applied all changes
         call("update_features", 2, levels(("group.version", 0, 2), ("transaction.version", 1, 3))), finalized("group.version", False),
         call("consumer_group_heartbeat", 1, group_id="g", member_id="m", member_epoch=1), call("consumer_group_describe", 1, group_ids=["g"]),
         call("update_features", 2, levels(("group.version", 1), ("transaction.version", 2))), finalized("group.version", True),

@@ -9,7 +9,7 @@ import re
 
 from harness import kafka
 from harness.streams_member import StreamsMember
-from harness.transaction_calls import Session
+from harness.transaction_calls import GROUP, Session
 from suite import FAIL, PASS, Suite, call
 
 TOOLS = "org.apache.kafka.tools."
@@ -243,20 +243,22 @@ def streams_groups(words, expected):
 
 
 def start_streams_group(broker, topic, group, stays):
-    """Its one member gets both tasks."""
+    """Its one member gets both tasks. If it leaves, the group is left with offsets."""
     with contextlib.closing(Session(int(broker.rpartition(":")[2]))) as session:
         session.create(topic, 2)
         member = StreamsMember(session, group, "member", topic)
         member.await_tasks()
         if not stays:
             member.leave()
+            offsets = [{"partition_index": index, "committed_offset": 7} for index in (0, 1)]
+            session.call((GROUP, group), "offset_commit", 8, group_id=group, topics=[{"name": topic, "partitions": offsets}])
 
 
 # These begin with start_streams_group().
 TESTS |= {
     "streams-groups-list": [streams_groups("--list", "^G$")],
     "streams-groups-describe": [streams_groups("--describe --group G --members", r"ACTIVE: 0:\[0,1\]")],
-    "streams-groups-reset": [streams_groups("--reset-offsets --group G --input-topic T --to-earliest --execute", r"G +T +1 +0")],
+    "streams-groups-reset": [streams_groups("--reset-offsets --group G --input-topic T --to-earliest --execute", r"G +T +0 +0")],
     "streams-groups-delete": [streams_groups("--delete --group G", "was successful"), streams_groups("--list", r"\A(?![\s\S]*G)")],
 }
 
