@@ -152,7 +152,9 @@ std::optional<LogPosition> LogScan::nonzero_end(LogPosition from, LogPosition to
       continue;
     }
     const std::int64_t left = std::min(file_end, to).value - at_position.value;
-    const ByteView piece = bytes(at_position, static_cast<std::size_t>(std::clamp<std::int64_t>(left, 0, kBlockBytes)));
+    // A piece that reached beyond the window would move it without looking for a hole first.
+    const std::int64_t in_block = kBlockBytes - at_position.value % kBlockBytes;
+    const ByteView piece = bytes(at_position, static_cast<std::size_t>(std::clamp<std::int64_t>(left, 0, in_block)));
     const std::size_t used = nonzero_bytes(piece);
     if (used > 0) end = LogPosition{at_position.value + static_cast<std::int64_t>(used)};
     at_position = piece.empty() ? file_end : LogPosition{at_position.value + static_cast<std::int64_t>(piece.size())};
