@@ -54,7 +54,7 @@ TEST_F(InspectCheckpoint, ShowsAnObjectALine) {
   const std::vector<std::string> expected = {
       R"({"kind":"slot","slot":0,"state":"whole","counts":true,"bytes":391,"sequence":3,"position":276080,"append_time":0,"incarnation":1})",
       R"({"kind":"slot","slot":1,"state":"whole","counts":false,"bytes":375,"sequence":2,"position":204704,"append_time":0,"incarnation":1})",
-      R"({"kind":"partition","topic":"orders","topic_id":"AAAAAAAAAAEAAAAAAAAAAQ","partition":0,"start":0,"end":532,"written_end":532,"runs":0,"indexing":0,"leader_epochs":[[0,0]],"kept_as_of":0,"kept_bytes":0})",
+      R"({"kind":"partition","topic":"orders","topic_id":"AAAAAAAAAAEAAAAAAAAAAQ","partition":0,"start":0,"end":532,"written_end":532,"queue_format":"rocketmq","runs":0,"indexing":0,"leader_epochs":[[0,0]],"kept_as_of":0,"kept_bytes":0})",
   };
   ASSERT_GT(lines_.rows.size(), 5U);
   EXPECT_EQ(std::vector<std::string>(lines_.rows.begin(), lines_.rows.begin() + 3), expected);
