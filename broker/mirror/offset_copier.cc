@@ -219,8 +219,11 @@ void OffsetCopier::commit(GroupLog& log, const std::string& group, std::span<con
     const std::int64_t offset = std::min(theirs.offset, *end);
     const CommittedOffset* const ours = log.machine().durable().find_offset(group, theirs.topic, theirs.partition);
     const PartitionKey key{topic->id, theirs.partition};
-    const bool may_move_back =
-        seen.contains(key) || (local.protocol_type.empty() && ours != nullptr && ours->leader_epoch < 0);
+    const auto before = seen.find(key);
+    const bool is_new = before == seen.end() || before->second != std::pair(theirs.offset, theirs.metadata);
+    const bool was_reset = before != seen.end() && theirs.offset < before->second.first;
+    const bool is_unused = local.protocol_type.empty() && ours != nullptr && ours->leader_epoch < 0;
+    const bool may_move_back = was_reset || (is_new && is_unused);
     const bool is_equal = ours != nullptr && ours->offset == offset && ours->metadata == theirs.metadata;
     if (ours == nullptr || ours->offset < offset || (may_move_back && !is_equal))
       question.offsets.push_back({theirs.topic, theirs.partition, offset, -1, theirs.metadata, topic->id});

@@ -17,9 +17,8 @@ class GroupLog;
 
 /// Copies the committed offsets of the groups that this broker coordinates. Lane only.
 ///
-/// A commit is copied when it changes on the source, so a group that has moved here keeps its own progress while it
-/// has no members. When this process first sees a commit, it cannot tell that; it then moves back only groups that no
-/// consumer has used here.
+/// A group that has moved here must keep its own progress while it has no members. So an offset is moved back only if
+/// no consumer has used the group here, or if it was seen to move back on the source.
 class OffsetCopier {
  public:
   /// Both must outlive this object.
