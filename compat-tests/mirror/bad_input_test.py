@@ -12,24 +12,24 @@ from harness.cluster_admin import Admin
 from harness.http_pages import scrape
 from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
+from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, TLS, TRUST
 from harness.server_process import reserve_port, wait_until
 from mirror_case import CLEANS, COMPACTED, MirrorCase, bounds, commit, keyed, send, stored_batches, trim
 from scripted_source import ScriptedSource
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
-PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 READ, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 3, 7, 8, 10
 
 
 def with_login(port):
     """Alice logs in on this port. The plaintext listener is the super user's."""
-    return {**AUTHORIZER, "listeners": f"PLAINTEXT://127.0.0.1:{{port}},SASL_PLAINTEXT://127.0.0.1:{port}", "sasl.enabled.mechanisms": "PLAIN",
-            "listener.name.sasl_plaintext.plain.sasl.jaas.config": f'{PLAIN} user_alice="hush";'}
+    return {**AUTHORIZER, **TLS, "super.users": "User:ANONYMOUS",
+            "listeners": f"PLAINTEXT://127.0.0.1:{{port}},SASL_SSL://127.0.0.1:{port}", "sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.sasl_ssl.plain.sasl.jaas.config": f'{PLAIN_MODULE} user_alice="hush";'}
 
 
-ALICE = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.jaas.config": f'{PLAIN} username=alice password="hush";'}
+ALICE = {**TRUST, "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": f'{PLAIN_MODULE} username=alice password="hush";'}
 
 
 def allow(session, kind, name, *operations):

@@ -133,7 +133,7 @@ def idle(options: argparse.Namespace) -> Iterator[tuple[str, dict[str, float]]]:
     with server(braid.Braid, options.data, {"http.listener": ""}) as source:
         for topic in topics:  # one record each shows when a copier has found them
             admin = Admin(source.port)
-            if admin.create(topic, IDLE_TOPIC_PARTITIONS) != 0 or admin.produce(topic, range(IDLE_TOPIC_PARTITIONS)) != {0}:
+            if admin.create(topic, IDLE_TOPIC_PARTITIONS) != 0 or len(admin.produce(topic, range(IDLE_TOPIC_PARTITIONS))) != IDLE_TOPIC_PARTITIONS:
                 raise RuntimeError(f"cannot fill {topic}")
         for system in SYSTEMS:
             with copying(system, source.port, options.data) as copier:

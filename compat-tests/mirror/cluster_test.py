@@ -37,18 +37,24 @@ class InACluster(MirrorCase):
     def test_failover_and_promotion_with_colliding_producer_ids(self):
         source = self.broker()
         theirs = self.theirs = self.session(source.port)
+        theirs.create("trimmed", PARTITIONS)
+        for partition in [*range(PARTITIONS)] * 2:
+            send(theirs, "trimmed", record_batch(4), partition)
+        for partition in range(PARTITIONS):
+            trim(theirs, "trimmed", 6, partition)
         settings = {**SMALL, **QUICK, "mirror.bootstrap.servers": source.address, "default.replication.factor": 3, "broker.session.timeout.ms": 3000}
         with Cluster(3, settings, LAYOUTS) as self.cluster:
             ours = self.ours = self.session(*(broker.port for broker in self.cluster.brokers.values()))
             standby = self.session(self.mirror_of(self.cluster.bootstrap).port)
             standby_address, self.address = self.address, self.cluster.bootstrap
-            theirs.create("staging")
             theirs.create("orders", PARTITIONS)
             self.writer = Producer(theirs, "writer", version=1)
             self.write("aborted", False)
             self.write("first", True)
             send(theirs, "orders", keyed(("k", "theirs"), producer=5, epoch=0, sequence=0))
             self.assert_same(theirs, ours, "orders", PARTITIONS)
+            self.assert_same(ours, standby, "orders", PARTITIONS)
+            self.assert_same(theirs, ours, "trimmed", PARTITIONS)
             commit(theirs, "billing", "orders", 2)
             wait_until(lambda: ours.committed("billing", "orders") == 2, "the offset")
 
@@ -56,11 +62,14 @@ class InACluster(MirrorCase):
             self.write("second", True)
             trim(theirs, "orders", 3, 1)
             self.assert_same(theirs, ours, "orders", PARTITIONS)
+            for partition in range(PARTITIONS):
+                send(theirs, "trimmed", record_batch(), partition)
+            self.assert_same(theirs, ours, "trimmed", PARTITIONS)
             victim.start()
             send(theirs, "orders", record_batch(3), 2)
             for partition in range(PARTITIONS):
                 commit(theirs, f"group-{partition}", "orders", 5, partition)
-            self.assertEqual([(row["topic"], row["lag"]) for row in self.command("promote", "--all")], [("orders", 0), ("staging", 0)])
+            self.assertEqual([(row["topic"], row["lag"]) for row in self.command("promote", "--all")], [("orders", 0), ("trimmed", 0)])
             self.assertEqual([ours.committed(f"group-{index}", "orders", index) for index in range(PARTITIONS)], [5] * PARTITIONS)
             self.assert_same(theirs, ours, "orders", PARTITIONS)
 
@@ -74,21 +83,6 @@ class InACluster(MirrorCase):
             self.address = standby_address
             self.assert_same(ours, standby, "orders", PARTITIONS)
             self.assertEqual(standby.values("orders"), ["first", "theirs", "second", "ours"])
-
-    def test_replicas_begin_at_the_log_start_of_the_source(self):
-        source = self.broker()
-        theirs = self.session(source.port)
-        theirs.create("orders")
-        for _ in range(3):
-            send(theirs, "orders", record_batch(4))
-        trim(theirs, "orders", 6)
-        settings = {**SMALL, **QUICK, "mirror.bootstrap.servers": source.address, "default.replication.factor": 3, "broker.session.timeout.ms": 3000}
-        with Cluster(3, settings, LAYOUTS) as self.cluster:
-            self.ours, self.address = self.session(*(broker.port for broker in self.cluster.brokers.values())), self.cluster.bootstrap
-            self.assert_same(theirs, self.ours, "orders")
-            self.kill_leader()
-            send(theirs, "orders", record_batch())
-            self.assert_same(theirs, self.ours, "orders")
 
 
 if __name__ == "__main__":

@@ -154,20 +154,21 @@ class Offsets(Pair):
             commit(self.theirs, "moved", "orders", 5)
             await_rounds(7)
             self.assertEqual(self.ours.committed("moved", "orders"), 4)
-            commit(self.theirs, "moved", "orders", 4, metadata="note")
-            await_rounds(5)
             client.commit("moved", "orders", {0: 9}, generation, member)
             client.leave("moved", member)
         await_rounds(3)
+        self.assertEqual(self.ours.committed("moved", "orders"), 9)
         self.assertEqual(self.mirror.stop(), 0)
         self.mirror.start()
         await_rounds(8)
         self.assertEqual([self.ours.committed(group, "orders") for group in ("moved", "ignored")], [9, -1])
+        commit(self.theirs, "moved", "orders", 2)
+        wait_until(lambda: self.ours.committed("moved", "orders") == 2, "the reset")
 
 
 class Promotion(Pair):
     def test_it_waits_for_a_quiet_source_and_forgets_its_producers(self):
-        for topic in ("orders", "busy", "open"):
+        for topic in ("orders", "open"):
             self.theirs.create(topic)
         writer = Producer(self.theirs, "writer", version=1)
         writer.send("orders", "aborted")
@@ -185,11 +186,12 @@ class Promotion(Pair):
 
         def keep_writing(session):
             while not stopped.is_set():
-                send(session, "busy", record_batch())
+                send(session, "open", record_batch())
                 time.sleep(0.02)
 
         (thread := threading.Thread(target=keep_writing, args=[self.session(self.source.port)])).start()
-        self.assert_refused("busy-0 is still being written", "promote", "busy", "orders")
+        # If the machine stalls the writer, the open transaction still prevents the promotion.
+        wait_until(lambda: "open-0 is still being written" in self.attempt("promote", "open", "orders").stderr, "the refusal")
         stopped.set()
         thread.join()
         self.assert_refused("1 open transaction", "promote", "open")

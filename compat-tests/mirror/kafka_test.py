@@ -19,8 +19,9 @@ import kafka_applications
 from harness import fetched, kafka, servers
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
+from harness.schema_client import call
 from harness.server_process import HOST, wait_until
-from harness.transaction_calls import Producer
+from harness.transaction_calls import Producer, Refused
 from mirror_case import COMPACTED, MirrorCase, bounds, commit, keyed, send, stored_batches, trim
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -83,6 +84,13 @@ class KafkaCase(MirrorCase):
         self.addCleanup(process.kill)
         return process
 
+    def await_output(self, application, condition, what, poll_seconds=1):
+        def holds():
+            self.assertIsNone(application.poll(), (self.folder / "application.log").read_text()[-3000:])
+            return condition()
+
+        return wait_until(holds, what, JVM_SECONDS, poll_seconds)
+
     def fill(self, port, version):
         """A compacted topic that had transactions too, a trimmed one, and a transactional one."""
         theirs = self.session(port)
@@ -116,7 +124,7 @@ class FromKafka(KafkaCase):
 
     def streams(self, address):
         return self.application(kafka_applications.java("streams", kafka_applications.HERE / "applications/CountOnce.java", address, "events", "counts",
-                                                        self.folder))
+                                                        self.folder, "classic"))
 
     def kill_both_under_load(self, port, mirror):
         stopped = threading.Event()
@@ -146,7 +154,8 @@ class FromKafka(KafkaCase):
             load.result()
 
     def test_records_a_lagging_group_and_a_streams_application_move_over(self):
-        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        port = self.server(kafka_applications.SourceKafka, "kafka",
+                           {**KAFKA, "log.initial.task.delay.ms": 0, "log.flush.start.offset.checkpoint.interval.ms": 500})
         source = f"{HOST}:{port}"
         theirs, _ = self.fill(port, 2)
         for topic in ("events", "counts"):
@@ -155,18 +164,18 @@ class FromKafka(KafkaCase):
         ours = self.ours = self.session(mirror.port)
         for topic, partitions in TOPICS.items():
             self.assert_same(theirs, ours, topic, partitions)
+        saved_starts = self.folder / "kafka/node-1/data/log-start-offset-checkpoint"  # Kafka forgets the others when it is killed
+        wait_until(lambda: "trimmed 0 17" in saved_starts.read_text(), "Kafka to save the log start")
         self.kill_both_under_load(port, mirror)
 
-        def read_ledger(address, *more):
-            return exactly_once.kcat(address, "-G", "lagging", "-X", "isolation.level=read_committed", "-X", "auto.offset.reset=earliest", "-e", "-f",
-                                     "%p:%o:%s\n", *more, "ledger").split()
-
-        first_part = read_ledger(source, "-c", "11")
+        positions = {"0": 11, "1": 7}
+        for partition, offset in positions.items():
+            commit(theirs, "lagging", "ledger", offset, int(partition))
         application = self.streams(source)
         exactly_once.produce(source, "events", range(1, 301))
-        wait_until(lambda: len(self.counts(source)) == 300, "the first counts", JVM_SECONDS, 1)
+        self.await_output(application, lambda: len(self.counts(source)) >= 300, "the first counts")
         exactly_once.produce(source, "events", range(301, 601))
-        wait_until(lambda: len(self.counts(source, "read_uncommitted")) > 300, "further counts", JVM_SECONDS)
+        self.await_output(application, lambda: max(self.counts(source, "read_uncommitted")) > 300, "further counts", 0.05)
         application.kill()
         exactly_once.produce(source, "events", range(601, 901))
         wait_until(lambda: not theirs.call(None, "list_transactions", 0, state_filters=["Ongoing", "PrepareAbort", "PrepareCommit"])["transaction_states"],
@@ -177,12 +186,14 @@ class FromKafka(KafkaCase):
         self.assertEqual(len(promoted), len(TOPICS) + 4)  # with the application's repartition topic and changelog
         for row in promoted:
             self.assert_same(theirs, ours, row["topic"], len(Admin(port).partitions(row["topic"])))
-        everything = exactly_once.kcat(source, "-C", "-e", "-t", "ledger", "-X", "isolation.level=read_committed", "-f", "%p:%o:%s\n").split()
-        self.assertEqual(len(first_part), 11)
-        self.assertCountEqual(first_part + read_ledger(mirror.address), everything)
-        self.streams(mirror.address)
+        to_the_end = ("-e", "-X", "isolation.level=read_committed", "-f", "%p:%o:%s\n")
+        everything = [line.split(":") for line in exactly_once.kcat(source, "-C", "-t", "ledger", *to_the_end).split()]
+        resumed = [line.split(":") for line in exactly_once.kcat(mirror.address, "-G", "lagging", *to_the_end, "ledger").split()]
+        self.assertCountEqual(resumed, [each for each in everything if int(each[1]) >= positions[each[0]]])
+        self.assertTrue(0 < len(resumed) < len(everything))
+        application = self.streams(mirror.address)
         exactly_once.produce(mirror.address, "events", range(901, 1201))
-        wait_until(lambda: len(self.counts(mirror.address)) >= 1200, "all counts", JVM_SECONDS, 1)
+        self.await_output(application, lambda: len(self.counts(mirror.address)) >= 1200, "all counts")
         self.assertEqual(sorted(self.counts(mirror.address)), list(range(1, 1201)))
 
     def test_the_way_back_keeps_the_partition_count(self):
@@ -195,16 +206,17 @@ class FromKafka(KafkaCase):
         settings = {"braid.bootstrap.servers": braid.address, "kafka.bootstrap.servers": f"{HOST}:{port}", "plugin.discovery": "service_load",
                     **{f"kafka.{key}": value for key, value in kafka_applications.WORKER.items()}}
         file = kafka_applications.Workspace(braid.address, self.folder).properties(settings, documented)
-        self.application(kafka_applications.java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "kafka"))
-        self.assertEqual(len(wait_until(lambda: Admin(port).partitions("orders"), "the topic", JVM_SECONDS, 1)), 3)
+        application = self.application(kafka_applications.java("connect", "org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "kafka"))
+        self.assertEqual(len(self.await_output(application, lambda: Admin(port).partitions("orders"), "the topic")), 3)
         theirs = self.session(port)
-        wait_until(lambda: theirs.values("orders", 2) == ["book"], "the record", JVM_SECONDS, 1)
+        self.await_output(application, lambda: theirs.values("orders", 2) == ["book"], "the record")
 
 
 class FromOldestKafka(KafkaCase):
     def test_records_and_offsets_move_over(self):
         zookeeper = self.server(ZooKeeper, "zookeeper", {})
         port = self.server(OldKafka, "kafka", {**KAFKA, "zookeeper.connect": f"{HOST}:{zookeeper}"})
+        wait_until(lambda: call(port, "metadata", 4, {"topics": []})["brokers"], "the controller to know the broker")
         theirs, writer = self.fill(port, 1)
         theirs.create("old", 1, {"message.format.version": "0.10.2"})
         theirs.create("recreated")
@@ -218,7 +230,7 @@ class FromOldestKafka(KafkaCase):
         self.assertEqual(Admin(port).delete("recreated"), 0)
 
         def create_again():
-            with contextlib.suppress(Exception):  # the deletion is asynchronous
+            with contextlib.suppress(Refused):  # the deletion is asynchronous
                 return theirs.create("recreated") is None
 
         wait_until(create_again, "the deletion")
