@@ -253,7 +253,8 @@ class BothLayouts:
         self.fill(MEDIUM, 48, partitions=30)
         pipes = sum(name.startswith("pipe:") for name in self.open_files())
         consumers = [self.stall(partition) for partition in range(30)]
-        self.assertEqual(self.metric("braid_file_mappings"), 640 // 32)
+        self.assertLessEqual(self.metric("braid_file_mappings"), 640 // 32)
+        self.assertGreater(self.sent(path="copy"), 0, "reads beyond the bound are copied")
         self.assertLessEqual(sum(name.startswith("pipe:") for name in self.open_files()) - pipes, 2 * int(LOOPS))
         for consumer in consumers:
             self.check_batches(fetched(consumer.receive_frame(), "t")[1], MEDIUM, 48)
