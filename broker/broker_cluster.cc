@@ -19,8 +19,9 @@ std::string Broker::Wiring::start_metadata(const std::string& cluster_id_if_new)
   if (!parts->metadata.clustered()) return run_startup_step(parts->metadata.start(cluster_id_if_new));
   auto etcd = std::make_unique<EtcdClient>(loops.front()->context(), cluster_settings(config).etcd_endpoints,
                                            authentication.etcd_tls());
-  replication = std::make_unique<ReplicationService>(parts->registry, parts->metadata, parts->workers, parts->peers,
-                                                     settings.node_id, data->files());
+  replication =
+      std::make_unique<ReplicationService>(parts->registry, parts->metadata, parts->workers, parts->mapped_reads,
+                                           parts->peers, settings.node_id, data->files());
   if (relocating != nullptr) replication->damage_watch().observe(*relocating, data->lost_synced_data());
   cluster = std::make_unique<ClusterService>(parts->lane, parts->metadata, std::move(etcd), [this] {
     give_up("forced shutdown: another process has registered with this node.id");

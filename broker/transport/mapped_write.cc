@@ -23,6 +23,8 @@ using protocol::Result;
 
 /// Below this average size, a piece costs more to splice than to copy.
 constexpr std::size_t kSplicedPieceBytesMin = 4096;
+/// A piece between pieces of ordinary memory costs two system calls unless it is gathered with them.
+constexpr std::size_t kLonePieceBytesMin = std::size_t{12} << 10;
 /// From this size on, a piece is worth a sendfile call of its own.
 constexpr std::size_t kSendfileBytesMin = std::size_t{256} << 10;
 /// Pages that were just read are the last that the kernel evicts, so a send within this time does not look them up.
@@ -49,15 +51,15 @@ PlannedWrite plan_plaintext(std::span<const ByteView> pieces, const storage::Map
     if (files.find(piece) == nullptr || !write.add(piece, is_large ? kMappedWriteBytesMax : storage::kSpliceBytesMax) ||
         is_large)
       break;
-  if (write.bytes > 0 && write.bytes >= write.pieces.size() * kSplicedPieceBytesMin) {
+  if (write.bytes >= std::max(kLonePieceBytesMin, write.pieces.size() * kSplicedPieceBytesMin)) {
     write.path = write.pieces.size() == 1 ? SendPath::kSendfile : SendPath::kSplice;
     return write;
   }
   if (write.bytes == storage::kSpliceBytesMax || write.pieces.size() == kMappedPiecesMax) return write;
   // Ordinary memory is reused after the call, so it is never spliced.
+  const std::size_t ending_bytes = write.pieces.empty() ? kSplicedPieceBytesMin : kLonePieceBytesMin;
   for (const ByteView piece : pieces.subspan(write.pieces.size()))
-    if ((piece.size() >= kSplicedPieceBytesMin && files.find(piece) != nullptr) ||
-        !write.add(piece, kMappedWriteBytesMax))
+    if ((piece.size() >= ending_bytes && files.find(piece) != nullptr) || !write.add(piece, kMappedWriteBytesMax))
       break;
   return write;
 }

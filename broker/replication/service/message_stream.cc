@@ -42,14 +42,17 @@ void MessageStream::on_pump(Action action) {
   });
 }
 
-void MessageStream::send(const StreamMessage& message) {
+void MessageStream::send(const StreamMessage& message, const std::shared_ptr<const MappedChunk>& chunk) {
   if (!is_open_) return;
   const std::size_t frame_bytes = stream_frame_bytes(message);
   flow_->unsent_bytes.fetch_add(frame_bytes);
   protocol::RecycledBytes& frames = output_.frames;
   if (frames.empty()) frames.reserve(last_frames_bytes_);
   const auto* const append = std::get_if<StreamAppend>(&message);
-  if (append == nullptr || append->batch.loan == nullptr || append->batch.bytes.size() < storage::kLentBatchBytesMin) {
+  const bool is_mapped = append != nullptr && chunk != nullptr && chunk->files.find(append->batch.bytes) != nullptr;
+  const bool is_lent =
+      append != nullptr && append->batch.loan != nullptr && append->batch.bytes.size() >= storage::kLentBatchBytesMin;
+  if (!is_mapped && !is_lent) {
     frames.resize(frames.size() + frame_bytes);
     return encode_stream_frame(message, protocol::MutableBytes(frames).last(frame_bytes));
   }
@@ -57,6 +60,7 @@ void MessageStream::send(const StreamMessage& message) {
   const std::size_t head_bytes = frame_bytes - batch.bytes.size();
   frames.resize(frames.size() + head_bytes);
   encode_stream_frame_head(*append, protocol::MutableBytes(frames).last(head_bytes));
+  if (is_mapped) return output_.lent.push_back({frames.size(), batch.bytes, chunk, true, chunk.get()});
   output_.lent.push_back({frames.size(), batch.bytes, batch.loan->owner, batch.loan->copies == nullptr});
 }
 

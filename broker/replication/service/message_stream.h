@@ -29,8 +29,8 @@ class MessageStream {
   explicit MessageStream(Loops loops) : socket_loop_(loops.socket), arrived_(loops.lane) {}
 
   /// Copies the message, except for a batch with a loan. Nothing is written before flush(), so that many messages share
-  /// one system call.
-  void send(const StreamMessage& message);
+  /// one system call. A batch that lies in the files of `chunk` is sent from there.
+  void send(const StreamMessage& message, const std::shared_ptr<const MappedChunk>& chunk = nullptr);
   void flush();
   std::size_t unsent_bytes() const { return flow_->unsent_bytes.load(); }
 

@@ -47,14 +47,15 @@ ReplicatorSettings replicator_settings(const Config& config) {
 }  // namespace
 
 ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
-                                       Peers& peers, BrokerId self, storage::FileSystem* files)
+                                       MappedReads& mapped_reads, Peers& peers, BrokerId self,
+                                       storage::FileSystem* files)
     : registry_(registry),
       metadata_(metadata),
       workers_(workers),
       peers_(peers),
       self_(self),
       files_(files),
-      logs_(registry, workers,
+      logs_(registry, workers, mapped_reads,
             [this](std::uint64_t read_id, std::span<const CatchUpBatches> results) {
               replicator_->read_finished(read_id, results);
               flush_soon();
@@ -245,7 +246,7 @@ void ReplicationService::watermarks_changed(const ReplicaKey& key, const Replica
 void ReplicationService::send(BrokerId peer, const StreamMessage& message) {
   MessageStream* const stream = streams_->find(peer);
   if (stream == nullptr) return;
-  stream->send(message);
+  stream->send(message, logs_.mapped_chunk());
   if (const auto* const append = std::get_if<StreamAppend>(&message)) {
     sent_bytes_ += append->batch.bytes.size();
     if (logs_.replica(append->session.key).is_adding(peer)) sent_reassigned_bytes_ += append->batch.bytes.size();

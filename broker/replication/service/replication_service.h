@@ -29,8 +29,8 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
  public:
   /// Must precede MetadataLog::start(). The arguments must outlive this object, which must outlive the last job of the
   /// lane. `files` is the metadata store's directory, or null for a store in memory.
-  ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, Peers& peers, BrokerId self,
-                     storage::FileSystem* files);
+  ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, MappedReads& mapped_reads,
+                     Peers& peers, BrokerId self, storage::FileSystem* files);
 
   DamageWatch& damage_watch() { return damage_watch_; }
   /// Once this process is registered with `epoch`, and before the listeners accept. PeerStreams explains the callbacks.

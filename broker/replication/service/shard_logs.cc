@@ -1,14 +1,17 @@
 #include "broker/replication/service/shard_logs.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/asio/post.hpp>
 #include <deque>
 #include <string>
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/mapped_reads.h"
 #include "broker/partition/planned_reads.h"
 #include "protocol/base/check.h"
+#include "storage/env/mapped_file.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
 
@@ -23,8 +26,16 @@ CatchUpBatches to_catch_up(const storage::ReadBatches& read, const CatchUpRange&
                            std::deque<storage::GapBatch>& clipped) {
   CatchUpBatches result;
   result.batches.reserve(read.batches.size());
-  for (const protocol::ByteView bytes : read.batches) {
-    const protocol::RecordBatch header(bytes);
+  for (std::size_t index = 0; index < read.batches.size(); ++index) {
+    const protocol::ByteView bytes = read.batches[index];
+    if (!read.offsets.empty() && read.offsets[index].base >= range.from) {
+      result.batches.push_back({.base = read.offsets[index].base, .end = read.offsets[index].end, .bytes = bytes});
+      continue;  // the shipper sets the epoch
+    }
+    std::array<std::byte, protocol::kBatchHeaderBytes> header_bytes{};
+    if (!storage::access_mapped([&] { std::copy_n(bytes.data(), header_bytes.size(), header_bytes.data()); }))
+      return {};
+    const protocol::RecordBatch header(header_bytes);
     ReplicaBatch batch{Offset{header.base_offset()}, Offset{header.next_offset()},
                        storage::LeaderEpoch{header.partition_leader_epoch()}, bytes};
     if (batch.base < range.from && header.record_count() == 0 && !header.has_producer_id()) {
@@ -109,6 +120,7 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
     const Partition& partition = replica(range.key).partition();
     auto plan = partition.store().plan_read(partition, {range.from, range.end, bytes_max});
     if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
+    if (!plan->from_memory) plan->mappings = mapped_reads_.mappings();
     plans.push_back(*std::move(plan));
     read->planned.push_back(index);
   }
@@ -121,18 +133,23 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
 void ShardLogs::finish(const Read& read) {
   std::vector<CatchUpBatches> batches(read.ranges.size());
   std::deque<storage::GapBatch> clipped;
+  const auto chunk = std::make_shared<MappedChunk>(MappedChunk{mapped_reads_});
   for (std::size_t index = 0; index < read.results.size(); ++index) {
     const CatchUpRange& range = read.ranges[read.planned[index]];
     const protocol::Result<storage::ReadBatches>& result = read.results[index];
     if (result.has_value()) {
       batches[read.planned[index]] = to_catch_up(*result, range, clipped);
+      chunk->files.add(result->files);
     } else if (result.error() != make_error_code(StorageErrc::stale_read) &&
                result.error() != make_error_code(StorageErrc::offset_out_of_range)) {
       if (const Partition* const partition = registry_.find(range.key.topic, range.key.index))
         partition->store().report_read_error(*partition, range.from, result.error());
     }
   }
+  mapped_reads_.schedule_sweep();
+  mapped_chunk_ = chunk;
   on_read_(read.id, batches);
+  mapped_chunk_ = nullptr;
 }
 
 }  // namespace braid::broker

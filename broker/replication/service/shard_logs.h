@@ -11,6 +11,7 @@
 #include "broker/logging/log_rate.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/replication/machine/ports.h"
+#include "broker/replication/service/mapped_chunk.h"
 #include "broker/runtime/workers.h"
 
 namespace braid::broker {
@@ -20,11 +21,13 @@ class ShardLogs final : public ReplicaLogs {
  public:
   using ReadHandler = std::function<void(std::uint64_t read_id, std::span<const CatchUpBatches>)>;
 
-  /// The registry and the workers must outlive this object.
-  ShardLogs(PartitionRegistry& registry, Workers& workers, ReadHandler on_read)
-      : registry_(registry), workers_(workers), on_read_(std::move(on_read)) {}
+  /// The references must outlive this object.
+  ShardLogs(PartitionRegistry& registry, Workers& workers, MappedReads& mapped_reads, ReadHandler on_read)
+      : registry_(registry), workers_(workers), mapped_reads_(mapped_reads), on_read_(std::move(on_read)) {}
 
   HostedReplica& replica(const ReplicaKey& key) const;
+  /// While the ReadHandler runs, the mappings that its batches may lie in. Otherwise null.
+  const std::shared_ptr<const MappedChunk>& mapped_chunk() const { return mapped_chunk_; }
   /// The leader appended up to this position.
   void appended(storage::LogPosition position) { changes_end_ = position; }
   /// Of the batches that were appended as a follower.
@@ -59,6 +62,8 @@ class ShardLogs final : public ReplicaLogs {
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
   Workers& workers_;
+  MappedReads& mapped_reads_;
+  std::shared_ptr<const MappedChunk> mapped_chunk_;
   const ReadHandler on_read_;
   storage::LogPosition changes_end_;
   std::uint64_t received_bytes_ = 0;

@@ -8,9 +8,10 @@
 #include <utility>
 #include <variant>
 
+#include "broker/partition/mapped_reads.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
-#include "broker/transport/limits.h"
+#include "broker/transport/mapped_write.h"
 #include "protocol/base/errc.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/wire/frame.h"
@@ -24,7 +25,9 @@ StreamPump::StreamPump(Stream stream, boost::asio::io_context& loop, Options opt
     : stream_(std::move(stream)),
       options_(std::move(options)),
       copies_(options_.defers_copies ? std::make_shared<storage::CopyQueue>() : nullptr),
+      loop_(loop),
       resumed_(loop),
+      may_write_(loop),
       received_(std::make_shared<protocol::RecycledBytes>()) {}
 
 boost::asio::awaitable<void> StreamPump::run(std::shared_ptr<StreamPump> self) {
@@ -117,7 +120,7 @@ void StreamPump::write(const StreamOutput& output) {
   std::size_t shown = 0;
   for (const StreamOutput::LentBatch& batch : output.lent) {
     pieces_.push_back({frames.subspan(shown, batch.at - shown)});
-    pieces_.push_back({batch.bytes, batch.may_wait ? batch.owner : nullptr});
+    pieces_.push_back({batch.bytes, batch.may_wait ? batch.owner : nullptr, batch.chunk, batch.bytes});
     shown = batch.at;
   }
   if (shown < frames.size()) pieces_.push_back({frames.subspan(shown)});
@@ -131,10 +134,7 @@ void StreamPump::write(const StreamOutput& output) {
 
 std::span<StreamPump::Piece> StreamPump::write_now(std::span<Piece> pieces) {
   while (!pieces.empty()) {
-    std::array<ByteView, kWritePiecesMax> window;
-    const std::size_t count = std::min(pieces.size(), window.size());
-    std::ranges::transform(pieces.first(count), window.begin(), &Piece::bytes);
-    const protocol::Result<std::size_t> written = stream_.try_write(std::span(window).first(count));
+    const protocol::Result<std::size_t> written = write_once(pieces);
     if (written.has_error()) fail(written.error());
     if (written.has_error() || *written == 0) break;
     options_.flow->unsent_bytes.fetch_sub(*written);
@@ -144,6 +144,58 @@ std::span<StreamPump::Piece> StreamPump::write_now(std::span<Piece> pieces) {
     if (left > 0) pieces.front().bytes = pieces.front().bytes.subspan(left);
   }
   return pieces;
+}
+
+protocol::Result<std::size_t> StreamPump::write_once(std::span<const Piece> pieces) {
+  evicted_ = nullptr;
+  if (!stream_.is_open()) return error_code(boost::asio::error::operation_aborted);
+  std::array<ByteView, kMappedPiecesMax> window;
+  std::size_t count = 0;
+  const MappedChunk* chunk = nullptr;
+  for (const Piece& piece : pieces.first(std::min(pieces.size(), window.size()))) {
+    if (chunk != nullptr && piece.chunk != nullptr && piece.chunk != chunk) break;
+    if (piece.chunk != nullptr) chunk = piece.chunk;
+    window[count++] = piece.bytes;
+  }
+  const std::span<const ByteView> views = std::span(window).first(count);
+  if (chunk == nullptr) return stream_.try_write(views);
+  const Residency residency = std::exchange(has_reloaded_, false)
+                                  ? Residency::kAssumed
+                                  : residency_of(chunk->files, chunk->reads.mappings()->now());
+  TRY(const MappedWrite written,
+      write_mapped(stream_.channel(), views, chunk->files, residency, chunk->reads.catch_up_bytes()));
+  if (written.needs_reload) evicted_ = chunk;
+  return written.bytes;
+}
+
+boost::asio::awaitable<void> StreamPump::write_from_files(std::shared_ptr<StreamPump> self, std::span<Piece> pieces) {
+  Trigger::Duration patience = Trigger::Duration::max();
+  if (self->options_.write_timeout != Stream::kNoTimeout) patience = self->options_.write_timeout;
+  while (true) {
+    pieces = self->write_now(pieces);
+    if (pieces.empty() || !self->stream_.is_open()) co_return;
+    self->start_waiting(pieces);
+    const bool in_time = co_await self->may_write_.wait(patience);
+    if (!in_time) self->fail(boost::asio::error::timed_out);
+  }
+}
+
+void StreamPump::start_waiting(std::span<const Piece> pieces) {
+  if (evicted_ == nullptr) {
+    stream_.socket().async_wait(boost::asio::socket_base::wait_write,
+                                [self = shared_from_this()](const error_code& /*error*/) { self->may_write_.fire(); });
+    return;
+  }
+  std::vector<ByteView> batches;
+  for (const Piece& piece : pieces)
+    if (piece.chunk == evicted_) batches.push_back(piece.whole_batch);
+  evicted_->reads.reload(evicted_->files, std::move(batches), loop_, [weak = weak_from_this()](bool is_intact) {
+    const std::shared_ptr<StreamPump> self = weak.lock();
+    if (self == nullptr) return;
+    if (!is_intact) self->fail(make_error_code(boost::system::errc::io_error));  // the next read reports the batch
+    self->has_reloaded_ = true;
+    self->may_write_.fire();
+  });
 }
 
 /// Copying releases the producers' requests, whose memory would otherwise let one slow peer stop all clients.
@@ -166,6 +218,12 @@ boost::asio::awaitable<void> StreamPump::write_backlog(std::shared_ptr<StreamPum
   while (!self->backlog_.empty()) {
     std::vector<Piece> writing;
     writing.swap(self->backlog_);
+    if (std::ranges::any_of(writing, [](const Piece& piece) { return piece.chunk != nullptr; })) {
+      const std::span<Piece> all = writing;
+      co_await write_from_files(self, all);
+      if (!self->stream_.is_open()) co_return;
+      continue;
+    }
     std::vector<ByteView> views(writing.size());
     std::ranges::transform(writing, views.begin(), &Piece::bytes);
     const std::span<const ByteView> pieces = views;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/replication/protocol/stream_message.h"
+#include "broker/replication/service/mapped_chunk.h"
 #include "broker/runtime/trigger.h"
 #include "broker/transport/stream.h"
 #include "protocol/base/recycled_memory.h"
@@ -24,7 +25,8 @@ struct StreamOutput {
     std::size_t at = 0;  // it follows this many bytes of `frames`
     protocol::ByteView bytes;
     std::shared_ptr<const void> owner;
-    bool may_wait = false;  // the owner may be held while the socket is full
+    bool may_wait = false;               // the owner may be held while the socket is full
+    const MappedChunk* chunk = nullptr;  // set if the batch is in a file; it is then the owner
   };
 
   protocol::RecycledBytes frames;
@@ -72,6 +74,8 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   struct Piece {
     protocol::ByteView bytes;
     std::shared_ptr<const void> owner = {};  // null: the bytes must be copied before write() returns
+    const MappedChunk* chunk = nullptr;
+    protocol::ByteView whole_batch = {};  // with a chunk
   };
 
   boost::asio::awaitable<boost::system::error_code> read_all();
@@ -80,6 +84,12 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
 
   /// Writes what the socket takes without waiting, and returns the rest.
   std::span<Piece> write_now(std::span<Piece> pieces);
+  /// One system call. Also returns 0 if it sets evicted_.
+  protocol::Result<std::size_t> write_once(std::span<const Piece> pieces);
+  /// Writes all of the pieces, of which some are in files. Fails the stream if it cannot.
+  static boost::asio::awaitable<void> write_from_files(std::shared_ptr<StreamPump> self, std::span<Piece> pieces);
+  /// Fires may_write_ when the socket has space, or when a worker has reloaded the evicted batches.
+  void start_waiting(std::span<const Piece> pieces);
   void add_to_backlog(const Piece& piece);
   static boost::asio::awaitable<void> write_backlog(std::shared_ptr<StreamPump> self);
   void fail(const boost::system::error_code& error);
@@ -87,7 +97,9 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   Stream stream_;
   const Options options_;
   const std::shared_ptr<storage::CopyQueue> copies_;
+  boost::asio::io_context& loop_;
   Trigger resumed_;
+  Trigger may_write_;
 
   std::shared_ptr<protocol::RecycledBytes> received_;  // shared with the messages below parsed_end_
   std::size_t parsed_end_ = 0;
@@ -99,6 +111,8 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   std::vector<Piece> backlog_;
   std::shared_ptr<protocol::RecycledBytes> backlog_memory_;  // the last buffer of copies, which never reallocates
   bool is_writing_ = false;
+  const MappedChunk* evicted_ = nullptr;  // the last write would have waited for the disk
+  bool has_reloaded_ = false;             // the next write proceeds unchecked
   boost::system::error_code write_error_;
 };
 
