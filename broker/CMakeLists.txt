@@ -98,8 +98,9 @@ set(folders
   indexing
   cleaner
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
+  coordinator/share delivery
   mirror
-  api api/cluster api/configs api/data api/groups api/replicas api/security api/topics api/transactions
+  api api/cluster api/configs api/data api/groups api/replicas api/security api/share api/topics api/transactions
   net
   http http/explorer
   cli cli/client)

@@ -118,6 +118,7 @@ std::string Broker::Wiring::open_storage() {
   queue_formats = std::make_unique<QueueFormatService>(parts->stores, parts->metadata);
   parts->groups.start();
   parts->transactions.runtime().start();
+  parts->share_coordinator.start();
   parts->producer_expiry.start();
   parts->renew_in_each_file(store);
   if (relocating != nullptr)

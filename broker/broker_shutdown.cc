@@ -25,6 +25,7 @@ void Broker::Wiring::asked_to_stop(int times) {
 void Broker::Wiring::drain() {
   parts->fetch_sessions.end_waiting();
   parts->groups.end_waiting();
+  parts->share_sessions.end_waiting();
   for (const auto& listener : listeners) listener->close();
   sets_to_drain = sets.size();
   for (std::size_t i = 0; i < sets.size(); ++i) asio::post(loops[i]->context(), [&set = *sets[i]] { set.drain(); });

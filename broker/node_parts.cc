@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "broker/api/share/local_produce.h"
 #include "broker/coordinator/group_kinds.h"
 #include "broker/partition/hosted_store.h"
 
@@ -43,6 +44,14 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);
                    }),
+      share_coordinator(registry, metadata, topics, workers, peers, of.config),
+      share_sessions(
+          {registry, workers, groups.environment(), share_coordinator, ShareReader(registry, workers, indexer),
+           DeadLetterQueue(registry, metadata, topics, workers, peers,
+                           [this](std::int16_t version, protocol::Bytes body) {
+                             return produce_locally(node, version, std::move(body));
+                           })},
+          static_cast<std::size_t>(of.config.integer("group.share.max.share.sessions"))),
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, peers, of.config}),
@@ -66,6 +75,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .indexer = indexer,
            .groups = groups,
            .transactions = transactions,
+           .share_coordinator = share_coordinator,
+           .share_sessions = share_sessions,
            .mirror = mirror,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {}
@@ -81,6 +92,7 @@ bool NodeParts::renew() {
   if (!metadata.renew()) return false;
   groups.renew();
   transactions.runtime().renew();
+  share_coordinator.runtime().renew();
   return true;
 }
 
@@ -89,7 +101,8 @@ storage::LogPosition NodeParts::next_renewal(const HostedStore& store) {
   const std::int64_t file_bytes = store.log().file_bytes();
   const std::int64_t position =
       store.log().progress().written.value +
-      kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes() + transactions.runtime().live_bytes());
+      kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes() + transactions.runtime().live_bytes() +
+                         share_coordinator.runtime().live_bytes());
   return storage::LogPosition{(position / file_bytes + 1) * file_bytes};
 }
 

@@ -6,6 +6,7 @@
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/delivery/share_sessions.h"
 #include "broker/indexing/indexer.h"
 #include "broker/mirror/mirror.h"
 #include "broker/partition/fetch_session.h"
@@ -58,6 +59,8 @@ struct NodeParts {
   Indexer indexer;
   GroupCoordinator groups;
   TransactionCoordinator transactions;
+  ShareCoordinator share_coordinator;
+  ShareSessions share_sessions;
   ProducerExpiry producer_expiry;
   Mirror mirror;
   Node node;

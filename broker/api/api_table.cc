@@ -35,12 +35,6 @@ ServedApi advertised_from(std::int16_t version, ServedApi served) {
   return served;
 }
 
-/// Versions above it bring what there is not yet.
-ServedApi up_to(std::int16_t version, ServedApi served) {
-  served.served_max = version;
-  return served;
-}
-
 ServedApi overlapping(ServedApi served) {
   served.overlaps = true;
   return served;
@@ -58,7 +52,7 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kMetadata, needs(kDescribe, kTopic), answer_metadata),
       whole(ApiKey::kOffsetCommit, needs(kRead, kGroup), answer_offset_commit),
       whole(ApiKey::kOffsetFetch, needs(kDescribe, kGroup), answer_offset_fetch),
-      up_to(5, whole(ApiKey::kFindCoordinator, needs(kDescribe, kGroup), answer_find_coordinator)),
+      whole(ApiKey::kFindCoordinator, needs(kDescribe, kGroup), answer_find_coordinator),
       whole(ApiKey::kJoinGroup, needs(kRead, kGroup), answer_join_group),
       whole(ApiKey::kHeartbeat, needs(kRead, kGroup), answer_heartbeat),
       whole(ApiKey::kLeaveGroup, needs(kRead, kGroup), answer_leave_group),
@@ -111,8 +105,21 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kConsumerGroupDescribe, needs(kDescribe, kGroup), answer_consumer_group_describe),
       whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
       whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
+      whole(ApiKey::kShareGroupHeartbeat, needs(kRead, kGroup), answer_share_group_heartbeat),
+      whole(ApiKey::kShareGroupDescribe, needs(kDescribe, kGroup), answer_share_group_describe),
+      whole(ApiKey::kShareFetch, needs(kRead, kGroup), answer_share_fetch),
+      whole(ApiKey::kShareAcknowledge, needs(kRead, kGroup), answer_share_acknowledge),
+      whole(ApiKey::kInitializeShareGroupState, needs(kClusterAction, kCluster), answer_initialize_share_group_state),
+      whole(ApiKey::kReadShareGroupState, needs(kClusterAction, kCluster), answer_read_share_group_state),
+      whole(ApiKey::kWriteShareGroupState, needs(kClusterAction, kCluster), answer_write_share_group_state),
+      whole(ApiKey::kDeleteShareGroupState, needs(kClusterAction, kCluster), answer_delete_share_group_state),
+      whole(ApiKey::kReadShareGroupStateSummary, needs(kClusterAction, kCluster),
+            answer_read_share_group_state_summary),
       whole(ApiKey::kStreamsGroupHeartbeat, needs(kRead, kGroup), answer_streams_group_heartbeat),
       whole(ApiKey::kStreamsGroupDescribe, needs(kDescribe, kGroup), answer_streams_group_describe),
+      whole(ApiKey::kDescribeShareGroupOffsets, needs(kDescribe, kGroup), answer_describe_share_group_offsets),
+      whole(ApiKey::kAlterShareGroupOffsets, needs(kRead, kGroup), answer_alter_share_group_offsets),
+      whole(ApiKey::kDeleteShareGroupOffsets, needs(kDelete, kGroup), answer_delete_share_group_offsets),
       whole(ApiKey::kStreamsGroupTopologyDescriptionUpdate, needs(kRead, kGroup),
             answer_streams_group_topology_description_update),
   };

@@ -66,8 +66,20 @@ protocol::Result<Answer> answer_consumer_group_heartbeat(RequestContext& context
 protocol::Result<Answer> answer_consumer_group_describe(RequestContext& context);
 protocol::Result<Answer> answer_list_config_resources(RequestContext& context);
 protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& context);
+protocol::Result<Answer> answer_share_group_heartbeat(RequestContext& context);
+protocol::Result<Answer> answer_share_group_describe(RequestContext& context);
+protocol::Result<Answer> answer_share_fetch(RequestContext& context);
+protocol::Result<Answer> answer_share_acknowledge(RequestContext& context);
+protocol::Result<Answer> answer_initialize_share_group_state(RequestContext& context);
+protocol::Result<Answer> answer_read_share_group_state(RequestContext& context);
+protocol::Result<Answer> answer_write_share_group_state(RequestContext& context);
+protocol::Result<Answer> answer_delete_share_group_state(RequestContext& context);
+protocol::Result<Answer> answer_read_share_group_state_summary(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_heartbeat(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_describe(RequestContext& context);
+protocol::Result<Answer> answer_describe_share_group_offsets(RequestContext& context);
+protocol::Result<Answer> answer_alter_share_group_offsets(RequestContext& context);
+protocol::Result<Answer> answer_delete_share_group_offsets(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_topology_description_update(RequestContext& context);
 protocol::Result<Answer> answer_mirror(RequestContext& context);
 

@@ -23,6 +23,8 @@ class Indexer;
 class MappedReads;
 class Mirror;
 class Peers;
+class ShareCoordinator;
+class ShareSessions;
 class StoreSet;
 class TransactionCoordinator;
 
@@ -48,6 +50,8 @@ struct Node {
   Indexer& indexer;
   GroupCoordinator& groups;
   TransactionCoordinator& transactions;
+  ShareCoordinator& share_coordinator;
+  ShareSessions& share_sessions;
   Mirror& mirror;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches

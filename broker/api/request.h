@@ -58,9 +58,10 @@ struct ClientFacts {
   std::string listener;
   std::string host;  // its address, without the port
   std::string principal = "User:ANONYMOUS";
-  Permissions permissions = {};        // the dispatcher refreshes them for each request
-  protocol::Instant muted_until = {};  // a quota is exceeded: no request starts before this time
-  SaslSession* sasl = nullptr;         // null without SASL; valid only until the handler returns
+  Permissions permissions = {};                 // the dispatcher refreshes them for each request
+  protocol::Instant muted_until = {};           // a quota is exceeded: no request starts before this time
+  SaslSession* sasl = nullptr;                  // null without SASL; valid only until the handler returns
+  std::shared_ptr<void> connection_token = {};  // set by ShareFetch, whose sessions close when it is destroyed
 };
 
 /// What a reply needs of its request.

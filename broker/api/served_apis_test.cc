@@ -65,8 +65,20 @@
 #include "protocol/messages/69_consumer_group_describe.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
+#include "protocol/messages/76_share_group_heartbeat.h"
+#include "protocol/messages/77_share_group_describe.h"
+#include "protocol/messages/78_share_fetch.h"
+#include "protocol/messages/79_share_acknowledge.h"
+#include "protocol/messages/83_initialize_share_group_state.h"
+#include "protocol/messages/84_read_share_group_state.h"
+#include "protocol/messages/85_write_share_group_state.h"
+#include "protocol/messages/86_delete_share_group_state.h"
+#include "protocol/messages/87_read_share_group_state_summary.h"
 #include "protocol/messages/88_streams_group_heartbeat.h"
 #include "protocol/messages/89_streams_group_describe.h"
+#include "protocol/messages/90_describe_share_group_offsets.h"
+#include "protocol/messages/91_alter_share_group_offsets.h"
+#include "protocol/messages/92_delete_share_group_offsets.h"
 #include "protocol/messages/93_streams_group_topology_description_update.h"
 #include "protocol/wire/writer.h"
 
@@ -148,8 +160,20 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);
   ask_each_version<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>(node, asked);
+  ask_each_version<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>(node, asked);
+  ask_each_version<ShareGroupDescribeRequest, ShareGroupDescribeResponse>(node, asked);
+  ask_each_version<ShareFetchRequest, ShareFetchResponse>(node, asked);
+  ask_each_version<ShareAcknowledgeRequest, ShareAcknowledgeResponse>(node, asked);
+  ask_each_version<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse>(node, asked);
+  ask_each_version<ReadShareGroupStateRequest, ReadShareGroupStateResponse>(node, asked);
+  ask_each_version<WriteShareGroupStateRequest, WriteShareGroupStateResponse>(node, asked);
+  ask_each_version<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse>(node, asked);
+  ask_each_version<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse>(node, asked);
   ask_each_version<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse>(node, asked);
   ask_each_version<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>(node, asked);
+  ask_each_version<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>(node, asked);
+  ask_each_version<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>(node, asked);
+  ask_each_version<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse>(node, asked);
   ask_each_version<StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse>(node,
                                                                                                                 asked);
   for (const ServedApi& served : served_apis())
@@ -169,10 +193,9 @@ TEST(ServedApis, DeclareTheirAccessCheck) {
 TEST(ServedApis, AreOfferedFromKafkasOldestVersionToItsNewest) {
   for (const ServedApi& served : served_apis()) {
     const bool is_produce = served.api->key == protocol::ApiKey::kProduce;
-    const bool has_share_groups = served.api->key == protocol::ApiKey::kFindCoordinator;
     EXPECT_EQ(served.advertised_min, is_produce ? 0 : served.api->version_min) << served.api->name;
     EXPECT_EQ(served.served_min, served.api->version_min) << served.api->name;
-    EXPECT_EQ(served.served_max, served.api->version_max - (has_share_groups ? 1 : 0)) << served.api->name;
+    EXPECT_EQ(served.served_max, served.api->version_max) << served.api->name;
   }
 }
 

@@ -1,5 +1,6 @@
 #include "broker/cli/inspect_groups.h"
 
+#include <array>
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
@@ -11,6 +12,7 @@
 #include "broker/coordinator/groups/durable_groups.h"
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/groups/group_value.h"
+#include "broker/coordinator/share/share_state_table.h"
 #include "broker/coordinator/streams/streams_records.h"
 #include "protocol/base/printable.h"
 #include "protocol/records/control_batch.h"
@@ -49,6 +51,8 @@ class GroupReport {
   void print(const DurableGroups::DurableGroup& group) {
     if (group.kind() == nullptr) {
       print_classic(group.metadata);
+    } else if (group.kind()->type == GroupType::kShare) {
+      print_share(read_share_group(id_, group.stored_records()));
     } else if (group.kind()->type == GroupType::kStreams) {
       print_streams(read_streams_group(id_, group.stored_records()));
     } else {
@@ -62,6 +66,23 @@ class GroupReport {
                       {"partition", key.partition},
                       {"offset", pending.offset},
                       {"producer_id", key.producer_id}});
+  }
+
+  void print(const ShareKey& key, const ShareState& state) {
+    constexpr std::array kStateNames = {"available", "acquired", "acknowledged", "archiving", "archived"};
+    const std::string topic_id = to_text(key.topic);
+    row("share_partition", {{"topic_id", topic_id},
+                            {"partition", key.partition},
+                            {"start_offset", state.start_offset},
+                            {"state_epoch", state.state_epoch},
+                            {"leader_epoch", state.leader_epoch}});
+    for (const StateBatch& batch : state.batches)
+      row("share_records", {{"topic_id", topic_id},
+                            {"partition", key.partition},
+                            {"first_offset", batch.first},
+                            {"last_offset", batch.last},
+                            {"state", kStateNames.at(static_cast<std::size_t>(batch.state))},
+                            {"delivery_count", batch.delivery_count}});
   }
 
  private:
@@ -92,6 +113,22 @@ class GroupReport {
                      {"assigned", std::ssize(member.current.assigned)},
                      {"revoking", std::ssize(member.current.revoking)},
                      {"target", std::ssize(member.target)}});
+  }
+
+  void print_share(const StoredShareGroup& group) {
+    row("group", {{"type", name_of(GroupType::kShare)},
+                  {"epoch", group.epoch},
+                  {"members", std::ssize(group.members)},
+                  {"assignment_epoch", group.target_epoch}});
+    for (const auto& [id, member] : group.members)
+      row("member", {{"member_id", id},
+                     {"client_id", member.profile.client_id},
+                     {"epoch", member.epoch},
+                     {"assigned", std::ssize(member.assigned)},
+                     {"target", std::ssize(member.target)}});
+    for (const auto& [id, topic] : group.initialized)
+      row("share_topic",
+          {{"topic", topic.name}, {"topic_id", to_text(id)}, {"partitions", std::ssize(topic.partitions)}});
   }
 
   void print_streams(const StoredStreamsGroup& group) {
@@ -134,6 +171,23 @@ class GroupReport {
   storage::InspectOutput& out_;
 };
 
+void print_share_state(const storage::ReadablePartition& partition, storage::InspectOutput& out) {
+  protocol::RecordScanner scanner;
+  ShareStateTable table;
+  scan_stored_partition(
+      kShareStateTopic, partition, out, [&](const protocol::RecordBatch& batch) -> protocol::Result<void> {
+        protocol::Result<void> outcome = protocol::ok();
+        TRY_DO(scanner.for_each(batch, [&](const protocol::Record& record, protocol::ByteView /*encoded*/) {
+          const auto replayed =
+              table.replay(record.key.value_or(protocol::ByteView{}), record.value, {record.offset, 0});
+          if (replayed.has_error()) outcome = replayed;
+          return true;
+        }));
+        return outcome;
+      });
+  for (const auto& [key, entry] : table.entries()) GroupReport(key.group, out).print(key, entry.state);
+}
+
 }  // namespace
 
 storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::string& path,
@@ -154,6 +208,14 @@ storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::st
     });
     for (const auto& [id, group] : groups.groups()) GroupReport(id, out).print(group);
   }
+  const auto state_partitions = storage::open_stored_topic(shard, kShareStateTopic);
+  if (state_partitions.has_error()) {
+    out.finding(
+        {.what = std::string("cannot read the state of share groups: ").append(state_partitions.error().message()),
+         .path = path});
+    return out.summary();
+  }
+  for (const storage::ReadablePartition& partition : *state_partitions) print_share_state(partition, out);
   if (out.summary().rows == 0) out.note("no groups");
   return out.summary();
 }

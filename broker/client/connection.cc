@@ -41,7 +41,10 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kDeleteGroups, 0, 2},
     {ApiKey::kIncrementalAlterConfigs, 0, 1},
     {ApiKey::kConsumerGroupDescribe, 0, 1},
+    {ApiKey::kShareGroupDescribe, 1, 1},
     {ApiKey::kStreamsGroupDescribe, 0, 1},
+    {ApiKey::kDescribeShareGroupOffsets, 0, 1},
+    {ApiKey::kAlterShareGroupOffsets, 0, 0},
 };
 
 }  // namespace

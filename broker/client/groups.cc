@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/client/share_groups.h"
 #include "protocol/messages/08_offset_commit.h"
 #include "protocol/messages/09_offset_fetch.h"
 #include "protocol/messages/15_describe_groups.h"
@@ -162,7 +163,11 @@ Outcome<MaybeGroup> describe_group(Cluster& cluster, const std::string& group, c
     TRY(MaybeGroup found, describe_consumer_group(*coordinator, group, limit));
     if (found) return found;
     TRY(found, describe_streams_group(*coordinator, group, limit));
-    if (!found) return describe_classic_group(*coordinator, group, limit);
+    if (!found) {
+      TRY(found, describe_share_group(*coordinator, group, limit));
+      if (found) return found;
+      return describe_classic_group(*coordinator, group, limit);
+    }
     TRY_DO(drop_missing_partitions(cluster, *found, deadline));
     return found;
   });

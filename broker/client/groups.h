@@ -35,7 +35,7 @@ struct GroupDescription {
   std::string assignor = {};
   std::vector<GroupMember> members = {};
 };
-/// Describes a classic, consumer or streams group. None if it does not exist.
+/// Describes a group of any type. None if it does not exist.
 Outcome<std::optional<GroupDescription>> describe_group(Cluster& cluster, const std::string& group,
                                                         const Deadline& deadline);
 

@@ -30,4 +30,22 @@ Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t 
   return results;
 }
 
+protocol::Bytes encode_produce_body(std::string_view topic, const PartitionBatch& batch, std::int32_t timeout_ms,
+                                    std::int16_t version) {
+  using Request = protocol::ProduceRequest;
+  const Request::PartitionProduceData partition_data{batch.index, batch.records};
+  const Request::TopicProduceData topic_data{.name = topic, .partition_data = {&partition_data, 1}};
+  return protocol::encode_to_bytes(Request{std::nullopt, -1, timeout_ms, {&topic_data, 1}}, version);
+}
+
+protocol::ErrorCode error_of_produce_body(ByteView body, std::int16_t version) {
+  protocol::Reader in(body);
+  protocol::Arena arena;
+  protocol::ProduceResponse response;
+  if (protocol::decode(in, version, arena, response).has_error() || response.responses.empty() ||
+      response.responses.front().partition_responses.empty())
+    return protocol::ErrorCode::kUnknownServerError;
+  return response.responses.front().partition_responses.front().error_code;
+}
+
 }  // namespace braid::client

@@ -37,4 +37,10 @@ struct ProduceResult {
 /// The results borrow from the frame and the arena, which is reset first.
 Outcome<std::vector<ProduceResult>> decode_produce(ByteView frame, std::int16_t version, protocol::Arena& arena);
 
+// The bodies of a request for one batch with acks=all, and of its response, for a broker that writes to a topic.
+protocol::Bytes encode_produce_body(std::string_view topic, const PartitionBatch& batch, std::int32_t timeout_ms,
+                                    std::int16_t version);
+/// UNKNOWN_SERVER_ERROR if the body is malformed.
+protocol::ErrorCode error_of_produce_body(ByteView body, std::int16_t version);
+
 }  // namespace braid::client

@@ -111,10 +111,13 @@ std::span<const ConfigKey> config_keys() {{ return kKeys; }}
 RESOURCES = ("topic", "group", "client_metrics")
 OWN_TOPIC_KEYS = ("commitlog.relocate.after.ms", "consumequeue.format", "flush.mode", "index.enable", "replication.mode", "tag.header",
                   "view.index", "view.source", "view.tags")
+# Group and topic keys that act without overriding a broker key and without being part of a topic's settings.
+SHARE_GROUP_KEYS = {"errors.deadletterqueue.copy.record.enable", "errors.deadletterqueue.group.enable", "errors.deadletterqueue.topic.name",
+                    "share.auto.offset.reset", "share.isolation.level", "share.renew.acknowledge.enable"}
 
 
 def resource_row(row, acting):
-    effect = "kActs" if row["key"] in acting else "kNone"
+    effect = "kActs" if row["key"] in acting | SHARE_GROUP_KEYS else "kNone"
     synonyms = "" if row["server_synonyms"] == "-" else row["server_synonyms"]
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
     flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["key"] in OWN_TOPIC_KEYS))
@@ -188,7 +191,7 @@ def topic_docs_table(rows, acting):
         if row["internal"] == "y" and row["key"] not in OWN_TOPIC_KEYS:
             continue
         brokers = [f"`{re.sub('[(].*', '', name)}`" for name in row["server_synonyms"].split(" > ") if name != "-"]
-        about = row["about"] if row["key"] in acting else "no effect: " + row["about"]
+        about = row["about"] if row["key"] in acting | SHARE_GROUP_KEYS else "no effect: " + row["about"]
         lines.append(docs_row({**row, "effect": ", ".join(brokers)}) + f" {cell(about)} |")
     table = "\n".join(lines)
     return f"""{TOPIC_BEGIN_MARK}

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "broker/coordinator/groups/live_consumer_group.h"
+#include "broker/coordinator/share/share_group.h"
 #include "broker/coordinator/streams/streams_group.h"
 
 namespace braid::broker {
@@ -10,6 +11,7 @@ namespace braid::broker {
 /// The kinds of group that this broker coordinates, besides classic groups.
 inline constexpr std::array kGroupKinds = {
     &kConsumerGroupKind,
+    &kShareGroupKind,
     &kStreamsGroupKind,
 };
 

@@ -12,7 +12,7 @@ void add_group_counts(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.add(snapshot.active_group_partitions, {{"state", "active"}});
 
   page.gauge("kafka_server_group_coordinator_metrics_group_count", "groups by rebalance protocol");
-  for (const GroupType type : {GroupType::kClassic, GroupType::kConsumer, GroupType::kStreams}) {
+  for (const GroupType type : {GroupType::kClassic, GroupType::kConsumer, GroupType::kShare, GroupType::kStreams}) {
     std::size_t total = 0;
     for (const auto& [kind, count] : snapshot.groups_by_state) total += kind.first == type ? count : 0;
     page.add(total, {{"protocol", std::string(name_of(type))}});
@@ -22,6 +22,11 @@ void add_group_counts(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   page.gauge("kafka_server_group_coordinator_metrics_consumer_group_count", "groups of the consumer protocol by state");
   for (const GroupState state : {kEmpty, kAssigning, kReconciling, kStable}) {
     const auto found = snapshot.groups_by_state.find({GroupType::kConsumer, state});
+    page.add(found == snapshot.groups_by_state.end() ? 0 : found->second, {{"state", std::string(name_of(state))}});
+  }
+  page.gauge("kafka_server_group_coordinator_metrics_share_group_count", "share groups by state");
+  for (const GroupState state : {kEmpty, kStable}) {
+    const auto found = snapshot.groups_by_state.find({GroupType::kShare, state});
     page.add(found == snapshot.groups_by_state.end() ? 0 : found->second, {{"state", std::string(name_of(state))}});
   }
   page.gauge("kafka_server_group_coordinator_metrics_streams_group_count", "streams groups by state");
@@ -35,6 +40,7 @@ void add_group_counts(const MetricsSnapshot& snapshot, MetricFamilies& page) {
 
 void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   add_group_counts(snapshot, page);
+  add_share_metrics(snapshot.share, page);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numgroups", "consumer groups").add(snapshot.group_count);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numoffsets", "committed offsets of all groups")
       .add(snapshot.committed_offsets);

@@ -12,9 +12,6 @@ inline constexpr std::size_t kFiguresAtOnceMax = 1000;
 /// Committed offsets that have lines of their own: some 250 bytes each. Beyond them, groups are told of by topic.
 inline constexpr std::size_t kGroupOffsetsShownMax = 100'000;
 
-/// How long a page waits for another broker. It is well below the usual scrape timeout of 10 s.
-inline constexpr std::chrono::seconds kRemoteWatermarkTimeout{1};
-
 /// How long a connection must have been idle before a new one may replace it: time for a client to send its request.
 inline constexpr std::chrono::milliseconds kHttpEvictionGrace{250};
 

@@ -12,6 +12,7 @@
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/http/replication_figures.h"
+#include "broker/http/share_metrics.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
@@ -117,6 +118,7 @@ struct MetricsSnapshot {
   std::vector<GroupTopicFigures> group_topics;    // from kTopics on
   std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
   TransactionFigures transactions;
+  ShareFigures share;
   QuorumFigures quorum;
   std::shared_ptr<const MirrorReport> mirror;  // null without a source
   LogFigures log;

@@ -6,10 +6,10 @@
 #include <optional>
 #include <string>
 
+#include "broker/api/high_watermarks.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
-#include "broker/http/high_watermarks.h"
 #include "broker/http/limits.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/fetch_session.h"
@@ -121,6 +121,7 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
 asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
   HighWatermarks watermarks(node);
   if (snapshot->detail != MetricsDetail::kBroker) co_await watermarks.load();
+  snapshot->share = share_figures(node, snapshot->detail != MetricsDetail::kBroker ? &watermarks : nullptr);
   const auto logs = node.groups.logs();
   Turn turn;
   for (const auto& log : logs) {

@@ -16,7 +16,7 @@ constexpr std::array kServedFeatures = {
     Feature{"metadata.version", kMetadataVersionOfKafka44, kMetadataVersionOfKafka44},
     Feature{"group.version", 0, 1},
     Feature{"transaction.version", 0, 2},
-    Feature{"share.version", 0, 0, FeatureLevel::kFaultRecovery},
+    Feature{"share.version", 0, 2, FeatureLevel::kFaultRecovery},
     Feature{"streams.version", 0, 1, FeatureLevel::kFaultRecovery},
 };
 

@@ -18,8 +18,10 @@ BrokerIds registered_brokers(const MetadataImage& image) {
 }
 
 std::size_t internal_replication_factor(const MetadataImage& image, std::string_view name) {
-  const std::int64_t configured = image.broker->integer(
-      name == "__transaction_state" ? "transaction.state.log.replication.factor" : "offsets.topic.replication.factor");
+  std::string_view key = "offsets.topic.replication.factor";
+  if (name == "__transaction_state") key = "transaction.state.log.replication.factor";
+  if (name == "__share_group_state") key = "share.coordinator.state.topic.replication.factor";
+  const std::int64_t configured = image.broker->integer(key);
   return std::clamp<std::size_t>(image.cluster->active_brokers().size(), 1, static_cast<std::size_t>(configured));
 }
 

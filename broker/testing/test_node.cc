@@ -58,6 +58,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
   boost::asio::post(loop_, [this] {
     parts_.groups.start();
     parts_.transactions.runtime().start();
+    parts_.share_coordinator.start();
   });
 }
 

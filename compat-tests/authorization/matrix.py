@@ -27,7 +27,7 @@ COORDINATOR_BUSY = {14, 15, 16, 51}
 COMPARED = re.compile(r".*error_code|.*authorized_operations|name|topic|topic_id|group_id|transactional_id|resource_name|"
                       r"last_stable_offset|offset|base_offset|committed_offset|low_watermark|num_partitions|node_id")
 BROKER_SPECIFIC = {"configs", "brokers", "nodes", "api_keys", "supported_features", "finalized_features"}
-OTHER_FIXTURE = re.compile(r"case\d+|__consumer_offsets|__transaction_state")
+OTHER_FIXTURE = re.compile(r"case\d+|__consumer_offsets|__transaction_state|__share_group_state")
 
 
 def roles_of(case: Case) -> dict[str, list[str]]:
@@ -41,7 +41,8 @@ def roles_of(case: Case) -> dict[str, list[str]]:
 
 def settings() -> dict[str, str]:
     small = ("offsets.topic.num.partitions", "offsets.topic.replication.factor", "transaction.state.log.num.partitions",
-             "transaction.state.log.replication.factor", "transaction.state.log.min.isr")
+             "transaction.state.log.replication.factor", "transaction.state.log.min.isr", "share.coordinator.state.topic.num.partitions",
+             "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr")
     users = (f"case{number}role{role}" for number, case in enumerate(CASES) for role in range(len(roles_of(case))))
     return secured(users) | dict.fromkeys(small, "1") | {"connection.failed.authentication.delay.ms": "0", "group.consumer.assignor.offload.enable": "false"}
 

@@ -69,6 +69,18 @@ def join_consumer_group(f: Fixture) -> Fields:
     return {"group_id": f.name, "member_id": "member", "rebalance_timeout_ms": 60_000, "subscribed_topic_names": [f.name], "topic_partitions": []}
 
 
+def share_session(f: Fixture, **fields: object) -> Fields:
+    return {"group_id": f.name, "member_id": "member", **fields}
+
+
+def share_state(f: Fixture) -> Fields:
+    return {"group_id": f.name, "topics": [{"topic_id": f.topic_id, "partitions": [{}]}]}
+
+
+def share_offsets(f: Fixture, **fields: object) -> Fields:
+    return {"group_id": f.name, "topics": [{"topic_name": f.name, **fields}]}
+
+
 def markers(f: Fixture) -> Fields:
     return {"markers": [{**f.producer, "topics": f.topic(partition_indexes=[0])}]}
 
@@ -86,6 +98,7 @@ def config_cases(variant: str, resource_type: int, acl_type: str, name: str | No
             *([] if resource_type == CONFIG_LOGGER else [Case("alter_configs", f"AlterConfigs {acl_type}", body, variant)])]
 
 
+FREE_GROUP_ID = ("delete_groups", 2, lambda f: {"groups_names": [f.name]})  # the fixture's group is a classic one
 OPERATIONS = {"include_topic_authorized_operations": True, "allow_auto_topic_creation": False}
 
 # These also run on a topic that does not exist.
@@ -143,6 +156,16 @@ CASES = [
     Case("streams_group_describe", "Describe Group, Describe Topic", lambda f: {"group_ids": [f.name], "include_authorized_operations": True},
          setup=("streams_group_heartbeat", 1, join_streams_group)),
     Case("streams_group_topology_description_update", "Read Group", lambda f: {"group_id": f.name, "member_id": "member", "topology_description": {}}),
+    Case("find_coordinator", "ClusterAction Cluster", lambda f: {"coordinator_keys": ["g:AAAAAAAAAAAAAAAAAAAAAg:0"], "key_type": 2}, "share", range(6, 100)),
+    Case("share_group_heartbeat", "Read Group, Describe Topic", lambda f: share_session(f, subscribed_topic_names=[f.name]), setup=FREE_GROUP_ID),
+    Case("share_group_describe", "Describe Group", lambda f: {"group_ids": [f.name]}),
+    Case("share_fetch", "Read Group, Read Topic", lambda f: share_session(f, topics=[{"topic_id": f.topic_id, "partitions": [{"partition_index": 9}]}])),
+    Case("share_acknowledge", "Read Group", lambda f: share_session(f, share_session_epoch=1)),
+    *(Case(api.replace("*", "share_group_state"), "ClusterAction Cluster", share_state)
+            for api in ("initialize_*", "read_*", "write_*", "delete_*", "read_*_summary")),
+    Case("describe_share_group_offsets", "Describe Group, Describe Topic", lambda f: {"groups": [share_offsets(f, partitions=[0])]}),
+    Case("alter_share_group_offsets", "Read Group, Read Topic", lambda f: share_offsets(f, partitions=[{}]), setup=FREE_GROUP_ID),
+    Case("delete_share_group_offsets", "Delete Group", share_offsets),
     Case("init_producer_id", "Write TransactionalId", lambda f: {"transactional_id": f.name, "transaction_timeout_ms": 60_000}),
     Case("init_producer_id", "IdempotentWrite Cluster", lambda f: {"transactional_id": None}, "idempotent"),
     Case("init_producer_id", "Write Topic", lambda f: {"transactional_id": None}, "any topic"),

@@ -6,5 +6,6 @@ if(BRAID_TESTS)
       server_process.cc start_measures.cc
       ../../storage/bench/bench_program.cc ../../storage/bench/machine.cc ../../storage/bench/report.cc ../../storage/bench/workspace.cc
     DEPS braid_bench braid_storage_testing)
+  braid_program(bench_share SOURCES bench_share.cc DEPS braid_bench braid_broker_foundation)
   add_dependencies(bench_broker braid bench_floor)
 endif()

@@ -27,7 +27,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 STEP_SECONDS = 600
 OPTIMISING_JIT = "-XX:TieredStopAtLevel=4"
 KAFKA_SETTINGS = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "num.io.threads": 16, "log.index.size.max.bytes": 65536,
-                  "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 100, "offsets.topic.replication.factor": 1}
+                  "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 100, "offsets.topic.replication.factor": 1,
+                  "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1}
 COMMON_SETTINGS = {"num.partitions": 16, "group.initial.rebalance.delay.ms": 0}
 Samples = dict[str, float]
 Results = dict[str, dict[str, list[float]]]  # by row and broker

@@ -91,7 +91,7 @@ class ConsumerGroups(unittest.TestCase):
         broker = self.start({"group.consumer.session.timeout.ms": 5000})
         acting = {"consumer.assignment.interval.ms": "1", "consumer.heartbeat.interval.ms": "6000", "consumer.session.timeout.ms": "50000",
                   "streams.num.standby.replicas": "1"}
-        ignored = {"consumer.assignor.offload.enable": "false", "share.session.timeout.ms": "50000", "streams.num.warmup.replicas": "1"}
+        ignored = {"consumer.assignor.offload.enable": "false", "share.assignor.offload.enable": "false", "streams.num.warmup.replicas": "1"}
         configs = [{"name": name, "value": value} for name, value in (acting | ignored).items()]
         call(broker.port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 32, "resource_name": "g", "configs": configs}]})
         broker.stop()

@@ -18,6 +18,9 @@ SETTINGS = {
     "num.partitions": "2",
     "offsets.topic.num.partitions": "2",
     "offsets.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "share.coordinator.state.topic.num.partitions": "2",
+    "share.coordinator.state.topic.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
     "transaction.state.log.num.partitions": "2",
     "transaction.state.log.replication.factor": "1",
@@ -29,6 +32,7 @@ LATE_SECONDS = 5  # for an answer that the other side has given
 POLL_SECONDS = 0.02
 METRICS, GROUP = 16, 32  # types of resources
 SETTLED, SETTLED_GROUP = "consumer.session.timeout.ms", "settled"  # a key of a group that nobody is in
+HEARTBEATS = {"share": ("share_group_heartbeat", 1), "streams": ("streams_group_heartbeat", 0)}  # for members that LeaveGroup cannot remove
 CLASSES = ROOT / "compat-tests/codec_conformance/java/conformance"
 
 
@@ -119,8 +123,8 @@ class Brokers:
                        for symbols, (answer,) in zip(self._symbols, described)]
             self._exchange([[Call("leave_group", 3, {"group_id": name, "members": [{"member_id": member} for member in sorted(ids)]}, "cleaner") for name in names]
                             for names, ids in zip(groups, members)])
-            self._exchange([[Call("streams_group_heartbeat", 0, {"group_id": name, "member_id": member, "member_epoch": -1}, "cleaner")
-                             for name in names if listed["groups"][name]["protocol_type"] == "streams" for member in sorted(ids)]
+            self._exchange([[Call(*HEARTBEATS[kind], {"group_id": name, "member_id": member, "member_epoch": -1}, "cleaner")
+                             for name in names for kind in HEARTBEATS if kind == listed["groups"][name]["protocol_type"] for member in sorted(ids)]
                             for names, ids, listed in zip(groups, members, listings)])
             self._exchange([[Call("delete_groups", 0, {"groups_names": names}, "cleaner")] for names in groups])
             threading.Event().wait(POLL_SECONDS)

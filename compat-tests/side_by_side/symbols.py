@@ -48,6 +48,12 @@ UNORDERED = {
     "offset_fetch": ("groups", "topics", "partitions"),
     "offset_for_leader_epoch": ("topics", "partitions"),
     "produce": ("responses", "partition_responses"),
+    "alter_share_group_offsets": ("responses", "partitions"),
+    "delete_share_group_offsets": ("responses",),
+    "describe_share_group_offsets": ("groups", "topics", "partitions"),
+    "share_acknowledge": ("responses", "partitions"),
+    "share_fetch": ("responses", "partitions"),
+    "share_group_describe": ("groups", "topic_partitions"),
     "streams_group_describe": ("groups", "active_tasks", "standby_tasks", "subtopologies"),
     "streams_group_heartbeat": ("active_tasks", "standby_tasks"),
 }
@@ -81,7 +87,7 @@ class Symbols:
         if isinstance(answer, dict):
             return {name: self.told(api, value, name) for name, value in answer.items()}
         if isinstance(answer, list):
-            if field == "partitions" and api.startswith(("consumer_group_", "streams_group_")):  # a set of numbers
+            if field == "partitions" and api.startswith(("consumer_group_", "share_group_", "streams_group_")):  # a set of numbers
                 return sorted(answer)
             if field == "partitions_by_user_endpoint":
                 answer = sorted(answer, key=lambda each: each["user_endpoint"]["host"])

@@ -197,7 +197,6 @@ TESTS = {
                                        f"--formatter {TOOLS}consumer.TransactionLogMessageFormatter", '"transactionalId":"group-.*"transactionStatus":')],
     "transactions-describe-producers": [*FILLED, transactions("describe-producers --topic T --partition 2", r"^\d+\s+0\s+-1\s+2\s+\d+\s+None")],
     "transactions-find-hanging": [*FILLED, transactions("find-hanging --broker-id 1", r"^Topic\s+Partition\s+ProducerId.*\s*\Z")],
-    "share-groups-list": [*READ, Step("consumer.group.ShareGroupCommand", "--bootstrap-server B --list", NOTHING)],
 }
 
 ON_FIRST = topics("--create --topic T --replica-assignment 1", "Created topic T")
@@ -262,9 +261,37 @@ TESTS |= {
     "streams-groups-delete": [streams_groups("--delete --group G", "was successful"), streams_groups("--list", r"\A(?![\s\S]*G)")],
 }
 
-# Calls that wait for what Braid does not have yet (out_of_scope.tsv names it); their steps are written when it comes.
-LATER = ("share-console-consumer", "share-consumer-perf", "share-group-config",
-         "share-groups-delete", "share-groups-describe", "share-groups-reset", "share-verifiable-consumer")
+
+def share_groups(words, expected):
+    return Step("consumer.group.ShareGroupCommand", f"--bootstrap-server B {words}", expected)
+
+
+def share_consumed(words, expected):
+    return Step("consumer.ConsoleShareConsumer", f"--bootstrap-server B --topic T --group G --timeout-ms 30000 {words}", expected)
+
+
+SHARED = [ALONE, produced("", "first\nsecond\nthird\n"),
+          configs("--alter --entity-type groups --entity-name G --add-config share.auto.offset.reset=earliest", "Completed updating config for group G")]
+SHARE_READ = [*SHARED, share_consumed("--max-messages 3", "^first\nsecond\nthird$")]
+TESTS |= {
+    "share-group-config": [SHARED[-1], configs("--describe --entity-type groups --entity-name G", "share.auto.offset.reset=earliest")],
+    "share-console-consumer": [
+        *SHARED, share_consumed("--max-messages 3 --release", "^third$"),
+        share_consumed("--max-messages 3 --formatter-property print.delivery=true", r"Delivery:[2-5]\s+third$")],
+    "share-verifiable-consumer": [
+        *SHARED, Step("VerifiableShareConsumer", "--bootstrap-server B --topic T --group-id G --max-messages 3 --acknowledgement-mode sync",
+                      '"name":"offsets_acknowledged".*"success":true')],
+    "share-consumer-perf": [*SHARED, Step("ShareConsumerPerformance", "--bootstrap-server B --topic T --group G --num-records 3 --timeout 30000", r", 3, ")],
+    "share-groups-list": [*SHARE_READ, share_groups("--list", "^G$")],
+    "share-groups-describe": [
+        *SHARE_READ, share_groups("--describe --group G", r"G +T +0 +\d+ +0"),
+        Step("consumer.ConsoleConsumer", "--bootstrap-server B --topic __share_group_state --from-beginning --timeout-ms 5000 "
+             f"--formatter {TOOLS}consumer.group.share.ShareGroupStateMessageFormatter", '"groupId":"G".*"startOffset":')],
+    "share-groups-reset": [*SHARE_READ, share_groups("--reset-offsets --group G --topic T --to-earliest --execute", r"G +T +0 +0"),
+                           share_consumed("--max-messages 3", "^first$")],
+    "share-groups-delete": [*SHARE_READ, share_groups("--delete-offsets --group G --topic T", "Successful"),
+                            share_groups("--delete --group G", "was successful")],
+}
 
 
 class KafkaTools(Suite):
@@ -279,7 +306,7 @@ class KafkaTools(Suite):
         kafka.jars()
 
     def tests(self):
-        return [*TESTS, *LATER]
+        return list(TESTS)
 
     def brokers(self, test: str) -> int:
         return 3 if test in CLUSTER_TESTS else 1

@@ -31,6 +31,7 @@ WITH_SASL = ("0135_", "0142_", *WITH_OWN_ACLS)
 LOGIN = f"security.protocol=sasl_plaintext\nsasl.mechanism=PLAIN\nsasl.username={sasl_profiles.PLAIN_USER}\nsasl.password={sasl_profiles.PLAIN_PASSWORD}\n"
 # Seconds, where more than usual are needed.
 LONG = {"0098_consumer_txn": 420, "0113_cooperative_rebalance/u_multiple_subscription_changes": 600}
+SHARE_SECONDS_MAX = 420
 # Long tests whose parts need different things. Each part is a test here: a text by which the suite's own filter finds it.
 PARTS = {
     "0055_producer_latency": ("standard settings", "low linger.ms", "microsecond linger.ms", "high linger.ms", "linger.ms < 1000", "no acks",
@@ -111,7 +112,7 @@ class Librdkafka(Suite):
         return 3 if test.startswith(ON_THREE_BROKERS) else 1
 
     def limit(self, test):
-        return LONG.get(test, self.seconds_max)
+        return LONG.get(test, SHARE_SECONDS_MAX if "_share_" in test else self.seconds_max)
 
     def run(self, test, broker, log):
         """Tests that share a number are one run of the runner, which can't choose among them; the first that is asked for waits for it."""

@@ -44,6 +44,9 @@ SETTINGS = {
     "group.initial.rebalance.delay.ms": "0",
     "num.partitions": "4",
     "offsets.topic.replication.factor": "1",
+    "group.share.min.record.lock.duration.ms": "1000",
+    "share.coordinator.state.topic.min.isr": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
     "transaction.state.log.min.isr": "1",
     "transaction.state.log.replication.factor": "1",
 }
@@ -53,6 +56,7 @@ CLUSTER_SETTINGS = {
     "default.replication.factor": "3",
     "offsets.topic.replication.factor": "3",
     "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+    "share.coordinator.state.topic.replication.factor": "3",
     "transaction.state.log.replication.factor": "3",
 }
 AUTHORIZER_SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}

@@ -91,7 +91,6 @@ void list_features(const RequestContext& context, ApiVersionsResponse& response)
   std::size_t supported_count = 0;
   std::size_t finalized_count = 0;
   for (const Feature& feature : features.first(supported.size())) {
-    if (feature.level_max == 0) continue;
     if (feature.level_min > 0 || context.version() >= kFeaturesWithLevelZeroFrom)
       supported[supported_count++] = {feature.name, feature.level_min, feature.level_max};
     if (const std::int16_t level = finalized_level(*image, feature); level > 0)

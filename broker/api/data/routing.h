@@ -38,13 +38,15 @@ class LeaderHints {
   typename Response::LeaderIdAndEpoch add(const protocol::Uuid& id, std::string_view name, std::int32_t index) {
     if (image_ == nullptr) image_ = node_.metadata.image();
     const TopicImage* const topic = id.unset() ? image_->find(name) : image_->find(id);
-    if (topic == nullptr) return {};
+    using Id = decltype(Response::LeaderIdAndEpoch::leader_id);  // a plain number in some responses
+    if (topic == nullptr) return {Id{-1}, -1};
     const auto leader = live_broker_address(node_.facts, *image_, image_->leader(*topic, index), listener_);
-    if (!leader) return {};
+    if (!leader) return {Id{-1}, -1};
     if (std::ranges::find(endpoints_, leader->id, &Response::NodeEndpoint::node_id) == endpoints_.end())
       endpoints_.push_back({leader->id, leader->host, leader->port, leader->rack});
     const PartitionState* const state = image_->stored_topic(*topic).partitions.find(index);
-    return {leader->id, state != nullptr ? state->leader_epoch : node_.metadata.leader_epoch(topic->id, index)};
+    return {Id{leader->id.value},
+            state != nullptr ? state->leader_epoch : node_.metadata.leader_epoch(topic->id, index)};
   }
   std::span<const typename Response::NodeEndpoint> endpoints() const { return endpoints_; }
 

@@ -1,9 +1,9 @@
-// FindCoordinator, key 10, versions 0-5: the broker that leads the key's partition of an internal topic.
+// FindCoordinator, key 10, versions 0-6: the broker that leads the key's partition of an internal topic.
 //
 // - The first authorized request creates that topic. COORDINATOR_NOT_AVAILABLE if it cannot be created, or while the
 //   partition has no leader. The address is that of the listener that the client used.
 // - 1 adds the key type: 0 for groups, 1 for transactional ids, otherwise INVALID_REQUEST. 4 takes several keys, each
-//   with its own result. 6, which adds share groups, is not served.
+//   with its own result. 6 adds type 2 for share partitions, GROUP:TOPIC_ID:PARTITION, which needs ClusterAction.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
@@ -18,7 +18,9 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/metadata/features.h"
 #include "protocol/messages/10_find_coordinator.h"
 
 namespace braid::broker {
@@ -35,6 +37,8 @@ using Told = FindCoordinatorResponse::Coordinator;
 constexpr std::int16_t kSeveralKeysFrom = 4;
 constexpr std::int8_t kGroupKey = 0;
 constexpr std::int8_t kTransactionKey = 1;
+constexpr std::int8_t kShareKey = 2;
+constexpr std::int16_t kShareKeysFrom = 6;
 
 Told refused(ErrorCode error, std::string_view message) {
   Told told;
@@ -57,6 +61,16 @@ Told leader_of(std::string_view key, const TopicImage* topic, const MetadataImag
   return {.node_id = address->id, .host = address->host, .port = address->port};
 }
 
+std::optional<Told> share_rejection(const Node& node, const Permissions& permissions, std::string_view key) {
+  if (!permissions.authorize(AclOperation::kClusterAction, kClusterResource))
+    return refused(ErrorCode::kClusterAuthorizationFailed, kClusterDenied);
+  if (!is_share_coordinator_key(key))
+    return refused(ErrorCode::kInvalidRequest, "The key must be GROUP:TOPIC_ID:PARTITION.");
+  if (finalized_level(*node.metadata.image(), KafkaFeature::kShare) == 0)
+    return refused(ErrorCode::kCoordinatorNotAvailable, "Share groups need the feature share.version.");
+  return std::nullopt;
+}
+
 std::optional<Told> rejection(const Permissions& permissions, std::int8_t key_type, std::string_view key) {
   if (key_type == kGroupKey && !permissions.authorize(AclOperation::kDescribe, group_resource(key)))
     return refused(ErrorCode::kGroupAuthorizationFailed, kGroupDenied);
@@ -73,11 +87,15 @@ boost::asio::awaitable<void> find(Node& node, std::unique_ptr<KeptRequest<FindCo
   const std::span<const std::string_view> keys = has_several ? asked.coordinator_keys : std::span(&asked.key, 1);
   std::vector<Told> all;
   all.reserve(keys.size());
+  const bool is_share = asked.key_type == kShareKey && request->head.version >= kShareKeysFrom;
+  const Permissions& permissions = request->client.permissions;
   for (const std::string_view key : keys)
-    all.push_back(rejection(request->client.permissions, asked.key_type, key).value_or(Told{}));
+    all.push_back((is_share ? share_rejection(node, permissions, key) : rejection(permissions, asked.key_type, key))
+                      .value_or(Told{}));
 
   CoordinatorPartitions* runtime = &node.groups.runtime();
   if (asked.key_type == kTransactionKey) runtime = &node.transactions.runtime();
+  if (is_share) runtime = &node.share_coordinator.runtime();
   ErrorCode error = ErrorCode::kNone;
   if (std::ranges::count(all, ErrorCode::kNone, &Told::error_code) > 0) error = co_await runtime->prepare();
   const auto image = node.metadata.image();

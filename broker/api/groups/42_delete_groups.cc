@@ -11,6 +11,7 @@
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
+#include "broker/coordinator/share/state_lifecycle.h"
 #include "broker/runtime/request_hash.h"
 #include "protocol/messages/42_delete_groups.h"
 
@@ -36,6 +37,12 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Dele
     const GroupCoordinator::Access access = co_await node.groups.access(id, deadline);
     result.error_code = access.error;
     if (access.log == nullptr) continue;
+    if (access.log->machine().groups().find_as<ShareGroup>(id) != nullptr) {
+      StateLifecycle lifecycle(node.share_coordinator, access.log, id, deadline);
+      result.error_code = co_await lifecycle.remove_all();
+      if (result.error_code == ErrorCode::kNone) result.error_code = co_await access.log->available_by(deadline);
+      if (result.error_code != ErrorCode::kNone) continue;
+    }
     GroupOutcome outcome;
     result.error_code = access.log->machine().remove_group(id, outcome);
     access.log->write(std::move(outcome));

@@ -58,12 +58,6 @@ TEST(FindCoordinator, OtherKindsOfKeysHaveTheirErrors) {
   EXPECT_EQ(node.node().metadata.image()->find("__consumer_offsets"), nullptr);
 }
 
-TEST(FindCoordinator, TheVersionForShareGroupsIsNotServed) {
-  const ServedApi* const served = find_served(served_apis(), 10);
-  ASSERT_NE(served, nullptr);
-  EXPECT_EQ(served->served_max, 5);
-}
-
 TEST(FindCoordinator, ManyAtOnceMakeOneTopic) {
   GroupNode node;
   FindCoordinatorRequest request;

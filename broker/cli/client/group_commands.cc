@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "broker/cli/client/text_table.h"
-#include "broker/client/groups.h"
+#include "broker/client/share_groups.h"
 #include "protocol/base/printable.h"
 
 namespace braid::broker {
@@ -21,6 +21,7 @@ namespace json = boost::json;
 /// A partition that the group has an offset for, or has assigned.
 struct GroupPartition {
   std::optional<std::int64_t> committed;
+  std::optional<std::int64_t> lag;  // of a share group, whose records above the start offset may be complete
   const client::GroupMember* owner = nullptr;
 };
 using GroupPartitions = std::map<std::int32_t, GroupPartition>;
@@ -61,10 +62,17 @@ Outcome<client::PartitionOffsets> known_end_offsets(ClientSession& session, cons
 }
 
 Outcome<json::array> lag_rows(ClientSession& session, const client::GroupDescription& group) {
-  TRY(const auto committed, client::committed_offsets(session.cluster, group.summary.id, session.deadline()));
+  client::ShareOffsets known;
+  if (group.summary.type == "share") {
+    TRY(known, client::share_offsets(session.cluster, group.summary.id, session.deadline()));
+  } else {
+    TRY(known.starts, client::committed_offsets(session.cluster, group.summary.id, session.deadline()));
+  }
   std::map<std::string, GroupPartitions> topics;
-  for (const auto& [topic, offsets] : committed)
+  for (const auto& [topic, offsets] : known.starts)
     for (const auto& [index, offset] : offsets) topics[topic][index].committed = offset;
+  for (const auto& [topic, lags] : known.lags)
+    for (const auto& [index, lag] : lags) topics[topic][index].lag = lag;
   for (const client::GroupMember& member : group.members)
     for (const auto& [topic, assigned] : member.assignment)
       for (const std::int32_t index : assigned) topics[topic][index].owner = &member;
@@ -79,6 +87,7 @@ Outcome<json::array> lag_rows(ClientSession& session, const client::GroupDescrip
       if (ends.contains(index)) row["end_offset"] = ends.at(index);
       if (partition.committed && ends.contains(index))
         row["lag"] = std::max(ends.at(index), *partition.committed) - *partition.committed;
+      if (partition.lag) row["lag"] = *partition.lag;
       if (partition.owner != nullptr) row["member_id"] = partition.owner->id;
       rows.push_back(std::move(row));
     }

@@ -8,7 +8,7 @@
 #include <set>
 
 #include "broker/cli/client/text_table.h"
-#include "broker/client/groups.h"
+#include "broker/client/share_groups.h"
 
 namespace braid::broker {
 
@@ -63,12 +63,20 @@ Outcome<PartitionOffsets> new_offsets(ClientSession& session, const ResetOffsets
   return offsets;
 }
 
+Outcome<client::GroupOffsets> current_offsets(ClientSession& session, const std::string& group, bool is_share_group) {
+  if (!is_share_group) return client::committed_offsets(session.cluster, group, session.deadline());
+  TRY(const client::ShareOffsets offsets, client::share_offsets(session.cluster, group, session.deadline()));
+  return offsets.starts;
+}
+
 }  // namespace
 
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options) {
   namespace json = boost::json;
   TRY_DO(client::require_inactive(session.cluster, options.group, session.deadline()));
-  TRY(client::GroupOffsets committed, client::committed_offsets(session.cluster, options.group, session.deadline()));
+  TRY(const auto group, client::describe_group(session.cluster, options.group, session.deadline()));
+  const bool is_share_group = group && group->summary.type == "share";
+  TRY(client::GroupOffsets committed, current_offsets(session, options.group, is_share_group));
   TRY(const ResetScope scope, reset_scope(session, options, committed));
   client::GroupOffsets planned;
   json::array rows;
@@ -83,7 +91,8 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
                        {"new_offset", offset}});
   }
   if (options.execute) {
-    TRY_DO(client::commit_offsets(session.cluster, options.group, planned, session.deadline()));
+    const auto store = is_share_group ? client::alter_share_offsets : client::commit_offsets;
+    TRY_DO(store(session.cluster, options.group, planned, session.deadline()));
   }
   TRY_DO(session.report(text_table(rows, {"topic", "partition", "old_offset", "new_offset"}),
                         json::object{{"group", options.group}, {"executed", options.execute}, {"offsets", rows}}));

@@ -1,15 +1,19 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "broker/api/high_watermarks.h"
+#include "broker/api/share/share_progress.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/coordinator/share/share_assignor.h"
 #include "broker/coordinator/streams/streams_group.h"
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
-#include "broker/http/high_watermarks.h"
 
 namespace braid::broker {
 namespace {
@@ -48,10 +52,36 @@ json::object group_json(const std::string& name, const ListedGroup& group, std::
           {"lag", lag}};
 }
 
+/// The start offsets of a share group take the place of committed offsets.
+boost::asio::awaitable<json::object> summarize_share_group(const ExplorerSources& sources, const ShareGroup& group,
+                                                           ListPage* offsets) {
+  const ListedGroup summary = group.summary();  // the group may be deleted during the load
+  std::vector<ShareProgress> partitions = initialized_partitions(group);
+  std::erase_if(partitions,
+                [&](const ShareProgress& each) { return !sources.may_describe(topic_resource(each.topic)); });
+  co_await load_share_progress(sources.node, summary.group_id, partitions);
+  std::set<std::string_view> topics;
+  std::int64_t lag = 0;
+  for (const ShareProgress& each : partitions) {
+    topics.insert(each.topic);
+    if (each.lag < 0) continue;
+    lag += each.lag;
+    if (offsets != nullptr && offsets->selects_next())
+      offsets->add({{"topic", each.topic},
+                    {"partition", each.partition},
+                    {"committed_offset", each.start_offset},
+                    {"high_watermark", each.end_offset},
+                    {"lag", each.lag}});
+  }
+  co_return group_json(summary.group_id, summary, topics.size(), lag);
+}
+
 /// The group is looked up again for each topic, because it may be deleted during a yield.
 boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sources, const HighWatermarks& watermarks,
                                                      GroupMachine& machine, const std::string& name, Pacer& pacer,
                                                      ListPage* offsets) {
+  if (const ShareGroup* const share = machine.groups().find_as<ShareGroup>(name))
+    co_return co_await summarize_share_group(sources, *share, offsets);
   std::size_t topics = 0;
   std::int64_t lag = 0;
   std::string topic;
@@ -113,6 +143,25 @@ json::object reconciliation_json(const ExplorerSources& sources, StreamsGroup& g
   if (!plan.is_ready() && std::ranges::all_of(stored.topology.topics(), is_visible))
     result["status"] = plan.obstacle ? plan.obstacle->detail : plan.defect;
   return result;
+}
+
+/// The same for a share group, whose members revoke nothing.
+json::object reconciliation_json(const StoredShareGroup& group) {
+  json::array members;
+  for (const auto& [id, member] : group.members) {
+    if (members.size() == kMembersShownMax) break;
+    members.push_back(json::object{{"id", id},
+                                   {"client_id", member.profile.client_id},
+                                   {"type", name_of(GroupType::kShare)},
+                                   {"epoch", member.epoch},
+                                   {"assigned", member.assigned.size()},
+                                   {"revoking", 0},
+                                   {"target", member.target.size()}});
+  }
+  return {{"group_epoch", group.epoch},
+          {"assignment_epoch", group.target_epoch},
+          {"assignor", kShareAssignorName},
+          {"members", std::move(members)}};
 }
 
 bool groups_are_loading(const ExplorerSources& sources) {
@@ -177,6 +226,8 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
     body["group"] = std::move(summary);
     if (const ConsumerGroup* const group = group_log->machine().find_consumer_group(name))
       body["reconciliation"] = reconciliation_json(*group);
+    if (const ShareGroup* const group = group_log->machine().groups().find_as<ShareGroup>(name))
+      body["reconciliation"] = reconciliation_json(group->stored());
     if (StreamsGroup* const group = group_log->machine().groups().find_as<StreamsGroup>(name))
       body["reconciliation"] = reconciliation_json(sources, *group);
     co_return page.finish(std::move(body));

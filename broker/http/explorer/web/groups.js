@@ -52,11 +52,11 @@ export async function offsetsPage(query) {
     html("h1", {}, name),
     stats({ Protocol: type, State: state, Members: count(members), Partitions: count(page.total), Lag: count(lag) }),
     ...(page.reconciliation ? [membersCard(page.reconciliation, type === "streams")] : []),
-    card("Committed offsets", "Select an offset to see the records that follow it.",
+    card(type === "share" ? "Start offsets" : "Committed offsets", "Select an offset to see the records that follow it.",
       table(page.items, [
         ["Topic", (item) => topicLink(item.topic)],
         ["Partition", (item) => String(item.partition), "number"],
-        ["Committed", ({ topic, partition, committed_offset: offset }) => link("records", { topic, partition, offset }, count(offset)), "number"],
+        [type === "share" ? "Start" : "Committed", ({ topic, partition, committed_offset: offset }) => link("records", { topic, partition, offset }, count(offset)), "number"],
         ["High watermark", (item) => count(item.high_watermark), "number"],
         ["Lag", (item) => count(item.lag), "number"],
         ["Relative lag", (item) => bar(largest, [{ value: item.lag, background: colour(item.topic, item.partition) }])],

@@ -1,4 +1,4 @@
-#include "broker/http/high_watermarks.h"
+#include "broker/api/high_watermarks.h"
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -9,7 +9,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/http/limits.h"
+#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/logging/log.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/together.h"
@@ -23,8 +23,13 @@ struct HighWatermarks::LeaderRequest {
 
 boost::asio::awaitable<void> HighWatermarks::load() {
   if (!node_.metadata.clustered()) co_return;
-  constexpr std::int64_t kLatestTimestamp = -1;
   const std::set<std::string> names = co_await consumed_topics();
+  co_await load(names);
+}
+
+boost::asio::awaitable<void> HighWatermarks::load(const std::set<std::string>& names) {
+  if (!node_.metadata.clustered()) co_return;
+  constexpr std::int64_t kLatestTimestamp = -1;
   const auto image = node_.metadata.image();
   std::set<const TopicImage*> seen;  // a view and its source have the same partitions
   std::map<BrokerId, LeaderRequest> requests;
@@ -60,6 +65,11 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
       for (const auto& topic : group.second.offsets) names.insert(topic.first);
     co_await boost::asio::post(node_.lane.loop(), boost::asio::use_awaitable);
   }
+  const auto image = node_.metadata.image();
+  for (const auto& state_log : node_.share_coordinator.runtime().logs()) {
+    for (const auto& entry : state_log->table().entries())
+      if (const TopicImage* const topic = image->find(entry.first.topic)) names.insert(topic->name);
+  }
   co_return names;
 }
 
@@ -79,7 +89,7 @@ boost::asio::awaitable<void> HighWatermarks::ask_leader(const MetadataImage& ima
                                                       kListOffsetsVersion, request, kRemoteWatermarkTimeout);
   const auto response = co_await std::move(pending);
   if (response.has_error()) {
-    log(LogLevel::kDebug, "http", "cannot get high watermarks for consumer lag",
+    log(LogLevel::kDebug, "groups", "cannot get high watermarks for consumer lag",
         {{"broker", std::to_string(leader)}, {"error", response.error().message()}});
     co_return;
   }

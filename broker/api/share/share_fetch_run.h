@@ -1,0 +1,77 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/api/share/acknowledgements.h"
+#include "protocol/base/recycled_memory.h"
+
+namespace braid::broker {
+
+/// What a ShareFetch response says about one partition.
+struct SharedPartitionResult {
+  protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  protocol::RecycledBytes batches = {};
+  std::vector<AcquiredRange> ranges = {};
+  const PartitionVerdicts* acknowledged = nullptr;
+};
+using ShareFetchResults = std::map<ConsumedPartition, SharedPartitionResult>;
+
+struct ShareFetchLimits {
+  protocol::Instant deadline{};
+  std::int64_t bytes_min = 0;
+  std::int64_t bytes_max = 0;
+  std::int64_t records_max = 0;
+  std::int64_t range_size = 0;
+  bool is_record_limit_exact = false;
+};
+
+/// Acquires records from the partitions of a session, and waits while there are none. A later fetch of the session
+/// cancels it. Lane only.
+class ShareFetchRun {
+ public:
+  /// The node, the permissions and the results must outlive this object.
+  ShareFetchRun(Node& node, ShareSessions::Session session, const Permissions& permissions,
+                const ShareFetchLimits& limits, ShareFetchResults& results);
+
+  boost::asio::awaitable<void> run();
+  std::size_t read_bytes() const { return read_bytes_; }
+  /// The response's part of the memory for fetches.
+  ByteShare take_memory() { return std::move(memory_); }
+
+ private:
+  struct Candidate {
+    ConsumedPartition id;
+    std::shared_ptr<SharePartition> partition;
+    std::shared_ptr<const TopicSettings> settings;
+  };
+
+  /// Finds the partitions that have something to acquire, and the errors of the others.
+  void survey();
+  protocol::ErrorCode survey_partition(const MetadataImage& image, const ConsumedPartition& id,
+                                       ShareSession::Entry& entry);
+  bool has_enough() const;
+  boost::asio::awaitable<void> acquire_from_candidates();
+  void count(const Candidate& candidate, const SharePartition::Delivery& delivery);
+  void finish();
+
+  Node& node_;
+  const ShareSessions::Session session_;
+  const Permissions& permissions_;
+  const ShareFetchLimits limits_;
+  ShareFetchResults& results_;
+  const std::shared_ptr<bool> is_cancelled_ = std::make_shared<bool>(false);
+  std::vector<Candidate> candidates_;
+  std::int64_t record_count_ = 0;
+  std::size_t read_bytes_ = 0;
+  ByteShare memory_;
+  bool must_respond_ = false;
+  bool lacks_memory_ = false;
+};
+
+}  // namespace braid::broker

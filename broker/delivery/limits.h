@@ -1,0 +1,33 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+/// Bounds of the delivery to share groups, with their reasons.
+namespace braid::broker {
+
+/// Ranges of offsets that a share partition tracks per record lock. Complete ranges pile up above a record that stays
+/// locked; at this bound no new records are delivered until it is complete.
+inline constexpr std::size_t kSpansPerLockMax = 4;
+
+/// Partitions of one share session, including unknown ones. Each takes about 150 bytes.
+inline constexpr std::size_t kShareSessionPartitionsMax = 100'000;
+/// Kafka's clients use 22 or 36 characters, and Kafka accepts no more.
+inline constexpr std::size_t kShareMemberIdBytesMax = 36;
+
+/// One read of a partition. Delivering it occupies the lane for less than a millisecond.
+inline constexpr std::size_t kShareReadBytesMax = std::size_t{4} << 20;
+/// The least that is read where offsets say little about the number of records: in a view, or after compaction.
+inline constexpr std::size_t kSparseReadBytesMin = std::size_t{64} << 10;
+/// A fetch that found no memory for its response tries again after this time.
+inline constexpr std::chrono::milliseconds kShareMemoryRetry{20};
+
+/// Records in one write to a dead-letter topic, and the bytes that are read to copy them.
+inline constexpr std::int64_t kDeadLettersPerWriteMax = 1'000;
+inline constexpr std::size_t kDeadLetterReadBytes = std::size_t{1} << 20;
+/// How long such a write may take, and the pause before a failed one is repeated.
+inline constexpr std::chrono::milliseconds kDeadLetterTimeout{10'000};
+inline constexpr std::chrono::milliseconds kDeliveryRetryPause{250};
+
+}  // namespace braid::broker

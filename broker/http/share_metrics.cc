@@ -1,0 +1,53 @@
+#include "broker/http/share_metrics.h"
+
+#include "broker/api/high_watermarks.h"
+#include "broker/delivery/share_sessions.h"
+#include "broker/http/metrics_parts.h"
+
+namespace braid::broker {
+
+ShareFigures share_figures(const Node& node, const HighWatermarks* watermarks) {
+  const DeliveryContext& delivery = node.share_sessions.context();
+  ShareFigures figures{node.share_sessions.size(),
+                       node.share_sessions.partition_count(),
+                       delivery.counters.acquired,
+                       delivery.counters.acknowledged,
+                       delivery.counters.expired_locks,
+                       delivery.counters.state_writes,
+                       delivery.dead_letters.written_count(),
+                       delivery.dead_letters.dropped_count()};
+  if (watermarks == nullptr) return figures;
+  const auto image = node.metadata.image();
+  for (const auto& state_log : node.share_coordinator.runtime().logs()) {
+    if (!state_log->is_loaded()) continue;
+    for (const auto& [key, entry] : state_log->table().entries()) {
+      const TopicImage* const topic = image->find(key.topic);
+      if (topic == nullptr) continue;
+      const std::int64_t lag =
+          entry.state.lag(watermarks->find(image->stored_topic(*topic), key.partition).value_or(-1));
+      if (lag >= 0) figures.lags[{key.group, topic->name}] += lag;
+    }
+  }
+  return figures;
+}
+
+void add_share_metrics(const ShareFigures& figures, MetricFamilies& page) {
+  constexpr std::array kTypeNames = {"gap", "accept", "release", "reject", "renew"};
+  page.gauge("braid_share_sessions", "share sessions").add(figures.sessions);
+  page.gauge("braid_share_partitions", "share partitions that sessions use").add(figures.partitions);
+  page.counter("braid_share_acquired_records_total", "records delivered to share consumers").add(figures.acquired);
+  page.counter("braid_share_acknowledged_records_total", "records that share consumers acknowledged, by type");
+  for (std::size_t type = 0; type < kTypeNames.size(); ++type)
+    page.add(figures.acknowledged[type], {{"type", kTypeNames[type]}});
+  page.counter("braid_share_expired_locks_total", "record locks that timed out").add(figures.expired_locks);
+  page.counter("braid_share_state_writes_total", "writes of share partitions to their coordinators")
+      .add(figures.state_writes);
+  page.counter("braid_share_dead_letters_total", "records for dead-letter topics, by outcome");
+  page.add(figures.dead_letters, {{"outcome", "written"}});
+  page.add(figures.dropped_dead_letters, {{"outcome", "dropped"}});
+  if (figures.lags.empty()) return;
+  page.gauge("braid_share_group_lag", "incomplete offsets in the partitions whose state this broker stores");
+  for (const auto& [names, lag] : figures.lags) page.add(lag, {{"group", names.first}, {"topic", names.second}});
+}
+
+}  // namespace braid::broker

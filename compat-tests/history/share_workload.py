@@ -1,0 +1,154 @@
+"""Members of a share group that acknowledge at random while brokers fail, and the rules that their history must obey."""
+
+import collections
+import concurrent.futures
+import contextlib
+import dataclasses
+import itertools
+import random
+import threading
+import time
+from collections.abc import Iterator, Sequence
+
+from harness.broker import eventually
+from harness.share_calls import ACCEPT, REJECT, RELEASE, ShareSession, configure_group, dead_letters, delivery_counts, progress, set_start_offsets, topic_id
+from harness.tagged_batches import Row, encode
+from harness.transaction_calls import Refused, Session
+
+TOPIC, DEAD_LETTERS, GROUP = "work", "dlq.work", "workers"
+PARTITIONS, MEMBERS_PER_PARTITION, DELIVERY_LIMIT = 2, 2, 3
+BROKER_SETTINGS = {"share.coordinator.state.topic.num.partitions": 2, "group.share.max.record.lock.duration.ms": 3_600_000,
+                   "group.share.record.lock.duration.ms": 3_600_000}  # so that no lock expires
+Record = tuple[int, int]  # partition and offset
+
+
+@dataclasses.dataclass
+class Hold:
+    """One delivery of a record, and the member's verdict. Times are those at which the member sent a request or had its response."""
+
+    requested: float
+    received: float
+    delivery_count: int
+    verdict: int | None = None
+    verdict_sent: float = 0.0
+    confirmed: float | None = None
+
+
+def findings(holds: dict[Record, list[Hold]], produced: set[Record], dead: set[Record], deposed_leaders_serve: bool = False) -> Iterator[str]:
+    """A leader that is cut off may deliver records until it learns of its successor, but it can confirm nothing."""
+    for record in sorted(produced | set(holds) | dead):
+        deliveries = holds.get(record, [])
+        confirmed = [each for each in deliveries if each.confirmed is not None]
+        finals = [each for each in confirmed if each.verdict != RELEASE]
+        for one, other in itertools.combinations(confirmed, 2):
+            if one.received < other.verdict_sent and other.received < one.verdict_sent:
+                yield f"{record} had two holders"
+        witnesses = confirmed if deposed_leaders_serve else deliveries
+        if len(finals) > 1 or any(later.requested > (final.confirmed or 0) for final in finals for later in witnesses):
+            yield f"{record} returned after a confirmed acknowledgement"
+        if record not in dead and all(each.verdict != ACCEPT for each in deliveries):
+            yield f"{record} was neither accepted nor dead-lettered"
+        if any((final.verdict == REJECT) != (record in dead) for final in finals):
+            yield f"{record} has a dead letter that contradicts its confirmed verdict, or lacks one"
+        if any(each.delivery_count > DELIVERY_LIMIT for each in deliveries):
+            yield f"{record} exceeded the delivery limit"
+
+
+class ShareWorkload:
+    """Runs from its creation until it is closed."""
+
+    def __init__(self, ports: Sequence[int], seed: int) -> None:
+        self._ports, self._seed, self._session = ports, seed, Session(*ports)
+        self._holds: dict[Record, list[Hold]] = collections.defaultdict(list)
+        self._produced: set[Record] = set()
+        self._stop_producing, self._stop_consuming = threading.Event(), threading.Event()
+        self._confirmations = [0] * PARTITIONS
+        self._session.create(TOPIC, PARTITIONS, replicas=len(ports))
+        self._session.create(DEAD_LETTERS, 1, {"errors.deadletterqueue.group.enable": "true"}, replicas=len(ports))
+        configure_group(self._session, GROUP, {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "share.delivery.count.limit": DELIVERY_LIMIT})
+        eventually(self._initialize, "the group's state")
+        self._topic_id = topic_id(self._session, TOPIC)
+        self._pool = concurrent.futures.ThreadPoolExecutor(1 + PARTITIONS * MEMBERS_PER_PARTITION)
+        self._tasks = [self._pool.submit(self._produce), *(self._pool.submit(self._consume, number) for number in range(PARTITIONS * MEMBERS_PER_PARTITION))]
+
+    def _initialize(self) -> bool:
+        set_start_offsets(self._session, GROUP, TOPIC, [0] * PARTITIONS)
+        return len(progress(self._session, GROUP)) == PARTITIONS
+
+    def _produce(self) -> None:
+        batch = encode([Row("key", {})] * 8)
+        with contextlib.closing(Session(*self._ports)) as session:
+            for index in itertools.cycle(range(PARTITIONS)):
+                if self._stop_producing.wait(0.02):
+                    return
+                with contextlib.suppress(Refused):
+                    response = session.call((TOPIC, index), "produce", 9, acks=-1, timeout_ms=5000,
+                                            topic_data=[{"name": TOPIC, "partition_data": [{"index": index, "records": batch}]}])
+                    base = response["responses"][0]["partition_responses"][0]["base_offset"]
+                    self._produced.update((index, base + delta) for delta in range(8))
+
+    def _consume(self, number: int) -> None:
+        chance, index = random.Random(self._seed + number), number % PARTITIONS
+        with contextlib.closing(Session(*self._ports)) as session:
+            while not self._stop_consuming.wait(0.05):
+                with contextlib.suppress(Refused, OSError, AssertionError):  # the broker is gone
+                    member = ShareSession(session.port_of((TOPIC, index)), GROUP, self._topic_id, index)
+                    with member.client:
+                        while not self._stop_consuming.is_set() and self._work(member, chance):
+                            pass
+
+    def _work(self, member: ShareSession, chance: random.Random) -> bool:
+        """Returns False if the session should end, which releases its records."""
+        requested = time.monotonic()
+        response = member.fetch(wait_ms=200, max_records=chance.randint(1, 30), share_acquire_mode=chance.randint(0, 1))
+        received = time.monotonic()
+        held = {offset: Hold(requested, received, count) for offset, count in delivery_counts(response).items()}
+        for offset, hold in held.items():
+            self._holds[member.partition, offset].append(hold)
+        if response["top_error"] or response["error_code"] or chance.random() < 0.02:
+            return False
+        if not held:
+            return True
+        time.sleep(chance.random() / 50)
+        verdicts = {offset: chance.choices((ACCEPT, RELEASE, REJECT), (14, 5, 1))[0] for offset in held}
+        for offset, hold in held.items():
+            hold.verdict, hold.verdict_sent = verdicts[offset], time.monotonic()
+        if member.acknowledge(*((offset, offset, verdict) for offset, verdict in verdicts.items())):
+            return False
+        for hold in held.values():
+            hold.confirmed = time.monotonic()
+        self._confirmations[member.partition] += 1
+        return True
+
+    def _raise_failures(self) -> bool:
+        for task in self._tasks:
+            if task.done():
+                task.result()
+        return True
+
+    def await_progress(self) -> None:
+        before = list(self._confirmations)
+        eventually(lambda: self._raise_failures() and all(now > then + 2 for now, then in zip(self._confirmations, before, strict=True)), "acknowledgements")
+
+    def finish(self, deposed_leaders_serve: bool = False) -> list[str]:
+        """Lets the members complete every record, and returns the violations."""
+        self._stop_producing.set()
+        self._tasks[0].result()
+
+        def is_drained() -> bool:
+            ends = {(TOPIC, index): (self._session.offset_at(TOPIC, index), 0) for index in range(PARTITIONS)}
+            return self._raise_failures() and progress(self._session, GROUP) == ends
+
+        eventually(is_drained, "every record to be complete")
+        self._stop_consuming.set()
+        for task in self._tasks:
+            task.result()
+        dead = {(int(each["partition"] or 0), int(each["offset"] or 0)) for each in dead_letters(self._session, DEAD_LETTERS)}
+        print(f"counted: {len(self._produced)} records, {sum(map(len, self._holds.values()))} deliveries, {len(dead)} dead letters")
+        return list(findings(self._holds, self._produced, dead, deposed_leaders_serve))
+
+    def close(self) -> None:
+        self._stop_producing.set()
+        self._stop_consuming.set()
+        self._pool.shutdown()
+        self._session.close()
