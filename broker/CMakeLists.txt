@@ -96,7 +96,7 @@ set(folders
   etcd metadata metadata/shared
   peer replication/service cluster/service
   indexing
-  cleaner
+  cleaner directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   coordinator/share delivery
   mirror

@@ -13,6 +13,7 @@
 #include "broker/cluster/service/cluster_service.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
+#include "broker/directories/directory_set.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
@@ -80,13 +81,18 @@ std::string Broker::Wiring::run_startup_step(asio::awaitable<std::string> step) 
 
 /// On the thread that will run the first loop: it acts as the lane until the broker serves.
 std::string Broker::Wiring::open_storage() {
-  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", settings.storage.log_dirs.front()}});
-  auto opened = open_data_directory(settings.storage.log_dirs.front(), settings.storage, clock,
-                                    !config.list("cluster.etcd.endpoints").empty());
+  const std::chrono::milliseconds patience(
+      std::min<std::int64_t>(config.integer("log.dir.failure.timeout.ms"), INT32_MAX));
+  auto surveyed = survey_directories(settings.storage.log_dirs, patience);
+  if (auto* problem = std::get_if<std::string>(&surveyed)) return std::move(*problem);
+  const DirectorySurvey& survey = std::get<DirectorySurvey>(surveyed);
+  const std::string& path = survey.metadata().path;
+  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", path}});
+  auto opened = open_data_directory(path, settings.storage, clock, !config.list("cluster.etcd.endpoints").empty());
   if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
   data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
   for (const std::string& finding : data->findings()) log(LogLevel::kWarning, "storage", finding);
-  if (std::string failure = open_relocated(); !failure.empty()) return failure;
+  if (std::string failure = open_relocated(path); !failure.empty()) return failure;
   parts = std::make_unique<NodeParts>(
       NodeParts::Surroundings{
           .loop = loops.front()->context(),
@@ -100,10 +106,13 @@ std::string Broker::Wiring::open_storage() {
           .worker_threads = ThreadPlan::worker_count(usable_cpus(), settings.storage.log_dirs.size())},
       [this] { storage_failed(); });
   HostedStore& store = parts->stores.metadata_store();
-  parts->stores.directories().front().path = settings.storage.log_dirs.front();
+  if (std::string problem = prepare_directories(survey); !problem.empty()) return problem;
   parts->stores.start();
   disk = std::make_unique<DiskMonitor>(parts->stores, store, data->activity(),
                                        std::chrono::milliseconds(config.integer("disk.stall.timeout.ms")));
+  if (directories != nullptr) {
+    if (std::string problem = run_startup_step(directories->open()); !problem.empty() || stopping) return problem;
+  }
 
   const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
   if (std::string problem = start_metadata(new_id); !problem.empty() || stopping) return problem;
@@ -123,6 +132,7 @@ std::string Broker::Wiring::open_storage() {
   parts->renew_in_each_file(store);
   if (relocating != nullptr)
     cleaner = std::make_unique<LogCleaner>(parts->registry, parts->metadata, store, [this] { parts->renew(); });
+  if (directories != nullptr) directories->start_cleaning([this] { parts->renew(); });
   return {};
 }
 
@@ -140,13 +150,13 @@ void Broker::Wiring::take_altered(const Config& altered) {
   parts->stores.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
 }
 
-std::string Broker::Wiring::open_relocated() {
+std::string Broker::Wiring::open_relocated(const std::string& path) {
   std::unique_ptr<storage::LayoutSpace> space = data->space();
   if (space == nullptr) return {};
   auto opened = storage::RelocatingStore::open(std::move(space), clock);
   if (opened.has_error())
-    return "cannot load the catalog of relocated segments in " + settings.storage.log_dirs.front() + ": " +
-           opened.error().message() + "; run `braid inspect verify` on the directory";
+    return "cannot load the catalog of relocated segments in " + path + ": " + opened.error().message() +
+           "; run `braid inspect verify` on the directory";
   relocating = *std::move(opened);
   return {};
 }
@@ -179,7 +189,7 @@ int Broker::Wiring::run() {
   parts->mirror.start();
   if (cluster != nullptr) {
     disk->on_sample([this] {
-      cluster->report_disk(disk->state());
+      cluster->report_disk(disk_state());
       if (serving == cluster->has_withdrawn()) set_serving(!serving);
     });
   }

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 #include <exception>
@@ -6,6 +7,7 @@
 #include "broker/broker_wiring.h"
 #include "broker/cluster/service/clean_shutdown.h"
 #include "broker/cluster/service/cluster_service.h"
+#include "broker/directories/directory_set.h"
 #include "broker/logging/log.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/thread_plan.h"
@@ -23,10 +25,14 @@ std::string Broker::Wiring::start_metadata(const std::string& cluster_id_if_new)
       std::make_unique<ReplicationService>(parts->registry, parts->metadata, parts->workers, parts->mapped_reads,
                                            parts->peers, settings.node_id, data->files());
   if (relocating != nullptr) replication->damage_watch().observe(*relocating, data->lost_synced_data());
+  if (directories != nullptr)
+    directories->on_store_opened([this](HostedStore& store) {
+      replication->damage_watch().observe(*store.parts().relocation, store.parts().directory->lost_synced_data());
+    });
   cluster = std::make_unique<ClusterService>(parts->lane, parts->metadata, std::move(etcd), [this] {
     give_up("forced shutdown: another process has registered with this node.id");
   });
-  return run_startup_step(cluster->start_metadata(cluster_id_if_new, data->lost_synced_data()));
+  return run_startup_step(cluster->start_metadata(cluster_id_if_new, lost_synced_data()));
 }
 
 /// The last step of startup: the listeners are bound, so their ports are known, but they do not accept yet.
@@ -45,6 +51,7 @@ std::string Broker::Wiring::join_cluster() {
   };
   replication->start(cluster->epoch(), next_stream_loop,
                      [this](BrokerId peer, BrokerEpoch epoch) { cluster->peer_down(peer, epoch); });
+  if (directories != nullptr) directories->start_reporting();
   // With a block of ids in hand, new idempotent producers can start while etcd is down.
   asio::co_spawn(loops.front()->context(), parts->producer_ids.reserve_block(), asio::detached);
   return {};
@@ -64,6 +71,7 @@ void Broker::Wiring::leave_and_finish() {
 
 void Broker::Wiring::mark_clean_shutdown() const {
   if (cluster == nullptr || data->files() == nullptr) return;
+  if (std::ranges::any_of(parts->stores.all(), &HostedStore::failed)) return;
   if (const auto recorded = record_clean_shutdown(*data->files(), cluster->epoch()); recorded.has_error())
     log(LogLevel::kWarning, "cluster", "cannot record the clean shutdown, so it counts as a crash",
         {{"cause", recorded.error().message()}});

@@ -90,8 +90,7 @@ std::string Broker::Wiring::open_http() {
   }
   const bool on_loopback = std::ranges::all_of(
       std::get<Acceptors>(bound), [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
-  explorer_pages =
-      std::make_unique<Explorer>(explorer_sources(parts->node, data->store(), relocating.get()), on_loopback);
+  explorer_pages = std::make_unique<Explorer>(ExplorerSources{parts->node}, on_loopback);
   pages = std::make_unique<StatusPages>(*this, loops.front()->context(), parts->workers);
   const HttpServer::Environment environment{loops.front()->context(), clock, authentication.http_tls().get(),
                                             handshake_workers.get()};
@@ -123,10 +122,7 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   snapshot->authorizer = &parts->authorizer;
   snapshot->quotas = &parts->quotas;
   snapshot->running = !stopping;
-  snapshot->disk = disk->state();
-  snapshot->disk_stall = disk->stall();
-  snapshot->footprint = data->footprint();
-  if (cleaner != nullptr) snapshot->cleaner = cleaner->status();
+  add_directories(*snapshot);
   if (replication != nullptr) snapshot->replication.traffic = replication->traffic();
   snapshot->replication.metadata_available = parts->metadata.applied().backend_available();
   if (config.given("mirror.bootstrap.servers"))

@@ -2,6 +2,7 @@
 #include <chrono>
 
 #include "broker/broker_wiring.h"
+#include "broker/directories/directory_set.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/store_set.h"
@@ -81,13 +82,19 @@ void Broker::Wiring::storage_failed() {
 void Broker::Wiring::close_storage() {
   cleaner.reset();
   parts->mirror.stop();
+  if (directories != nullptr) directories->stop_cleaning();
   parts->workers.stop();
   if (replication != nullptr) replication->close();
   parts->indexer.stop();
   parts->stores.stop();
   if (parts->lane.failed()) return;
+  const bool closed_others = directories == nullptr || directories->close();
   if (const std::string problem = data->close(); !problem.empty()) {
     log(LogLevel::kError, "storage", "the data directory could not be closed: " + problem);
+    exit_code = 1;
+    return;
+  }
+  if (!closed_others) {
     exit_code = 1;
     return;
   }

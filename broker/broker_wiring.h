@@ -9,6 +9,7 @@
 
 #include "broker/broker.h"
 #include "broker/cleaner/log_cleaner.h"
+#include "broker/directories/secondary_directory.h"
 #include "broker/http/explorer/explorer.h"
 #include "broker/http/http_server.h"
 #include "broker/http/status_pages.h"
@@ -25,6 +26,7 @@
 namespace braid::broker {
 
 class ClusterService;
+class DirectorySet;
 class QueueFormatService;
 class ReplicationService;
 
@@ -40,7 +42,11 @@ struct Broker::Wiring final : StatusSource {
   std::string run_startup_step(boost::asio::awaitable<std::string> step);
   std::string open_storage();
   std::string start_metadata(const std::string& cluster_id_if_new);
-  std::string open_relocated();
+  std::string open_relocated(const std::string& path);
+  std::string prepare_directories(const DirectorySurvey& survey);
+  bool lost_synced_data() const;
+  DiskState disk_state() const;
+  void add_directories(MetricsSnapshot& snapshot) const;
   void take_altered(const Config& altered);
   std::string open_authentication();
   std::string create_bootstrap_users();
@@ -84,13 +90,15 @@ struct Broker::Wiring final : StatusSource {
   // The budgets and stores outlive the loops, whose pending handlers hold memory shares and read plans.
   ByteBudget request_bytes;
   ByteBudget fetch_bytes;
-  std::unique_ptr<DataDirectory> data;
+  std::unique_ptr<DataDirectory> data;                   // holds the metadata
+  OpenedDirectories opened_directories;                  // the others
   std::unique_ptr<storage::RelocatingStore> relocating;  // around data->store(); null for a store in memory
   std::vector<std::unique_ptr<Loop>> loops;
   std::unique_ptr<NodeParts> parts;
   std::unique_ptr<DiskMonitor> disk;
   std::unique_ptr<QueueFormatService> queue_formats;
   std::unique_ptr<LogCleaner> cleaner;               // null for a store in memory
+  std::unique_ptr<DirectorySet> directories;         // null with one data directory
   std::unique_ptr<ReplicationService> replication;   // null on a single broker
   std::unique_ptr<ClusterService> cluster;           // null on a single broker
   std::vector<std::unique_ptr<ConnectionSet>> sets;  // one a loop; each touched on its loop only

@@ -10,6 +10,7 @@
 
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/local_replicas.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
@@ -89,6 +90,8 @@ storage::CleanerSettings LogCleaner::settings() {
 std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const storage::PartitionKey& key) {
   const Partition* const partition = find(key);
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
+  const ReplicaPlacement* const placement = placement_of(metadata_);
+  if (placement != nullptr && placement->is_being_copied(*partition)) return std::nullopt;
   const storage::Offset stable_end = std::max(partition->last_stable_offset(), partition->view().start);
   if (!is_internal_topic(partition->topic().name))
     return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};

@@ -20,7 +20,7 @@ namespace {
 
 std::string version_text() {
   return "braid " + std::string(version()) + " (commit " + std::string(revision()) + "), format version " +
-         std::to_string(storage::kFormatVersion);
+         std::to_string(storage::kMultiDirectoryFormatVersion);
 }
 
 /// Texts that CLI11 fills in; kept apart from ServeOptions, which has types.

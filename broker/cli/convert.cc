@@ -13,10 +13,15 @@
 #include <exception>
 #include <filesystem>
 #include <iostream>
+#include <list>
+#include <optional>
+#include <set>
 
+#include "broker/cli/directory_list.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/offline_metadata.h"
 #include "broker/cli/output.h"
+#include "broker/directories/directory_survey.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"
@@ -38,6 +43,8 @@ std::atomic<bool> conversion_interrupted{false};
 
 void report_conversion(std::string_view line) { std::cerr << "braid convert: " << protocol::printable(line) << "\n"; }
 
+using TopicOptions = std::optional<storage::Conversion::Options>;
+
 /// Each topic's segment.bytes, consumequeue.format and related settings, from the store's metadata log.
 Result<storage::Conversion::Options> load_topic_options(storage::LogStore& store) {
   TRY(const StoredMetadata stored, load_offline_metadata(store));
@@ -47,12 +54,15 @@ Result<storage::Conversion::Options> load_topic_options(storage::LogStore& store
   return options;
 }
 
-/// One run of the command. Functions that return a string return the problem, or nothing. Path operations throw.
+/// The conversion of one directory. Functions that return a string return the problem, or nothing. Path operations
+/// throw.
 class ConvertCommand {
  public:
-  explicit ConvertCommand(const ConvertOptions& options)
-      : from_(fs::weakly_canonical(fs::absolute(options.from)) / ""),
-        to_(fs::weakly_canonical(fs::absolute(options.to)) / ""),
+  /// `topics` is filled in by the directory that holds the metadata, and used by the others.
+  ConvertCommand(const ConvertOptions& options, const fs::path& from, const fs::path& to, TopicOptions& topics)
+      : from_(fs::weakly_canonical(fs::absolute(from)) / ""),
+        to_(fs::weakly_canonical(fs::absolute(to)) / ""),
+        topics_(topics),
         layout_(storage::layout_named(options.layout)),
         file_bytes_(options.commit_log_file_bytes) {}
   /// Deletes an unfinished target. If that fails, what remains still refuses to serve.
@@ -97,12 +107,11 @@ class ConvertCommand {
     return write_target(source->store(), overlay);
   }
 
+  std::string target() const { return to_.parent_path().string(); }
   std::string summary(bool json) const {
     if (!json)
       return "Converted and verified " + std::to_string(counts_.partitions) + " partitions (" +
-             std::to_string(counts_.bytes + counts_.file_bytes) +
-             " bytes).\nStart the broker with log.dirs=" + protocol::printable(to_.parent_path().string()) +
-             " and storage.layout=" + name_of(layout_) + ".\n";
+             std::to_string(counts_.bytes + counts_.file_bytes) + " bytes).\n";
     storage::JsonRow row;
     row.text("directory", to_.parent_path().string());
     row.text("layout", name_of(layout_));
@@ -138,7 +147,8 @@ class ConvertCommand {
     auto loaded = load_topic_options(source);
     if (loaded.has_error())
       return "cannot read the topic metadata of " + from_.string() + ": " + loaded.error().message();
-    storage::Conversion::Options options = *std::move(loaded);
+    if (!topics_) topics_ = *std::move(loaded);
+    storage::Conversion::Options options = *topics_;
     options.target = options_for(layout_);
     options.progress = [this](std::string_view phase, std::int64_t done, std::int64_t total) {
       return show_progress(phase, done, total);
@@ -183,6 +193,7 @@ class ConvertCommand {
 
   const fs::path from_;  // both end in a slash
   const fs::path to_;
+  TopicOptions& topics_;
   const storage::Layout layout_;
   const std::int64_t file_bytes_;
   const SystemClock clock_;
@@ -192,15 +203,58 @@ class ConvertCommand {
   bool unfinished_ = false;
 };
 
+/// Why converting these would give a set of directories that no broker can serve in full, or nothing.
+std::string check_complete(const DirectorySurvey& survey) {
+  const storage::DirectoryRecord& record = survey.metadata().record;
+  std::set<storage::DirectoryId> given;
+  for (const SurveyedDirectory& each : survey.directories) {
+    if (each.kind != SurveyedDirectory::Kind::kMember || each.record.metadata != record.self)
+      return each.path + " is not a data directory of the same broker";
+    given.insert(each.record.self);
+  }
+  for (const auto& [partition, id] : record.partitions)
+    if (!given.contains(id)) return "--from lacks the broker's directory that was at " + record.paths.at(id);
+  return {};
+}
+
+int fail_conversion(std::string_view problem, int exit_code) {
+  report_conversion(problem);
+  return exit_code;
+}
+
+/// The first directory holds the metadata.
+int convert_each(const ConvertOptions& options, const std::vector<std::string>& from,
+                 const std::vector<std::string>& to) {
+  TopicOptions topics;
+  std::list<ConvertCommand> commands;
+  std::set<std::string> targets;
+  for (std::size_t index = 0; index < from.size(); ++index) {
+    const ConvertCommand& command = commands.emplace_back(options, from[index], to[index], topics);
+    if (const std::string problem = command.check_target(); !problem.empty())
+      return fail_conversion(problem, kExitUsage);
+    if (!targets.insert(command.target()).second) return fail_conversion("--to lists a directory twice", kExitUsage);
+  }
+  const bool json = options.format == "json";
+  std::string summary;
+  std::string log_dirs;
+  for (ConvertCommand& command : commands) {
+    if (const std::string problem = command.run(); !problem.empty()) return fail_conversion(problem, kExitFailure);
+    summary += command.summary(json);
+    log_dirs.append(log_dirs.empty() ? "" : ",").append(protocol::printable(command.target()));
+  }
+  if (!json) summary += "Start the broker with log.dirs=" + log_dirs + " and storage.layout=" + options.layout + ".\n";
+  return print(summary);
+}
+
 }  // namespace
 
 CLI::App* add_convert_command(CLI::App& app, ConvertOptions& options) {
   CLI::App* const command =
       app.add_subcommand("convert", "copy a stopped broker's data directory into the other layout");
-  command->add_option("--from", options.from, "the data directory to read; it is not modified")
+  command->add_option("--from", options.from, "the data directory to read, or several with commas; none is modified")
       ->type_name("DIR")
       ->required();
-  command->add_option("--to", options.to, "the new data directory; it must be missing or empty")
+  command->add_option("--to", options.to, "as many new data directories, each missing or empty")
       ->type_name("DIR")
       ->required();
   command->add_option("--layout", options.layout, "storage.layout of the new directory")
@@ -218,20 +272,25 @@ CLI::App* add_convert_command(CLI::App& app, ConvertOptions& options) {
 }
 
 int convert(const ConvertOptions& options) {
-  const auto fail = [](std::string_view problem, int exit_code) {
-    report_conversion(problem);
-    return exit_code;
-  };
-  if (options.from.empty() || options.to.empty()) return fail("--from and --to must not be empty", kExitUsage);
+  if (options.from.empty() || options.to.empty())
+    return fail_conversion("--from and --to must not be empty", kExitUsage);
   if (options.commit_log_file_bytes % storage::kBlockBytes != 0)
-    return fail("--commitlog-file-bytes must be a multiple of 4096", kExitUsage);
+    return fail_conversion("--commitlog-file-bytes must be a multiple of 4096", kExitUsage);
   try {
-    ConvertCommand command(options);
-    if (const std::string problem = command.check_target(); !problem.empty()) return fail(problem, kExitUsage);
-    if (const std::string problem = command.run(); !problem.empty()) return fail(problem, kExitFailure);
-    return print(command.summary(options.format == "json"));
+    std::vector<std::string> from = split_directory_list(options.from);
+    std::vector<std::string> to = from.size() > 1 ? split_directory_list(options.to) : std::vector{options.to};
+    if (from.size() != to.size() || std::ranges::count(from, "") + std::ranges::count(to, "") > 0)
+      return fail_conversion("--from and --to must list the same number of directories", kExitUsage);
+    const auto surveyed = survey_directories(from, kOfflineSurveyTimeout);
+    if (const auto* problem = std::get_if<std::string>(&surveyed)) return fail_conversion(*problem, kExitFailure);
+    const DirectorySurvey& survey = std::get<DirectorySurvey>(surveyed);
+    if (const std::string problem = survey.has_several() ? check_complete(survey) : ""; !problem.empty())
+      return fail_conversion(problem, kExitFailure);
+    std::swap(from.front(), from[survey.metadata_index]);
+    std::swap(to.front(), to[survey.metadata_index]);
+    return convert_each(options, from, to);
   } catch (const std::exception& failure) {
-    return fail(failure.what(), kExitFailure);
+    return fail_conversion(failure.what(), kExitFailure);
   }
 }
 

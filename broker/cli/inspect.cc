@@ -1,5 +1,6 @@
 #include "broker/cli/inspect.h"
 
+#include <algorithm>
 #include <chrono>
 #include <exception>
 #include <filesystem>
@@ -8,7 +9,9 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <vector>
 
+#include "broker/cli/directory_list.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/inspect_groups.h"
 #include "broker/cli/inspect_transactions.h"
@@ -27,6 +30,7 @@
 #include "storage/inspect/inspect_where.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/rebuild_shard.h"
+#include "storage/inspect/stored_topic.h"
 #include "storage/inspect/verify_shard.h"
 
 namespace braid::broker {
@@ -226,11 +230,41 @@ int run(const InspectOptions& options) {
   return summary.findings == 0 ? kExitOk : kExitFailure;
 }
 
+/// Whether the directory may have something to say. One that cannot be read does: the command reports why.
+bool concerns(const InspectOptions& options, const std::string& directory) {
+  const std::string& topic = options.subject == Subject::kFind ? options.find.topic : options.topic;
+  const auto files = storage::open_posix_file_system(directory + "/shard-0");
+  if (topic.empty() || files.has_error()) return true;
+  const auto partitions = storage::open_stored_topic(**files, topic);
+  if (partitions.has_error()) return true;
+  const bool names_partition = options.subject == Subject::kWhere || options.subject == Subject::kConsumeQueue;
+  return std::ranges::any_of(*partitions, [&](const storage::ReadablePartition& each) {
+    return !names_partition || each.queue.value == options.partition;
+  });
+}
+
+int run_on_each(InspectOptions options) {
+  std::vector<std::string> paths = split_directory_list(options.path);
+  if (paths.size() == 1) return run(options);
+  std::erase_if(paths, [&](const std::string& path) { return !concerns(options, path); });
+  if (paths.empty()) {
+    complain("none of these directories holds that topic or partition");
+    return kExitFailure;
+  }
+  int exit_code = kExitOk;
+  for (const std::string& path : paths) {
+    complain("directory " + protocol::printable(path));
+    options.path = path;
+    exit_code = std::max(exit_code, run(options));
+  }
+  return exit_code;
+}
+
 }  // namespace
 
 int inspect(const InspectOptions& options) {
   try {  // the machine may have no memory left, and paths throw
-    return run(options);
+    return run_on_each(options);
   } catch (const std::exception& failure) {
     complain(failure.what());
   }

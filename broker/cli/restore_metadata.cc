@@ -2,14 +2,17 @@
 
 #include <fmt/format.h>
 #include <boost/asio/co_spawn.hpp>
+#include <chrono>
 #include <exception>
 #include <string>
 #include <variant>
 
+#include "broker/cli/directory_list.h"
 #include "broker/cli/exit_code.h"
 #include "broker/cli/offline_metadata.h"
 #include "broker/cli/output.h"
 #include "broker/cluster/service/metadata_restore.h"
+#include "broker/directories/directory_survey.h"
 #include "broker/logging/log.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"
@@ -64,7 +67,9 @@ int publish_restored(const MetadataState& copy, HistoryPosition position, const 
 int restore_metadata(const BrokerSettings& settings, const Config& config, bool json) {
   if (cluster_settings(config).etcd_endpoints.empty())
     return restore_failed("cluster.etcd.endpoints is not set", kExitUsage);
-  const std::string& directory = settings.storage.log_dirs.front();
+  const auto survey = survey_directories(settings.storage.log_dirs, kOfflineSurveyTimeout);
+  if (const auto* problem = std::get_if<std::string>(&survey)) return restore_failed(*problem);
+  const std::string& directory = std::get<DirectorySurvey>(survey).metadata().path;
   const auto files = storage::open_posix_file_system(directory + "/shard-0");
   if (files.has_error() && !storage::is_missing(files.error()))
     return restore_failed(fmt::format("cannot open {}: {}", directory, files.error().message()));

@@ -16,7 +16,8 @@ bool can_be_altered(const ConfigKey& key, AlteredFor whom) {
                                key.name == "metric.reporters" || key.name == "config.providers";
   if (needs_new_start || key.update_mode == UpdateMode::kReadOnly) return false;
   if (key.update_mode == UpdateMode::kClusterWide) return true;
-  return whom == AlteredFor::kOneBroker && key.effect == Effect::kNone && !key.sensitive;
+  const bool is_read_at_each_use = key.name == "cordoned.log.dirs";
+  return whom == AlteredFor::kOneBroker && (key.effect == Effect::kNone || is_read_at_each_use) && !key.sensitive;
 }
 
 KnownSetting find_setting(std::string_view name) {

@@ -1,7 +1,9 @@
 #include "broker/config/settings.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "broker/config/authorizer_settings.h"
@@ -98,17 +100,23 @@ std::optional<HttpSettings> http_settings(const Config& config, DerivedSettings&
   return HttpSettings{{"http", endpoint->host, endpoint->port, {}, 0}, config.given(kKey)};
 }
 
-std::string log_dir(const Config& config, ConfigProblems& problems) {
+std::vector<std::string> log_dirs(const Config& config, ConfigProblems& problems) {
+  constexpr std::size_t kDirectoriesMax = 32;  // half of the stores that a broker can open
   const std::string_view key = config.list("log.dirs").empty() ? "log.dir" : "log.dirs";
   const auto directories = config.list(key);
-  if (directories.size() > 1) problems.add(problem_with(config, key, "must name one directory"));
-  return directories.empty() ? std::string{} : std::string(directories.front());
+  if (directories.empty()) return {std::string{}};
+  if (directories.size() > kDirectoriesMax) problems.add(problem_with(config, key, "must name at most 32 directories"));
+  std::set<std::filesystem::path> distinct;
+  for (const std::string_view directory : directories)
+    distinct.insert((std::filesystem::path(directory) / "").lexically_normal());
+  if (distinct.size() < directories.size()) problems.add(problem_with(config, key, "must name each directory once"));
+  return {directories.begin(), directories.end()};
 }
 
 StorageSettings storage_settings(const Config& config, ConfigProblems& problems) {
   constexpr std::int64_t kBlockBytes = 4096;
   StorageSettings storage;
-  storage.log_dirs = {log_dir(config, problems)};
+  storage.log_dirs = log_dirs(config, problems);
   storage.file_bytes = config.integer("commitlog.file.bytes");
   storage.tail_bytes = config.integer("commitlog.tail.bytes");
   storage.flush_interval = duration(config.integer("flush.interval.ms"));

@@ -6,7 +6,7 @@
 namespace braid::broker {
 namespace {
 
-void add_space(const storage::SpaceReport& space, MetricsDetail detail, MetricFamilies& page) {
+void add_space(const storage::SpaceReport& space, MetricFamilies& page) {
   using Topic = storage::SpaceReport::Topic;
   const auto by_topic = [&](const char* name, const char* help, std::int64_t Topic::* member) {
     page.gauge(name, help);
@@ -18,12 +18,25 @@ void add_space(const storage::SpaceReport& space, MetricsDetail detail, MetricFa
   by_topic("braid_topic_relocated_bytes", "live bytes of a topic in relocated segments", &Topic::relocated_bytes);
   by_topic("braid_topic_pinned_bytes", "dead bytes in the sealed CommitLog files that a topic keeps alive",
            &Topic::pinned_bytes);
-  if (detail != MetricsDetail::kPartitions) return;
-  page.gauge("braid_commitlog_file_live_bytes", "live bytes in a CommitLog file");
-  for (const auto& [position, use] : space.files) page.add(use.live_bytes, {{"file", std::to_string(position.value)}});
-  page.gauge("braid_commitlog_file_dead_bytes", "dead bytes in a CommitLog file");
-  for (const auto& [position, use] : space.files)
-    page.add(use.dead_bytes(), {{"file", std::to_string(position.value)}});
+}
+
+void add_log_files(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  const auto by_file = [&](const char* name, const char* help, const auto& bytes_of) {
+    page.gauge(name, help);
+    for (const DirectoryFigures& directory : snapshot.directories) {
+      if (directory.cleaner == nullptr) continue;
+      for (const auto& [position, use] : directory.cleaner->space.files) {
+        MetricFamilies::Labels labels = {{"file", std::to_string(position.value)}};
+        if (snapshot.directories.size() > 1) labels.push_back({"logdirectory", directory.path});
+        page.add(bytes_of(use), std::move(labels));
+      }
+    }
+  };
+  using File = storage::SpaceReport::LogFile;
+  by_file("braid_commitlog_file_live_bytes", "live bytes in a CommitLog file",
+          [](const File& use) { return use.live_bytes; });
+  by_file("braid_commitlog_file_dead_bytes", "dead bytes in a CommitLog file",
+          [](const File& use) { return use.dead_bytes(); });
 }
 
 }  // namespace
@@ -48,7 +61,8 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(counters.compaction_written_bytes);
   page.gauge("braid_cleaner_grace_seconds", "time left until retention and compaction apply to all topics")
       .add(snapshot.cleaner->grace_left_ms / 1000);
-  if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot.cleaner->space, snapshot.detail, page);
+  if (snapshot.detail != MetricsDetail::kBroker) add_space(snapshot.cleaner->space, page);
+  if (snapshot.detail == MetricsDetail::kPartitions) add_log_files(snapshot, page);
 }
 
 }  // namespace braid::broker

@@ -52,12 +52,27 @@ void add_mapped_reads(const MappedReadStatistics& reads, MetricFamilies& page) {
 void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const bool is_hung = snapshot.disk == DiskState::kHung;
   const bool is_unwritable = snapshot.disk == DiskState::kUnwritable;
+  const auto is_offline = [&](const DirectoryFigures& each) {
+    return !each.online || each.disk >= DiskState::kUnwritable || snapshot.log.progress.failed;
+  };
   page.gauge("kafka_log_logmanager_offlinelogdirectorycount",
-             "1 if the disk has failed, is hung or accepts no write at all")
-      .add(snapshot.log.progress.failed || is_hung || is_unwritable ? 1 : 0);
-  page.gauge("braid_disk_full", "1 while the disk has no space for records")
+             "directories that are missing, have failed, are hung or accept no write at all")
+      .add(std::ranges::count_if(snapshot.directories, is_offline));
+  page.gauge("kafka_log_logmanager_logdirectoryoffline", "1 for such a directory");
+  for (const DirectoryFigures& each : snapshot.directories)
+    page.add(is_offline(each) ? 1 : 0, {{"logdirectory", each.path}});
+  page.gauge("braid_directory_full", "1 while a directory has no space for records");
+  for (const DirectoryFigures& each : snapshot.directories)
+    page.add(each.disk == DiskState::kFull || each.disk == DiskState::kUnwritable ? 1 : 0,
+             {{"logdirectory", each.path}});
+  page.gauge("braid_directory_size_bytes", "bytes in the retained log files of a directory");
+  for (const DirectoryFigures& each : snapshot.directories) page.add(each.size_bytes, {{"logdirectory", each.path}});
+  page.counter("braid_directory_written_position", "position up to which the log of a directory is written");
+  for (const DirectoryFigures& each : snapshot.directories)
+    if (each.online) page.add(each.written.value, {{"logdirectory", each.path}});
+  page.gauge("braid_disk_full", "1 while a disk has no space for records")
       .add(snapshot.disk == DiskState::kFull || is_unwritable ? 1 : 0);
-  page.gauge("braid_disk_hung", "1 while the disk counts as hung").add(is_hung ? 1 : 0);
+  page.gauge("braid_disk_hung", "1 while a disk counts as hung").add(is_hung ? 1 : 0);
   page.gauge("braid_disk_stall_seconds", "how long the log has been waiting for one write or fsync")
       .add(std::chrono::duration<double>(snapshot.disk_stall).count());
 }

@@ -83,6 +83,16 @@ struct QuorumFigures {
   std::int64_t end = 0;
 };
 
+/// One entry of log.dirs.
+struct DirectoryFigures {
+  std::string path;
+  bool online = false;
+  DiskState disk = DiskState::kHealthy;
+  std::int64_t size_bytes = 0;
+  storage::LogPosition written;
+  std::shared_ptr<const storage::CleanerStatus> cleaner;  // may be null
+};
+
 /// One bounded part of the memory.
 struct MemoryFigures {
   std::size_t used_bytes = 0;
@@ -121,7 +131,9 @@ struct MetricsSnapshot {
   ShareFigures share;
   QuorumFigures quorum;
   std::shared_ptr<const MirrorReport> mirror;  // null without a source
-  LogFigures log;
+  std::vector<DirectoryFigures> directories;
+  std::size_t offline_replicas = 0;
+  LogFigures log;  // this and the next four cover all online directories
   DiskState disk = DiskState::kHealthy;
   DiskHealth::Duration disk_stall{0};
   storage::LogFootprint footprint;

@@ -23,7 +23,8 @@ void add_replica_metrics(const MetricsSnapshot& snapshot, MetricFamilies& page) 
         figures.led.under_min_isr);
   gauge("atminisrpartitioncount", "partitions with exactly the required in-sync replicas", figures.led.at_min_isr);
   gauge("reassigningpartitions", "partitions that are being reassigned", figures.led.reassigning);
-  gauge("offlinereplicacount", "offline replicas", snapshot.log.progress.failed ? snapshot.partition_count : 0);
+  gauge("offlinereplicacount", "offline replicas",
+        snapshot.log.progress.failed ? snapshot.partition_count : snapshot.offline_replicas);
   counter("isrshrinks_total", "times that a replica left an ISR", figures.events.isr_shrinks);
   counter("isrexpands_total", "times that a replica joined an ISR", figures.events.isr_expansions);
   counter("failedisrupdates_total", "ISR changes and votes that could not be committed",

@@ -181,7 +181,7 @@ void add_queue_figures(const Node& node, MetricsSnapshot& snapshot) {
 }  // namespace
 
 asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<MetricsSnapshot> snapshot) {
-  snapshot->log = node.stores.metadata_store().figures();
+  snapshot->offline_replicas = node.registry.offline()->size();
   snapshot->growing.syncs_us = snapshot->footprint.fsyncs_us.value_or(snapshot->log.groups.synced_us);
   add_metadata_log(node, *snapshot);
   add_queue_figures(node, *snapshot);

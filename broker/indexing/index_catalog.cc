@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/partition/epoch_end.h"
+#include "broker/partition/stored_partitions.h"
 #include "storage/consumequeue/tag_hash.h"
 
 namespace braid::broker {
@@ -92,12 +93,13 @@ const Partition* IndexCatalog::refresh(const IndexedId& id, Entry& entry) {
   }
   const IndexedPartition& old = *entry.state;
   const Offset start = partition->view().start;
-  const Offset hashes_start = tags_ == nullptr ? start : tags_->offsets(id.topic, id.queue).begin;
+  const Offset hashes_start = tags_ == nullptr ? start : queue_tags_of(*partition)->offsets(id.topic, id.queue).begin;
   const bool truncated = is_truncated(*partition, old) || start < old.start;
   const bool moved = start != old.start || (old.checksums && old.checksums->covered.begin < hashes_start);
   const storage::LeaderEpoch epoch = indexed_epoch(*partition, truncated ? start : old.ends().end);
   const Wanted& wanted = wanted_.at(id.topic);
-  const bool has_hashes = tags_ != nullptr && !wanted.tag_header.empty() && tags_->stores_hashes(id.topic, id.queue);
+  const bool has_hashes =
+      tags_ != nullptr && !wanted.tag_header.empty() && queue_tags_of(*partition)->stores_hashes(id.topic, id.queue);
   if (has_hashes != old.checksums.has_value()) entry.outdated = true;
   if (!entry.outdated && !entry.queues_corrupt && !truncated && !moved && old.epoch == epoch) return partition;
 

@@ -8,6 +8,7 @@
 #include "broker/indexing/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/stored_partitions.h"
 #include "storage/errors.h"
 #include "storage/index/key_lookup.h"
 
@@ -29,7 +30,6 @@ class Indexer::Commit final : public IndexTask {
 
 void Indexer::start(storage::FileSystem& directory, storage::QueueTags* tags) {
   files_ = &directory;
-  tags_ = tags;
   auto loaded = storage::load_index_checkpoint(directory);
   const bool is_lost = loaded.has_error();
   if (is_lost) {
@@ -75,7 +75,7 @@ void Indexer::step() {
   follow_changes();
   task_ = commit_is_due() ? next_commit() : next_partition_task();
   if (task_ == nullptr) {
-    const bool is_busy = awaited_sync_ || lane_.clock().now() - worked_at_ < kIndexIdlePause;
+    const bool is_busy = !awaited_sync_.empty() || lane_.clock().now() - worked_at_ < kIndexIdlePause;
     timer_.expires_after(is_busy ? kIndexBusyPause : kIndexIdlePause);
     timer_.async_wait([this](const boost::system::error_code& cancelled) {
       if (!cancelled) step();
@@ -138,14 +138,18 @@ bool Indexer::commit_is_due() const {
 
 // With flush.mode=async a power loss can give indexed offsets to other records, so the log is synced first.
 std::unique_ptr<IndexTask> Indexer::next_commit() {
-  const storage::Progress progress = registry_.stores().metadata_store().log().progress();
-  if (!awaited_sync_) awaited_sync_ = progress.written;
-  if (progress.synced < *awaited_sync_) {
-    registry_.stores().metadata_store().log().request_sync();
-    registry_.stores().metadata_store().tell_writer_soon();
-    return nullptr;
+  if (awaited_sync_.empty())
+    for (const HostedStore* const store : registry_.stores().all())
+      awaited_sync_.push_back(store->log().progress().written);
+  bool is_synced = true;
+  for (HostedStore* const store : registry_.stores().all().first(awaited_sync_.size())) {
+    if (store->failed() || store->log().progress().synced >= awaited_sync_[store->index()]) continue;
+    store->log().request_sync();
+    store->tell_writer_soon();
+    is_synced = false;
   }
-  awaited_sync_.reset();
+  if (!is_synced) return nullptr;
+  awaited_sync_.clear();
   if (const std::size_t backlog = catalog_->backlog(); backlog >= kIndexProgressOffsetsMin)
     log(LogLevel::kInfo, "index", "indexing", {{"remaining_offsets", std::to_string(backlog)}});
   return std::make_unique<Commit>(*this);
@@ -160,7 +164,7 @@ std::unique_ptr<IndexTask> Indexer::next_partition_task() {
     auto& [id, entry] = *next;
     const Partition* const partition = catalog_->refresh(id, entry);
     if (partition == nullptr || now < entry.retry_at) continue;
-    if (auto task = next_index_task({tags_, *writer_, *catalog_, id, entry}, *partition)) {
+    if (auto task = next_index_task({queue_tags_of(*partition), *writer_, *catalog_, id, entry}, *partition)) {
       cursor_ = id;
       task_entry_ = &entry;
       return task;

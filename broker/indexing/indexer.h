@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "broker/indexing/index_catalog.h"
 #include "broker/indexing/index_tasks.h"
@@ -37,7 +38,6 @@ class Indexer {
   Workers& workers() { return workers_; }
   /// Null before start().
   storage::FileSystem* files() { return files_; }
-  storage::QueueTags* queue_tags() { return tags_; }
   /// Null if the partition has no index. Valid until the caller suspends.
   IndexCatalog::Entry* find(const Partition& partition) { return catalog_ ? catalog_->find(partition) : nullptr; }
   /// The last checkpoint, which says what can be looked up in the IndexFiles. May be null.
@@ -61,14 +61,13 @@ class Indexer {
   Workers& workers_;
   boost::asio::steady_timer timer_;
   storage::FileSystem* files_ = nullptr;
-  storage::QueueTags* tags_ = nullptr;
   std::shared_ptr<const MetadataImage> image_;
   std::optional<IndexCatalog> catalog_;
   std::shared_ptr<const storage::IndexCheckpoint> committed_;
   std::shared_ptr<const storage::IndexCheckpoint> corrupt_;
-  storage::IndexedId cursor_;                         // partitions take turns
-  IndexCatalog::Entry* task_entry_ = nullptr;         // null during a commit
-  std::optional<storage::LogPosition> awaited_sync_;  // the next commit waits for it
+  storage::IndexedId cursor_;                       // partitions take turns
+  IndexCatalog::Entry* task_entry_ = nullptr;       // null during a commit
+  std::vector<storage::LogPosition> awaited_sync_;  // by store; the next commit waits for them
   protocol::Instant worked_at_;
   protocol::Instant committed_at_;
   LogRate error_rate_;

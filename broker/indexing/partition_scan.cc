@@ -8,6 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/planned_reads.h"
+#include "broker/partition/stored_partitions.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 
@@ -79,7 +80,7 @@ PartitionScan::Query PartitionScan::query_queues(const State& state) {
 }
 
 PartitionScan::Query PartitionScan::query_hashes(const State& state) {
-  storage::QueueTags* const tags = indexer_.queue_tags();
+  storage::QueueTags* const tags = queue_tags_of(**partition());
   if (tags == nullptr || !state->checksums) return {};
   const storage::TagChecksums& checksums = *state->checksums;
   const OffsetSpan first_page = checksums.page_of(next_);

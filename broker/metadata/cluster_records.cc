@@ -89,7 +89,8 @@ StoredGroup encode_group(PartitionGroup& group) {
           .purge_end = state.purge_end,
           .divergent_epoch = state.refusal.divergent_epoch,
           .lost_epoch = state.refusal.lost_epoch,
-          .lost_end = state.refusal.lost_end};
+          .lost_end = state.refusal.lost_end,
+          .offline = state.offline};
 }
 
 protocol::Result<PartitionTable::Pointer> decode_group(const StoredGroup& group) {
@@ -117,7 +118,8 @@ protocol::Result<PartitionTable::Pointer> decode_group(const StoredGroup& group)
                      .unclean_requested = group.unclean_requested,
                      .unverified = ids(group.unverified),
                      .purge_end = group.purge_end,
-                     .refusal = {group.divergent_epoch, group.lost_epoch, group.lost_end}};
+                     .refusal = {group.divergent_epoch, group.lost_epoch, group.lost_end},
+                     .offline = ids(group.offline)};
   for (const auto& vote : group.votes)
     partition.state.votes.push_back({vote.broker, vote.adopted_epoch, vote.end_offset});
   partition.last_lossy_election = {group.lossy_leader_epoch, group.lossy_end_offset, group.lossy_unclean};

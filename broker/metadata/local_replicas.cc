@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <vector>
 
 #include "broker/logging/warn_once.h"
+#include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/limits.h"
+#include "broker/metadata/metadata_log.h"
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/store_set.h"
 #include "broker/partition/stored_partitions.h"
@@ -26,24 +29,50 @@ bool is_assigned_here(const MetadataImage& image, const TopicImage* topic, std::
 }  // namespace
 
 asio::awaitable<Result<void>> LocalReplicas::open() {
+  if (placement_ != nullptr) {
+    const Result<void> placed = co_await placement_->open();
+    co_return placed;
+  }
+  std::vector<Partition*> found;
   HostedStore& store = registry_.stores().metadata_store();
   const auto image = state_.image();
   for (const auto& topic : image->by_id) {
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (!is_assigned_here(*image, topic.get(), index)) continue;
       if (const auto stored = find_stored(store, topic->id, index)) {
-        const std::int32_t epoch = registry_.open(store, *stored, topic->name, topic->settings).leader_epoch().value;
-        if (epoch > 0) epochs_at_startup_.emplace(Key{topic->id, index}, epoch);
+        found.push_back(&registry_.open(store, *stored, topic->name, topic->settings));
       } else {
         pending_.emplace_back(topic->id, index);
       }
     }
   }
+  note_epochs(found);
   const auto removed = co_await remove_unopened(registry_, store);
   if (removed.has_error()) co_return removed.error();
   const auto created = co_await reconciled();
   if (created.has_error()) co_return created.error();
   co_return protocol::ok();
+}
+
+void LocalReplicas::note_epochs(std::span<Partition* const> partitions) {
+  Epochs epochs;
+  for (const Partition* const partition : partitions)
+    if (partition->leader_epoch().value > 0)
+      epochs.emplace(Key{partition->topic().id, partition->place().index}, partition->leader_epoch().value);
+  if (epochs.empty()) return;
+  const auto earlier = epochs_.load();
+  epochs.insert(earlier->begin(), earlier->end());
+  epochs_.publish(std::make_shared<const Epochs>(std::move(epochs)));
+}
+
+void LocalReplicas::opened(std::span<Partition* const> partitions) {
+  note_epochs(partitions);
+  std::set<protocol::Uuid> topics;
+  for (Partition* const partition : partitions) {
+    topics.insert(partition->topic().id);
+    registry_.announce(*partition);
+  }
+  if (!topics.empty()) created_late_(topics);
 }
 
 void LocalReplicas::update(const MetadataChange& change) {
@@ -66,6 +95,7 @@ void LocalReplicas::update(const MetadataChange& change) {
 }
 
 void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {
+  if (placement_ != nullptr) return placement_->update(key);
   const bool assigned = is_assigned_here(image, image.find(key.first), key.second);
   const bool exists = registry_.find(key.first, key.second) != nullptr;
   if (assigned && !exists) pending_.push_back(key);
@@ -73,6 +103,10 @@ void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {
 }
 
 asio::awaitable<Result<LogPosition>> LocalReplicas::reconciled() {
+  if (placement_ != nullptr) {
+    const Result<void> placed = co_await placement_->reconciled();
+    if (placed.has_error()) co_return placed.error();
+  }
   while (!pending_.empty()) {
     std::set<protocol::Uuid> topics;
     const auto done = reconcile_pending(topics);
@@ -102,7 +136,7 @@ Result<LogPosition> LocalReplicas::reconcile(const MetadataImage& image, const K
   Partition* const partition = registry_.find(id, index);
   if (is_assigned_here(image, topic, index) == (partition != nullptr)) return end_position_;
   if (partition != nullptr) return registry_.remove(*partition);
-  const storage::Offset start{topic->settings->mirror != nullptr ? topic->settings->mirror->partition(index).start : 0};
+  const storage::Offset start = first_offset(*topic, index);
   return registry_.create(registry_.stores().metadata_store(),
                           {.topic = id, .name = topic->name, .queue = storage::QueueId{index}, .start = start},
                           topic->settings);
@@ -117,6 +151,17 @@ asio::awaitable<void> LocalReplicas::retry() {
     co_await delay(kReplicaRetryInterval);
   }
   retrying_ = false;
+}
+
+storage::Offset first_offset(const TopicImage& topic, std::int32_t index) {
+  return storage::Offset{topic.settings->mirror != nullptr ? topic.settings->mirror->partition(index).start : 0};
+}
+
+ReplicaPlacement* placement_of(MetadataLog& metadata) { return metadata.applied().replicas().placement(); }
+
+bool is_cordoned(const MetadataImage& image, std::string_view directory) {
+  const auto cordoned = image.broker->list("cordoned.log.dirs");
+  return std::ranges::any_of(cordoned, [&](std::string_view each) { return each == directory || each == "*"; });
 }
 
 }  // namespace braid::broker

@@ -33,12 +33,12 @@ const MetadataState& MetadataLog::state() const { return applied_->state(); }
 const Partition& MetadataLog::log() const { return applied_->stored().partition(); }
 
 std::int32_t MetadataLog::leader_epoch(const protocol::Uuid& topic, std::int32_t partition) const {
-  const auto& epochs = applied_->replicas().epochs_at_startup();
-  if (epochs.empty()) return 0;
+  const auto epochs = applied_->replicas().opening_epochs();
+  if (epochs->empty()) return 0;
   const auto current = image();
   const TopicImage* const named = current->find(topic);
-  const auto found = epochs.find({named == nullptr ? topic : current->stored_topic(*named).id, partition});
-  return found == epochs.end() ? 0 : found->second;
+  const auto found = epochs->find({named == nullptr ? topic : current->stored_topic(*named).id, partition});
+  return found == epochs->end() ? 0 : found->second;
 }
 
 asio::awaitable<protocol::Result<void>> MetadataLog::commit(DecideMetadata decide) {

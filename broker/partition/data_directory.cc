@@ -79,6 +79,11 @@ storage::CommitLogOptions options_from(const StorageSettings& settings) {
   return options;
 }
 
+std::size_t descriptors_per_store(const StorageSettings& settings) {
+  const auto stores = std::max<std::size_t>(1, settings.log_dirs.size());
+  return (static_cast<std::size_t>(segment_descriptors_max(settings)) + stores - 1) / stores;
+}
+
 std::string explanation(const boost::system::error_code& error, const std::string& cause,
                         const std::string& directory) {
   std::string what = "the data directory " + directory + " cannot be opened: " + cause;
@@ -101,12 +106,12 @@ std::int64_t segment_descriptors_max(const StorageSettings& settings) {
 storage::StoreOptions store_options(const StorageSettings& settings, const protocol::Clock& clock) {
   storage::StoreOptions options{
       .layout = settings.layout, .commit_log = options_from(settings), .now = clock.wall_now()};
-  options.commit_log.open_queue_files_max += static_cast<std::size_t>(segment_descriptors_max(settings));
+  options.commit_log.open_queue_files_max += descriptors_per_store(settings);
   options.partition = {.new_store = options.commit_log.new_store,
                        .buffer_bytes = static_cast<std::size_t>(settings.tail_bytes),
                        .recent_bytes = static_cast<std::size_t>(settings.tail_bytes),
                        .bounds = options.commit_log.bounds,
-                       .open_files_max = static_cast<std::size_t>(segment_descriptors_max(settings)),
+                       .open_files_max = descriptors_per_store(settings),
                        .clock = &clock};
   return options;
 }

@@ -301,7 +301,8 @@ void HostedStore::fail() {
   if (failed_) return;
   failed_ = true;
   if (this == &owner_.metadata_store()) owner_.lane_failed();
-  broker::log(LogLevel::kError, "storage", "a write or an fsync failed: nothing more is acknowledged");
+  if (lane_.failed())
+    broker::log(LogLevel::kError, "storage", "a write or an fsync failed: nothing more is acknowledged");
   for (AckQueue* queue : {&written_queue_, &synced_queue_}) {
     AckQueue::Entry entry;
     while (queue->pop_any(entry)) handle(entry, false);

@@ -1,5 +1,6 @@
 #include "broker/partition/stored_partitions.h"
 
+#include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "storage/errors.h"
 
@@ -22,6 +23,11 @@ boost::asio::awaitable<protocol::Result<void>> remove_unopened(PartitionRegistry
     }
   }
   co_return protocol::ok();
+}
+
+storage::QueueTags* queue_tags_of(const Partition& partition) {
+  DataDirectory* const directory = partition.store().parts().directory;
+  return directory == nullptr ? nullptr : directory->queue_tags();
 }
 
 std::int64_t log_file_bytes(const HostedStore& store) { return store.log().file_bytes(); }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "broker/partition/partition_registry.h"
+#include "storage/index/queue_tags.h"
 
 /// The partitions that a store has, whether or not they are open. Lane only.
 namespace braid::broker {
@@ -13,6 +14,8 @@ std::optional<storage::PartitionId> find_stored(const HostedStore& store, const 
                                                 std::int32_t index);
 /// Removes the partitions that were not opened. Fails with disk_full or failed.
 boost::asio::awaitable<protocol::Result<void>> remove_unopened(PartitionRegistry& registry, HostedStore& store);
+/// The tag hashes in the partition's store. Null if the layout has no ConsumeQueues.
+storage::QueueTags* queue_tags_of(const Partition& partition);
 /// The size of one log file, which no batch may exceed.
 std::int64_t log_file_bytes(const HostedStore& store);
 

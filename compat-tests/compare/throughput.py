@@ -2,11 +2,13 @@
 """./dev bench throughput: reads and bulk writes beside Apache Kafka, with `braid bench`, librdkafka and Kafka's own perf tools.
 
 The brokers take turns within each round. Neither waits for an fsync, except in the durable case.
---catch-up measures first, repeated and cold reads instead, on both of Braid's layouts."""
+--catch-up measures first, repeated and cold reads instead, on both of Braid's layouts.
+--directories compares two data directories with one, each throttled like a disk of its own."""
 
 import argparse
 import contextlib
 import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -21,7 +23,8 @@ import time
 from collections.abc import Callable, Iterator
 
 from harness import braid, kafka, servers
-from harness.broker import PROGRAM
+from harness.broker import PROGRAM, Broker
+from harness.faults import Faults
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STEP_SECONDS = 600
@@ -32,6 +35,7 @@ KAFKA_SETTINGS = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes":
 COMMON_SETTINGS = {"num.partitions": 16, "group.initial.rebalance.delay.ms": 0}
 Samples = dict[str, float]
 Results = dict[str, dict[str, list[float]]]  # by row and broker
+DIRECTORY_COUNTS = ("one directory", "two directories")
 UNMAP_SECONDS = 1  # Braid unmaps the pages of a file within this time after its last read
 
 
@@ -211,6 +215,23 @@ def measure_catch_up(options: argparse.Namespace) -> Results:
     return results
 
 
+def measure_directories(options: argparse.Namespace) -> Results:
+    """A preloaded library limits the writes to each directory, so the real disk must be more than twice as fast as --directories."""
+    os.environ.setdefault("BRAID_FAULTY_MACHINE", str(pathlib.Path(PROGRAM).parent / "compat-tests/harness/libfaulty_machine.so"))
+    results: Results = {}
+    for number, layout, count in itertools.product(range(options.rounds), ("commitlog", "partition"), (1, 2)):
+        print(f"round {number + 1} of {options.rounds}: {layout}, directories: {count}", file=sys.stderr)
+        with tempfile.TemporaryDirectory(prefix="throughput-", dir=options.data) as folder, Faults() as disks:
+            disks.begin("write-mib-per-second", options.directories)
+            settings = {"storage.layout": layout, "loop.threads": None, "log.dirs": ",".join(f"{folder}/{index}" for index in range(count))}
+            with Broker(settings | dict(each.split("=", 1) for each in options.override), environment=disks.environment) as broker:
+                assert broker.process
+                target = Target(f"127.0.0.1:{broker.port}", broker.process.pid, pathlib.Path(folder), options.mib, options.seconds)
+                rate = target.bench("--no-verify --durable --partitions 16 --connections 8", "produced")
+        results.setdefault(f"durable bulk writes, {layout}, MiB/s", {}).setdefault(DIRECTORY_COUNTS[count - 1], []).append(rate)
+    return results
+
+
 def measure(options: argparse.Namespace) -> Results:
     results: Results = {}
     with running("Braid", options) as ours, running("Kafka", options) as theirs:
@@ -235,13 +256,13 @@ def summary(values: list[float]) -> str:
     return median if len(values) == 1 else f"{median} ({low}–{high})"
 
 
-def print_table(results: Results, ours: tuple[str, ...]) -> None:
-    columns = [*ours, "Kafka", *(["ratio"] if len(ours) == 1 else [f"ratio, {name}" for name in ours])]
+def print_table(results: Results, ours: tuple[str, ...], baseline: str = "Kafka") -> None:
+    columns = [*ours, baseline, *(["ratio"] if len(ours) == 1 else [f"ratio, {name}" for name in ours])]
     print(f"| case | {' | '.join(columns)} |\n|{' --- |' * (len(columns) + 1)}")
     for row, values in results.items():
-        theirs = statistics.median(values["Kafka"])
+        theirs = statistics.median(values[baseline])
         ratios = [f"{statistics.median(values[name]) / theirs:.2f}" if name in values and theirs else "" for name in ours]
-        cells = [summary(values[name]) if name in values else "" for name in (*ours, "Kafka")]
+        cells = [summary(values[name]) if name in values else "" for name in (*ours, baseline)]
         print(f"| {row} | {' | '.join(cells + ratios)} |")
 
 
@@ -251,6 +272,7 @@ def main() -> None:
     catches_up = parser.parse_known_args([word for word in sys.argv[1:] if word not in ("-h", "--help")])[0].catch_up
     cases = list(CATCH_UP if catches_up else CASES)
     parser.add_argument("--cases", default=",".join(cases), help="default: %(default)s")
+    parser.add_argument("--directories", type=int, metavar="MIB_PER_SECOND", help="compare two directories of this speed with one")
     parser.add_argument("--rounds", type=int, default=1 if catches_up else 3)
     parser.add_argument("--mib", type=int, default=4096 if catches_up else 1024, help="a measurement stops writing after this much data")
     parser.add_argument("--seconds", type=float, default=5, help="or after this time, except with --catch-up")
@@ -258,15 +280,19 @@ def main() -> None:
     parser.add_argument("--data", default=ROOT / "build", help="a directory on the disk to measure")
     parser.add_argument("--format", choices=("text", "json"), default="text")
     options = parser.parse_args()
+    if options.directories is not None and options.directories < 1:
+        parser.error("--directories must be at least 1")
     if options.rounds < 1:
         parser.error("--rounds must be at least 1")
     if not set(options.cases.split(",")) <= set(cases) or any("=" not in each for each in options.override):
         parser.error(f"--cases takes {', '.join(cases)}, and --override takes KEY=VALUE")
-    results = measure_catch_up(options) if catches_up else measure(options)
+    results = (measure_directories if options.directories else measure_catch_up if catches_up else measure)(options)
     if options.format == "json":
         print(json.dumps(results))
-        return
-    print_table(results, ("commitlog", "partition") if catches_up else ("Braid",))
+    elif options.directories:
+        print_table(results, DIRECTORY_COUNTS[1:], DIRECTORY_COUNTS[0])
+    else:
+        print_table(results, ("commitlog", "partition") if catches_up else ("Braid",))
 
 
 if __name__ == "__main__":

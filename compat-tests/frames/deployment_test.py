@@ -85,7 +85,7 @@ class Settings(unittest.TestCase):
             self.assertRegex(broker.log(), warning)
 
     def test_an_error_states_only_the_broken_rule(self):
-        for setting, rule in (("log.dirs=a,b", "must name one directory"), ("commitlog.file.bytes=1048577", "must be a multiple of 4096"),
+        for setting, rule in (("log.dirs=a,./a", "must name each directory once"), ("commitlog.file.bytes=1048577", "must be a multiple of 4096"),
                               ("loop.threads=999", "must be at most 256"), ("loop.threads=x", "must be a 32-bit integer")):
             self.assertIn(f"{setting} (--override): {rule}\n", check(setting).stderr)
 

@@ -66,7 +66,7 @@ class Admin:
 
     def stored(self, name: str) -> dict[int, Fields]:
         """This broker's replicas of a topic, by partition."""
-        topics = self.call("describe_log_dirs", 4, topics=None)["results"][0]["topics"]
+        topics = [topic for directory in self.call("describe_log_dirs", 4, topics=None)["results"] for topic in directory["topics"]]
         return {partition["partition_index"]: partition for topic in topics if topic["name"] == name for partition in topic["partitions"]}
 
     def produce(self, name: str, indexes: Iterable[int] = (0,), batch: bytes = ONE_RECORD) -> set[int]:

@@ -10,6 +10,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <map>
+#include <mutex>
 #include <string>
 
 namespace {
@@ -33,6 +38,32 @@ bool is_below(int descriptor, const char* directory) {
   return readlink(link.c_str(), path, sizeof path - 1) > 0 && strstr(path, directory) != nullptr;
 }
 
+/// The faults of writes and fsyncs spare the files outside the directory that the link "only-below" names.
+bool is_spared(int descriptor) {
+  char directory[4096] = {};
+  return readlink(path_of("only-below").c_str(), directory, sizeof directory - 1) > 0 &&
+         !is_below(descriptor, directory);
+}
+
+/// Treats each data directory as a disk of its own, which writes one request at a time at this rate.
+void throttle(int descriptor, const iovec* pieces, int count, long mib_per_second) {
+  using Clock = std::chrono::steady_clock;
+  static std::mutex mutex;
+  static std::map<std::string, Clock::time_point> busy_until;
+  std::error_code ignored;
+  const std::string file = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
+  long bytes = 0;
+  for (int index = 0; index < count; ++index) bytes += static_cast<long>(pieces[index].iov_len);
+  std::unique_lock lock(mutex);
+  Clock::time_point& end = busy_until[file.substr(0, file.find("/shard-0/"))];
+  end = std::max(end, Clock::now()) + std::chrono::microseconds(bytes * 1'000'000 / (mib_per_second << 20));
+  const Clock::time_point done = end;
+  lock.unlock();
+  const auto wait_ns = std::max<long>(0, std::chrono::nanoseconds(done - Clock::now()).count());
+  const timespec wait{wait_ns / 1'000'000'000, wait_ns % 1'000'000'000};
+  ppoll(nullptr, 0, &wait, nullptr);
+}
+
 template <class Function>
 Function next(const char* name) {
   return reinterpret_cast<Function>(dlsym(RTLD_NEXT, name));
@@ -48,6 +79,7 @@ int fail(int error) {
 extern "C" int fdatasync(int descriptor) {
   static const auto real = next<int (*)(int)>("fdatasync");
   constexpr int kLookAgainMs = 1;
+  if (is_spared(descriptor)) return real(descriptor);
   while (has("syncs-wait")) poll(nullptr, 0, kLookAgainMs);
   if (const long delay_ms = number_of("sync-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("syncs-skipped")) return 0;
@@ -56,6 +88,8 @@ extern "C" int fdatasync(int descriptor) {
 
 extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t at) {
   static const auto real = next<ssize_t (*)(int, const iovec*, int, off_t)>("pwritev");
+  if (is_spared(descriptor)) return real(descriptor, pieces, count, at);
+  if (const long rate = number_of("write-mib-per-second")) throttle(descriptor, pieces, count, rate);
   if (const long delay_ms = number_of("write-milliseconds")) poll(nullptr, 0, static_cast<int>(delay_ms));
   if (has("over-quota")) return fail(EDQUOT);
   return has("read-only") ? fail(EROFS) : real(descriptor, pieces, count, at);
@@ -70,7 +104,7 @@ extern "C" ssize_t pread(int descriptor, void* into, size_t count, off_t at) {
 
 extern "C" int fallocate(int descriptor, int mode, off_t at, off_t bytes) {
   static const auto real = next<int (*)(int, int, off_t, off_t)>("fallocate");
-  return has("over-quota") ? fail(EDQUOT) : real(descriptor, mode, at, bytes);
+  return has("over-quota") && !is_spared(descriptor) ? fail(EDQUOT) : real(descriptor, mode, at, bytes);
 }
 
 extern "C" void* mmap(void* address, size_t bytes, int protection, int flags, int descriptor, off_t at) noexcept {

@@ -1,5 +1,5 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, a streams group, compaction, relocation, retention, tags, views, the key index and both ConsumeQueue formats.
+group offsets, a streams group, compaction, relocation, retention, tags, views, the key index, both ConsumeQueue formats and several data directories.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -21,6 +21,7 @@ if importlib.util.find_spec("confluent_kafka") is None:
     sys.exit(77)
 
 from compacted_table import CompactedTable
+from harness import log_dirs
 from harness.broker import eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
@@ -46,6 +47,7 @@ SETTINGS = TLS | SASL | AUTHORIZER | {
     "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact"}, 3: {"storage.layout": "partition"}}
+SPREAD = 2  # this broker has two data directories
 EXPIRING = "expiring"
 FAULT_SECONDS = (1, 6)
 
@@ -58,6 +60,9 @@ class Soak(unittest.TestCase):
     def start_brokers(self):
         for node_id, layout in LAYOUTS.items():
             self.cluster.add_broker(layout, start=False).environment.update(self.disks[node_id].environment)
+        spread = self.cluster.brokers[SPREAD]
+        self.directories = [spread.directory / "first", spread.directory / "second"]
+        spread.settings["log.dirs"] = log_dirs.joined(self.directories)
         self.cluster.start_brokers()
         for broker in self.cluster.brokers.values():
             broker.await_ready()
@@ -77,6 +82,16 @@ class Soak(unittest.TestCase):
     def hung_disk(self, victim):
         self.disk_fault(victim, "syncs-wait")
 
+    def moves_and_unmount(self, _victim):
+        """Some replicas change their directory, and then the second directory is gone for a while."""
+        port, (first, second) = self.cluster.brokers[SPREAD].port, self.directories
+        for name, directory in self.chance.sample(sorted(log_dirs.replicas(port).items()), 4):
+            log_dirs.begin_move(port, name, second if directory == first else first)
+        self.hold()
+        away = second.rename(second.with_name("away"))
+        self.hold()
+        away.rename(second)
+
     def old_directory(self, victim):
         """The broker returns from a copy that has missed tombstones and markers, which the others have removed since."""
         copy = victim.directory.with_suffix(".copy")
@@ -94,7 +109,7 @@ class Soak(unittest.TestCase):
         def process_fault(fault):
             return fault.name, lambda victim: (fault.inject(self.cluster, victim), self.hold())
 
-        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk)]
+        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk, self.moves_and_unmount)]
         processes = [process_fault(fault) for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
         yield from disks
         while True:
@@ -138,7 +153,7 @@ class Soak(unittest.TestCase):
             eventually(lambda before=commits: table.commits > before or any(each.done() for each in writers), "a commit to the table")
             for writer in filter(concurrent.futures.Future.done, writers):
                 writer.result()
-            if number >= 3 and time.monotonic() > end:
+            if number >= 4 and time.monotonic() > end:
                 return number
             victim = self.chance.choice(list(self.cluster.brokers.values()))
             print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
@@ -173,7 +188,7 @@ class Soak(unittest.TestCase):
             self.soak()
             for broker in self.cluster.brokers.values():
                 self.assertEqual(broker.stop(), 0)
-                verified = run("inspect", "verify", broker.directory)
+                verified = run("inspect", "verify", broker.settings["log.dirs"])
                 self.assertEqual(verified.returncode, 0, verified.stdout + verified.stderr)
 
 

@@ -97,6 +97,7 @@ PARTS = {
     "share groups under faults": lambda: script("share groups over kills and failovers", "history/share_groups_test.py"),
     "partition layout share groups": lambda: script("partition layout: share groups over kills and failovers", "history/share_groups_test.py",
                                                     layout="partition"),
+    "directories with Kafka's tools": lambda: script("moving a partition between directories with Kafka's tools", "directories/kafka_tools_test.py"),
     "transaction scale": lambda: script("100,000 transactional ids and a million aborted transactions", "transactions/scale.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
     "authorization matrix": lambda: script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),

@@ -34,7 +34,7 @@ ORDER = {
                "transport", "security/sasl", "client", "security/acl", "security/quota",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition", "etcd", "metadata", "metadata/shared",
-               "peer", "replication/service", "cluster/service", "indexing", "cleaner",
+               "peer", "replication/service", "cluster/service", "indexing", "cleaner", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "coordinator/share", "coordinator/group_kinds", "delivery",
                "mirror",

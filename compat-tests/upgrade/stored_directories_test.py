@@ -5,9 +5,11 @@ A fixture is written once, by the release that introduces its format, and never 
     PYTHONPATH=compat-tests python3 compat-tests/upgrade/stored_directories_test.py write NAME [KEY=VALUE ...]
 
 The keys are broker settings, which the test uses again. version_1 was written by commit 8796006, and version_3_compact with consumequeue.format=compact.
+A NAME that starts with version_4 gets two data directories.
 """
 
 import hashlib
+import itertools
 import json
 import pathlib
 import shutil
@@ -109,11 +111,16 @@ def write_round(client, port, group):
     return [producer, idempotent_write(client, producer, 2)]
 
 
+def log_dirs(name, directory):
+    return f"{directory}/first,{directory}/second" if name.startswith("version_4") else directory
+
+
 def write_fixture(name, *overrides):
     """The first run ends with a checkpoint and the second with a kill, so opening needs both the checkpoint and a replay."""
     settings = {"commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 2, **version_3_state.SETTINGS,
                 **dict(item.split("=", 1) for item in overrides)}
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory() as root:
+        directory = log_dirs(name, root)
         with Broker({**settings, "log.dirs": directory}) as broker, GroupClient(broker.port) as client:
             create_topic(broker.port, "orders", 4, [("max.message.bytes", "500000")])
             create_topic(broker.port, "trimmed", 1, [("flush.mode", "async")])
@@ -128,7 +135,7 @@ def write_fixture(name, *overrides):
             assert alter(client, TOPIC, "orders", "retention.ms", "-1") == alter(client, BROKER, "", "message.max.bytes", "600000") == 0
             expected = {"written_at": int(time.time()), "settings": settings, "producers": producers, "contents": contents(client),
                         "version_3": version_3_state.read(broker.port)}
-        subprocess.run(["tar", "-cJf", FIXTURES / f"{name}.tar.xz", "--owner=0", "--group=0", "-C", directory, "."], check=True)
+        subprocess.run(["tar", "-cJf", FIXTURES / f"{name}.tar.xz", "--owner=0", "--group=0", "-C", root, "."], check=True)
     (FIXTURES / f"{name}.json").write_text(json.dumps(expected, indent=1) + "\n")
 
 
@@ -136,13 +143,13 @@ class StoredDirectories(unittest.TestCase):
     maxDiff = None
 
     def fixtures(self):
-        """(name, unpacked directory, expectations) of each."""
+        """(name, log.dirs, expectations) of each."""
         names = sorted(path.stem for path in FIXTURES.glob("*.json"))
         self.assertIn("version_1", names)
         for name in names:
             directory = self.enterContext(tempfile.TemporaryDirectory(prefix="braid-"))
             subprocess.run(["tar", "-xf", FIXTURES / f"{name}.tar.xz", "--no-same-owner", "-C", directory], check=True)
-            yield name, directory, json.loads((FIXTURES / f"{name}.json").read_text())
+            yield name, log_dirs(name, directory), json.loads((FIXTURES / f"{name}.json").read_text())
 
     def expect_contents(self, directory, expected, clean_stop, is_last):
         faults = self.enterContext(Faults())
@@ -171,8 +178,8 @@ class StoredDirectories(unittest.TestCase):
         for name, directory, expected in self.fixtures():
             if "storage.layout" not in expected["settings"]:
                 with self.subTest(name):
-                    for derived in ("checkpoint", "consumequeue"):
-                        shutil.rmtree(pathlib.Path(directory, "shard-0", derived))
+                    for each, derived in itertools.product(directory.split(","), ("checkpoint", "consumequeue")):
+                        shutil.rmtree(pathlib.Path(each, "shard-0", derived))
                     self.expect_contents(directory, expected, clean_stop=True, is_last=True)
 
 

@@ -78,7 +78,7 @@ Result<Identity> settle_identity(FileSystem& files, const CommitLogOptions& opti
   CommitLogOptions as_is = options;
   as_is.new_store.file_bytes = identity.file_bytes;
   identity.unsynced_bytes_max = std::max(identity.unsynced_bytes_max, unsynced_bound(as_is));
-  identity.version = kFormatVersion;
+  identity.version = std::max(identity.version, kFormatVersion);
   return identity;
 }
 

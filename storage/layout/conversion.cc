@@ -8,6 +8,7 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/layout/directory_record.h"
 #include "storage/layout/limits.h"
 #include "storage/layout/overlay_file_system.h"
 
@@ -15,7 +16,7 @@ namespace braid::storage {
 namespace {
 
 /// Primary data that lies beside the store in either layout. Everything else there is derived and is not copied.
-constexpr std::array kSharedPaths = {"relocated", "cleaner-state", "copies", "discarded"};
+constexpr std::array kSharedPaths = {"relocated", "cleaner-state", kDirectoryRecordPath, "copies", "discarded"};
 
 bool same_bytes(ByteView left, ByteView right) { return protocol::as_text(left) == protocol::as_text(right); }
 
@@ -116,6 +117,8 @@ Result<void> Conversion::copy() {
   TRY_DO(target.work());
   TRY_DO(opened.close());
   for (const SharedFile& file : shared_files_) TRY_DO(copy_file(file));
+  TRY(const std::optional<DirectoryRecord> record, load_directory_record(target_files_));
+  if (record) TRY_DO(raise_to_multi_directory_format(target_files_));
   return target_files_.sync_all();
 }
 

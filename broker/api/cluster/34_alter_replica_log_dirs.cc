@@ -1,17 +1,21 @@
 // AlterReplicaLogDirs, key 34, versions 1-2: partitions move to another directory of their broker.
 //
-// - There is one directory: a partition that is asked to be in it is there already, which is a success.
-// - Any other directory: LOG_DIR_NOT_FOUND for each partition. A partition that does not exist:
-//   UNKNOWN_TOPIC_OR_PARTITION. One without a replica on this broker: REPLICA_NOT_AVAILABLE.
+// - The response only says that a move has begun. DescribeLogDirs shows a future replica until it has ended.
+// - A partition that is in that directory already succeeds, and a move that it is in is cancelled.
+// - A path that is not in log.dirs: LOG_DIR_NOT_FOUND. An offline directory or partition: KAFKA_STORAGE_ERROR. A
+//   cordoned target: INVALID_REPLICA_ASSIGNMENT. A partition that does not exist: UNKNOWN_TOPIC_OR_PARTITION. One
+//   without a replica on this broker: REPLICA_NOT_AVAILABLE.
 // - 2 is flexible.
 #include "broker/api/handlers.h"
 
-#include <map>
+#include <algorithm>
+#include <filesystem>
 #include <string_view>
 #include <vector>
 
+#include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/api/node.h"
+#include "broker/metadata/local_replicas.h"
 #include "broker/partition/store_set.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
 
@@ -27,41 +31,56 @@ namespace alter_replica_log_dirs_api {
 using ToldTopic = AlterReplicaLogDirsResponse::AlterReplicaLogDirTopicResult;
 using ToldPartition = AlterReplicaLogDirsResponse::AlterReplicaLogDirPartitionResult;
 
-ErrorCode outcome(const Node& node, const TopicImage* topic, std::int32_t index, std::string_view directory) {
-  if (directory != node.stores.directories().front().path) return ErrorCode::kLogDirNotFound;
+const LogDirectory* find_directory(StoreSet& stores, std::string_view path) {
+  const auto normal = [](std::string_view text) { return (std::filesystem::path(text) / "").lexically_normal(); };
+  const auto wanted = normal(path);
+  for (const LogDirectory& directory : stores.directories())
+    if (normal(directory.path) == wanted) return &directory;
+  return nullptr;
+}
+
+ErrorCode begin_move(Node& node, const MetadataImage& image, const TopicImage* topic, std::int32_t index,
+                     const LogDirectory* target) {
+  if (target == nullptr) return ErrorCode::kLogDirNotFound;
   if (topic == nullptr || index < 0 || index >= topic->partition_count) return ErrorCode::kUnknownTopicOrPartition;
+  const protocol::Uuid& stored = image.stored_topic(*topic).id;
+  if (target->store == nullptr || node.registry.offline()->contains({stored, index}))
+    return ErrorCode::kKafkaStorageError;
+  const Partition* const partition = node.registry.find(stored, index);
+  if (partition == nullptr) return ErrorCode::kReplicaNotAvailable;
+  if (&partition->store() != target->store && is_cordoned(image, target->path))
+    return ErrorCode::kInvalidReplicaAssignment;
+  if (ReplicaPlacement* const placement = placement_of(node.metadata)) placement->move(*partition, *target->store);
+  return ErrorCode::kNone;
+}
+
+boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<AlterReplicaLogDirsRequest>> request) {
+  const bool authorized = request->client.permissions.authorize(AclOperation::kAlter, kClusterResource);
   const auto image = node.metadata.image();
-  const bool here = image->hosts(image->stored_topic(*topic), index, image->node_id);
-  return here ? ErrorCode::kNone : ErrorCode::kReplicaNotAvailable;
+  std::vector<ToldTopic> all;
+  for (const auto& directory : request->message.dirs) {
+    const LogDirectory* const target = find_directory(node.stores, directory.path);
+    for (const auto& asked : directory.topics) {
+      const TopicImage* const topic = image->find(asked.name);
+      ToldTopic& told = all.emplace_back();
+      told.topic_name = asked.name;
+      told.partitions = mapped(request->arena, distinct(request->arena, asked.partitions), [&](std::int32_t index) {
+        if (!authorized) return ToldPartition{index, ErrorCode::kClusterAuthorizationFailed};
+        return ToldPartition{index, begin_move(node, *image, topic, index, target)};
+      });
+    }
+  }
+  AlterReplicaLogDirsResponse response;
+  response.results = all;
+  request->reply(response);
+  co_return;
 }
 
 }  // namespace alter_replica_log_dirs_api
 }  // namespace
 
 protocol::Result<Answer> answer_alter_replica_log_dirs(RequestContext& context) {
-  AlterReplicaLogDirsRequest request;
-  protocol::Reader in(context.body);
-  TRY_DO(protocol::decode(in, context.version(), context.arena, request));
-  const bool authorized = context.client.permissions.authorize(AclOperation::kAlter, kClusterResource);
-  const auto image = context.node.metadata.image();
-  std::vector<alter_replica_log_dirs_api::ToldTopic> all;
-  for (const auto& directory : request.dirs) {
-    for (const auto& asked : directory.topics) {
-      const TopicImage* const topic = image->find(asked.name);
-      alter_replica_log_dirs_api::ToldTopic& told = all.emplace_back();
-      told.topic_name = asked.name;
-      told.partitions = mapped(context.arena, distinct(context.arena, asked.partitions), [&](std::int32_t index) {
-        if (!authorized)
-          return alter_replica_log_dirs_api::ToldPartition{index, ErrorCode::kClusterAuthorizationFailed};
-        return alter_replica_log_dirs_api::ToldPartition{
-            index, alter_replica_log_dirs_api::outcome(context.node, topic, index, directory.path)};
-      });
-    }
-  }
-  if (context.arena.exhausted()) return make_error_code(protocol::Errc::too_large);
-  AlterReplicaLogDirsResponse response;
-  response.results = all;
-  return Answer(make_reply(context.head, response));
+  return answer_later<AlterReplicaLogDirsRequest>(context, alter_replica_log_dirs_api::alter);
 }
 
 }  // namespace braid::broker

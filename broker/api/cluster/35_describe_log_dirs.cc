@@ -1,15 +1,20 @@
 // DescribeLogDirs, key 35, versions 1-5: the directories that partitions are kept in, and how large each is in them.
 //
-// - There is one directory. All partitions share its log: a partition's size is that of its own batches.
+// - A partition's size is that of its own batches. One that is being moved is also a future replica in its target.
+// - An offline directory has KAFKA_STORAGE_ERROR and no partitions.
 // - A follower's lag is its distance from the leader's high watermark.
 // - Null topics: all partitions; else those of the named that are here, and nothing about the others, as in Kafka.
-// - 2 is flexible; 4 the bytes of the volume, all and usable, -1 when the system doesn't tell; 5 cordoned: never.
+// - 2 is flexible; 4 the bytes of the volume, all and usable, -1 when the system doesn't tell; 5 whether it is
+// cordoned.
 #include "broker/api/handlers.h"
 
+#include <map>
+#include <span>
 #include <vector>
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
+#include "broker/metadata/local_replicas.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/volume_space.h"
@@ -26,40 +31,66 @@ namespace describe_log_dirs_api {
 using Told = DescribeLogDirsResponse::DescribeLogDirsTopic;
 using ToldPartition = DescribeLogDirsResponse::DescribeLogDirsPartition;
 
-void add(Node& node, const TopicImage& topic, std::span<const std::int32_t> indexes, protocol::Arena& arena,
-         std::vector<Told>& all) {
-  const auto partitions = arena.array<ToldPartition>(indexes.size());
-  std::size_t count = 0;
-  for (const std::int32_t index : indexes) {
-    const Partition* const partition = node.registry.find(topic.id, index);
-    if (partition == nullptr || partitions.empty()) continue;
-    ToldPartition& told = partitions[count++];
-    told.partition_index = index;
+/// Collects the replicas of the requested partitions by directory.
+class Listing {
+ public:
+  explicit Listing(Node& serving) : node_(serving), placement_(placement_of(serving.metadata)) {}
+
+  void add(const TopicImage& topic, std::int32_t index) {
+    const Partition* const partition = node_.registry.find(topic.id, index);
+    if (partition == nullptr) return;
+    ToldPartition& told = add_to(&partition->store(), topic, index);
     told.partition_size = partition->view().size_bytes;
     if (const HostedReplica* const replica = partition->replica()) told.offset_lag = replica->lag();
+    const auto future = placement_ == nullptr ? std::nullopt : placement_->future_replica(*partition);
+    if (!future) return;
+    ToldPartition& copy = add_to(future->store, topic, index);
+    copy.partition_size = future->size_bytes;
+    copy.offset_lag = future->lag;
+    copy.is_future_key = true;
   }
-  if (count != 0) all.push_back({topic.name, partitions.first(count)});
-}
 
-void add_whole(Node& node, const TopicImage& topic, protocol::Arena& arena, std::vector<Told>& all) {
-  const auto indexes = arena.array<std::int32_t>(static_cast<std::size_t>(topic.partition_count));
-  std::int32_t next = 0;
-  for (std::int32_t& index : indexes) index = next++;
-  add(node, topic, indexes, arena, all);
-}
+  /// The result lives as long as this object.
+  std::span<const Told> topics_in(const HostedStore* store) {
+    Directory& directory = directories_[store];
+    for (std::size_t index = 0; index < directory.topics.size(); ++index)
+      directory.topics[index].partitions = directory.partitions[index];
+    return directory.topics;
+  }
 
-std::vector<Told> told_topics(Node& node, const MetadataImage& image, const DescribeLogDirsRequest& request,
-                              protocol::Arena& arena) {
-  std::vector<Told> all;
+ private:
+  struct Directory {
+    std::vector<Told> topics;
+    std::vector<std::vector<ToldPartition>> partitions;  // of each topic
+  };
+
+  ToldPartition& add_to(const HostedStore* store, const TopicImage& topic, std::int32_t index) {
+    Directory& directory = directories_[store];
+    if (directory.topics.empty() || directory.topics.back().name != topic.name) {
+      directory.topics.emplace_back().name = topic.name;
+      directory.partitions.emplace_back();
+    }
+    ToldPartition& told = directory.partitions.back().emplace_back();
+    told.partition_index = index;
+    return told;
+  }
+
+  Node& node_;
+  const ReplicaPlacement* const placement_;
+  std::map<const HostedStore*, Directory> directories_;
+};
+
+void list_requested(const MetadataImage& image, const DescribeLogDirsRequest& request, protocol::Arena& arena,
+                    Listing& listing) {
   if (!request.topics) {
-    for (const auto& topic : image.by_name) add_whole(node, *topic, arena, all);
-    return all;
+    for (const auto& topic : image.by_name)
+      for (std::int32_t index = 0; index < topic->partition_count; ++index) listing.add(*topic, index);
+    return;
   }
   for (const auto& asked : *request.topics) {
     if (const TopicImage* const topic = image.find(asked.topic))
-      add(node, *topic, distinct(arena, asked.partitions), arena, all);
+      for (const std::int32_t index : distinct(arena, asked.partitions)) listing.add(*topic, index);
   }
-  return all;
 }
 
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeLogDirsRequest>> request) {
@@ -69,15 +100,24 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
     co_return request->reply(response);
   }
   const auto image = node.metadata.image();
-  const std::vector<Told> topics = told_topics(node, *image, request->message, request->arena);
-  DescribeLogDirsResponse::DescribeLogDirsResult directory;
-  directory.log_dir = node.stores.directories().front().path;
-  directory.topics = topics;
-  if (const auto space = volume_space(node.stores.directories().front().path)) {
-    directory.total_bytes = space->total_bytes;
-    directory.usable_bytes = space->usable_bytes;
+  Listing listing(node);
+  list_requested(*image, request->message, request->arena, listing);
+  std::vector<DescribeLogDirsResponse::DescribeLogDirsResult> results;
+  for (const LogDirectory& directory : node.stores.directories()) {
+    auto& result = results.emplace_back();
+    result.log_dir = directory.path;
+    result.is_cordoned = is_cordoned(*image, directory.path);
+    if (directory.store == nullptr) {
+      result.error_code = protocol::ErrorCode::kKafkaStorageError;
+      continue;
+    }
+    result.topics = listing.topics_in(directory.store);
+    if (const auto space = volume_space(directory.path)) {
+      result.total_bytes = space->total_bytes;
+      result.usable_bytes = space->usable_bytes;
+    }
   }
-  response.results = {&directory, 1};
+  response.results = results;
   request->reply(response);
   co_return;
 }

@@ -20,6 +20,7 @@ protocol::Result<Partition*> find_replica(PartitionRegistry& registry, const Top
   if (topic == nullptr || index < 0) return make_error_code(storage::StorageErrc::unknown_partition);
   if (Partition* const partition = registry.find(topic->id, index)) return partition;
   if (topic->partitions.find(index) != nullptr) return make_error_code(PartitionErrc::not_leader);
+  if (registry.offline()->contains({topic->id, index})) return make_error_code(storage::StorageErrc::failed);
   return make_error_code(storage::StorageErrc::unknown_partition);
 }
 

@@ -25,7 +25,7 @@ using protocol::DescribeTopicPartitionsRequest;
 using protocol::DescribeTopicPartitionsResponse;
 using protocol::ErrorCode;
 using Topic = DescribeTopicPartitionsResponse::Topic;
-using Partition = DescribeTopicPartitionsResponse::Partition;
+using DescribedPartition = DescribeTopicPartitionsResponse::Partition;
 
 /// Builds one page; what it points at lives as long as itself.
 class Page {
@@ -130,9 +130,9 @@ class Page {
     topic.topic_id = image.id;
     topic.is_internal = is_internal_topic(image.name);
     topic.topic_authorized_operations = permissions_.operations(topic_resource(image.name));
-    const auto partitions = arena_.array<Partition>(static_cast<std::size_t>(count));
+    const auto partitions = arena_.array<DescribedPartition>(static_cast<std::size_t>(count));
     std::int32_t index = first;
-    for (Partition& partition : partitions) {
+    for (DescribedPartition& partition : partitions) {
       partition.eligible_leader_replicas = describer_.fill(image, index, partition).eligible;
       partition.last_known_elr = std::span<const protocol::BrokerId>{};
       ++index;

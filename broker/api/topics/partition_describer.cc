@@ -4,6 +4,8 @@
 
 #include "broker/api/broker_address.h"
 #include "broker/cluster/model/cluster_image.h"
+#include "broker/metadata/applied_metadata.h"
+#include "broker/metadata/local_replicas.h"
 
 namespace braid::broker {
 namespace {
@@ -17,6 +19,24 @@ void omit_offline_replicas(PartitionDescription& description) {
 }
 
 }  // namespace
+
+PartitionDescriber::PartitionDescriber(MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
+                                       OfflineReplicas offline)
+    : metadata_(metadata),
+      image_(image),
+      listener_(listener),
+      offline_(offline),
+      local_offline_(metadata.applied().replicas().offline()) {
+  if (local_offline_->empty()) return;
+  sole_replica_offline_.error = protocol::ErrorCode::kLeaderNotAvailable;
+  sole_replica_offline_.replicas = sole_replica_offline_.offline = {protocol::BrokerId{image.node_id}};
+  if (offline == OfflineReplicas::kOmit) omit_offline_replicas(sole_replica_offline_);
+}
+
+const PartitionDescription& PartitionDescriber::describe(const TopicImage& topic, std::int32_t index) {
+  if (local_offline_->contains({topic.id, index}) && !image_.clustered()) return sole_replica_offline_;
+  return describe(topic.partitions.find(index));
+}
 
 const PartitionDescription& PartitionDescriber::describe(const PartitionState* state) {
   const auto [found, is_new] = descriptions_.try_emplace(state);
@@ -42,7 +62,8 @@ const PartitionDescription& PartitionDescriber::describe(const PartitionState* s
   description.isr = wire_ids_of(state->isr);
   description.eligible = wire_ids_of(state->eligible);
   for (const BrokerId replica : state->replicas)
-    if (cluster.live_endpoint(replica, listener_) == nullptr) description.offline.emplace_back(replica);
+    if (cluster.live_endpoint(replica, listener_) == nullptr || has_broker(state->offline, replica))
+      description.offline.emplace_back(replica);
   if (offline_ == OfflineReplicas::kOmit) omit_offline_replicas(description);
   return description;
 }

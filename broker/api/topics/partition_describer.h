@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -29,14 +30,13 @@ class PartitionDescriber {
   enum class OfflineReplicas : std::uint8_t { kList, kOmit };
 
   /// The arguments must outlive this object.
-  PartitionDescriber(const MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
-                     OfflineReplicas offline = OfflineReplicas::kList)
-      : metadata_(metadata), image_(image), listener_(listener), offline_(offline) {}
+  PartitionDescriber(MetadataLog& metadata, const MetadataImage& image, std::string_view listener,
+                     OfflineReplicas offline = OfflineReplicas::kList);
 
   /// Sets the fields that Metadata and DescribeTopicPartitions have in common. The lists live as long as this object.
   template <class ResponsePartition>
   const PartitionDescription& fill(const TopicImage& topic, std::int32_t index, ResponsePartition& partition) {
-    const PartitionDescription& description = describe(image_.stored_topic(topic).partitions.find(index));
+    const PartitionDescription& description = describe(image_.stored_topic(topic), index);
     partition.partition_index = index;
     partition.leader_id = description.leader;
     partition.leader_epoch = image_.clustered() ? description.leader_epoch : metadata_.leader_epoch(topic.id, index);
@@ -47,12 +47,15 @@ class PartitionDescriber {
   }
 
  private:
+  const PartitionDescription& describe(const TopicImage& topic, std::int32_t index);
   const PartitionDescription& describe(const PartitionState* state);
 
   const MetadataLog& metadata_;
   const MetadataImage& image_;
   const std::string_view listener_;
   const OfflineReplicas offline_;
+  const std::shared_ptr<const PartitionRegistry::Keys> local_offline_;
+  PartitionDescription sole_replica_offline_;
   std::unordered_map<const PartitionState*, PartitionDescription> descriptions_;
 };
 

@@ -30,11 +30,28 @@ BrokerEpoch newest_broker_epoch(const PartitionState& state, const BrokerStatuse
   return newest;
 }
 
+/// The brokers as one partition sees them: one whose replica is offline is dead.
+class ReplicaStatuses final : public BrokerStatuses {
+ public:
+  ReplicaStatuses(const BrokerStatuses& brokers, const BrokerIds& offline) : brokers_(brokers), offline_(offline) {}
+
+  BrokerStatus status(BrokerId broker) const override {
+    BrokerStatus seen = brokers_.status(broker);
+    seen.alive = seen.alive && !has_broker(offline_, broker);
+    return seen;
+  }
+  FeatureLevel feature_level() const override { return brokers_.feature_level(); }
+
+ private:
+  const BrokerStatuses& brokers_;
+  const BrokerIds& offline_;
+};
+
 /// One change of a partition's state. It begins by reconciling, so that a request is judged by current facts.
 class LeadershipEdit {
  public:
   LeadershipEdit(const PartitionState& before, const ReplicationPolicy& policy, const BrokerStatuses& brokers)
-      : before_(before), policy_(policy), brokers_(brokers), change_{before} {
+      : before_(before), policy_(policy), change_{before}, brokers_(brokers, state_.offline) {
     reconcile();
   }
 
@@ -114,7 +131,21 @@ class LeadershipEdit {
     state_.broker_epoch = newest_broker_epoch(state_, brokers_);
   }
 
+  void set_presence(BrokerId replica, ReplicaPresence presence) {
+    if (!has_broker(state_.replicas, replica)) return;
+    insert_broker(state_.offline, replica);
+    BrokerStatus crashed = brokers_.status(replica);
+    crashed.crash_epoch = state_.broker_epoch + 1;
+    if (presence == ReplicaPresence::kReturnedDamaged) crashed.store_epoch = crashed.crash_epoch;
+    account_for_restart(replica, crashed);
+    leave_isr(replica);
+    if (presence == ReplicaPresence::kOffline) return;
+    std::erase(state_.offline, replica);
+    raise_leader_epoch();  // the leader must forget what the replica has acknowledged
+  }
+
   LeadershipDecision finish() {
+    if (!brokers_.has_feature(FeatureLevel::kFaultRecovery)) state_.offline.clear();
     if (state_ == before_) return std::nullopt;
     state_.partition_epoch = before_.partition_epoch + 1;
     return std::move(change_);
@@ -160,17 +191,22 @@ class LeadershipEdit {
     std::erase_if(state_.votes, [&](const ReplicaVote& vote) { return vote.broker == replica; });
   }
 
+  void account_for_restart(BrokerId replica, const BrokerStatus& status) {
+    if (replica == state_.leader) depose_leader();
+    discard_vote(replica);
+    if (may_have_lost_records(state_, status)) mark_recovering(replica);
+    if (needs_verification(state_, status)) mark_unverified(replica);
+    if (replica == state_.last_leader && status.store_epoch > state_.broker_epoch) state_.last_leader = kNoBroker;
+    // It no longer knows the high watermark, which it would need as a read-only leader.
+    if (state_.mode == ReplicationMode::kAsync) leave_isr(replica);
+  }
+
   void account_for_restarts() {
     for (const BrokerId replica : state_.replicas) {
       const BrokerStatus status = brokers_.status(replica);
       if (status.epoch <= state_.broker_epoch) continue;
-      if (replica == state_.leader) depose_leader();
-      discard_vote(replica);
-      if (may_have_lost_records(state_, status)) mark_recovering(replica);
-      if (needs_verification(state_, status)) mark_unverified(replica);
-      if (replica == state_.last_leader && status.store_epoch > state_.broker_epoch) state_.last_leader = kNoBroker;
-      // It no longer knows the high watermark, which it would need as a read-only leader.
-      if (state_.mode == ReplicationMode::kAsync) leave_isr(replica);
+      std::erase(state_.offline, replica);  // the new process reports it again if need be
+      account_for_restart(replica, status);
     }
     state_.broker_epoch = newest_broker_epoch(state_, brokers_);
   }
@@ -316,7 +352,7 @@ class LeadershipEdit {
 
   void unassign(BrokerId replica) {
     for (BrokerIds* ids : {&state_.replicas, &state_.adding, &state_.removing, &state_.isr, &state_.eligible,
-                           &state_.recovering, &state_.unverified})
+                           &state_.recovering, &state_.unverified, &state_.offline})
       std::erase(*ids, replica);
     discard_vote(replica);
     raise_leader_epoch();  // its log is deleted, so nothing it reported may count if it is assigned again
@@ -324,9 +360,9 @@ class LeadershipEdit {
 
   const PartitionState& before_;
   const ReplicationPolicy& policy_;
-  const BrokerStatuses& brokers_;
   LeadershipChange change_;
   PartitionState& state_ = change_.state;
+  const ReplicaStatuses brokers_;
 };
 
 }  // namespace
@@ -380,6 +416,14 @@ LeadershipDecision request_reassignment(const PartitionState& state, const Broke
   return edit.finish();
 }
 
+LeadershipDecision report_presence(const PartitionState& state, BrokerId replica, ReplicaPresence presence,
+                                   const ReplicationPolicy& policy, const BrokerStatuses& brokers) {
+  LeadershipEdit edit(state, policy, brokers);
+  edit.set_presence(replica, presence);
+  edit.reconcile();
+  return edit.finish();
+}
+
 PartitionState restored_partition_state(PartitionState state, std::int32_t margin) {
   if (state.phase != PartitionPhase::kElecting) state.last_leader = state.leader;
   state.phase = PartitionPhase::kElecting;
@@ -392,6 +436,7 @@ PartitionState restored_partition_state(PartitionState state, std::int32_t margi
   state.votes.clear();
   state.unclean_requested = false;
   state.unverified.clear();
+  state.offline.clear();
   state.purge_end = -1;
   state.refusal = {};
   return state;

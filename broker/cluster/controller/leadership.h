@@ -59,6 +59,17 @@ LeadershipDecision request_unclean_election(const PartitionState& state, const R
 LeadershipDecision request_reassignment(const PartitionState& state, const BrokerIds& target,
                                         const ReplicationPolicy& policy, const BrokerStatuses& brokers);
 
+enum class ReplicaPresence : std::uint8_t {
+  kOffline,          // its data directory has failed or is missing
+  kReturned,         // it may have lost what was not fsynced
+  kReturnedDamaged,  // it may have lost anything
+};
+
+/// A live broker reports on the directory of one of its replicas. An offline replica counts as crashed and dead. A
+/// return always changes the state, and must be committed before the replica is used again.
+LeadershipDecision report_presence(const PartitionState& state, BrokerId replica, ReplicaPresence presence,
+                                   const ReplicationPolicy& policy, const BrokerStatuses& brokers);
+
 /// Replaces a state from a backup, which may be outdated: the epochs rise by `margin`, and all replicas must vote.
 PartitionState restored_partition_state(PartitionState state, std::int32_t margin);
 

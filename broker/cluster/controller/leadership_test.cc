@@ -56,6 +56,35 @@ TEST(Leadership, SyncElectsAReplicaThatLeftBelowTheMinimumButNoOther) {
   EXPECT_EQ(cluster.election, ElectionKind::kClean);
 }
 
+TEST(Leadership, AnOfflineReplicaNeitherLeadsNorRejoinsUntilItReturns) {
+  Fixture cluster(ReplicationMode::kSync);
+  const auto report = [&](ReplicaPresence presence) {
+    return report_presence(cluster.state, 1, presence, cluster.policy, cluster);
+  };
+  cluster.commit(report(ReplicaPresence::kOffline));
+  EXPECT_EQ(cluster.state.leader, 2);
+  EXPECT_FALSE(report(ReplicaPresence::kOffline).has_value());
+  cluster.propose(Kind::kChangeIsr, 2, {1, 2, 3});
+  EXPECT_EQ(cluster.state.isr, (BrokerIds{2, 3}));
+
+  const std::int32_t epoch = cluster.state.leader_epoch;
+  cluster.commit(report(ReplicaPresence::kReturnedDamaged));
+  EXPECT_GT(cluster.state.leader_epoch, epoch);
+  EXPECT_EQ(cluster.state.recovering, BrokerIds{1});
+  cluster.propose(Kind::kChangeIsr, 2, {1, 2, 3});
+  EXPECT_EQ(cluster.state.isr.size(), 3U);
+}
+
+TEST(Leadership, AnUncleanElectionDoesNotWaitForAnOfflineReplica) {
+  Fixture cluster(ReplicationMode::kAsync);
+  cluster.commit(report_presence(cluster.state, 1, ReplicaPresence::kOffline, cluster.policy, cluster));
+  for (const BrokerId id : {2, 3}) cluster.vote(id, 0, id);
+  EXPECT_EQ(cluster.state.phase, PartitionPhase::kElecting);
+  cluster.commit(request_unclean_election(cluster.state, cluster.policy, cluster));
+  EXPECT_EQ(cluster.state.leader, 3);
+  EXPECT_EQ(cluster.election, ElectionKind::kUnclean);
+}
+
 TEST(Leadership, MajorityElectsTheHighestEpochOfTwoVotes) {
   Fixture cluster(ReplicationMode::kMajority);
   cluster.set_alive(1, false);

@@ -96,6 +96,7 @@ struct PartitionState {
   BrokerIds unverified = {};    // crashed, and not found in sync since; never also `recovering`
   std::int64_t purge_end = -1;  // no replica has removed a tombstone or marker at or above it; -1: unknown
   LeaderRefusal refusal = {};   // during the election that it caused
+  BrokerIds offline = {};       // their broker runs, but their data directory does not
 
   bool operator==(const PartitionState&) const = default;
 };

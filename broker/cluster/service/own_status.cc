@@ -49,7 +49,8 @@ bool has_lagging_replica(const MetadataImage& image) {
   const BrokerId self = image.node_id;
   const BrokerEpoch epoch = image.cluster->status(self).epoch;
   return any_local_replica(image, [&](const PartitionState& state) {
-    if (state.phase == PartitionPhase::kElecting || has_broker(state.adding, self)) return false;
+    if (state.phase == PartitionPhase::kElecting || has_broker(state.adding, self) || has_broker(state.offline, self))
+      return false;
     return !has_broker(state.isr, self) || state.broker_epoch < epoch;
   });
 }

@@ -10,6 +10,7 @@
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/coordinator/transactions/transaction_rules.h"
+#include "broker/coordinator/transactions/transaction_stores.h"
 #include "broker/logging/log.h"
 #include "broker/runtime/together.h"
 
@@ -53,7 +54,7 @@ MarkerWrite TransactionLog::markers_of(const TransactionMetadata& prepared) cons
 }
 
 void TransactionLog::complete(std::string_view id, TransactionMetadata prepared) {
-  if (shared_.appends_are_ordered() && is_available()) {
+  if (shared_.appends_are_ordered() && is_available() && !spans_stores(shared_.metadata, partition(), prepared)) {
     // The prepare record, the markers and the complete record share one fsync.
     std::vector<TransactionTarget> targets = targets_of(prepared);
     MarkerWrite markers = markers_of(prepared);
@@ -73,7 +74,8 @@ asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<Transaction
   for (auto backoff = kMarkerBackoffMin; !self->has_resigned() && !self->lane().failed();
        backoff = std::min(2 * backoff, kMarkerBackoffMax)) {
     const protocol::Instant deadline = self->lane().clock().now() + kTransactionCommitTimeout;
-    if (undecided != ErrorCode::kNone) undecided = co_await self->durable_by(deadline, false);
+    if (undecided != ErrorCode::kNone)
+      undecided = co_await self->durable_by(deadline, has_several_stores(self->shared_.metadata));
     if (undecided == ErrorCode::kNone) {
       markers.targets = pending;
       pending = co_await self->deliver(markers);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/coordinator/transactions/limits.h"
+#include "broker/coordinator/transactions/transaction_stores.h"
 #include "storage/layout_kind.h"
 
 namespace braid::broker {
@@ -73,6 +74,7 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
   const protocol::Instant until = deadline();
   TransactionInput input;
   bool has_waited = false;
+  bool has_synced_records = !has_several_stores(shared_.metadata);
   while (true) {
     const auto access = co_await runtime_.access(id, until);
     if (access.log == nullptr) co_return Outcome{access.error};
@@ -89,11 +91,21 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
       input.unused_id = *unused;
       continue;
     }
+    const Partition& log = access.log->partition();
+    if (decision.next && decision.next->is_prepared() && decision.next->commits() &&
+        !std::exchange(has_synced_records, true)) {
+      const StorePositions records = unsynced_elsewhere(shared_.metadata, log, *decision.next);
+      const StoreMask failed = co_await records.synced();
+      if (failed != 0) co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
+      continue;
+    }
+    const TransactionMetadata* const latest = decision.next ? &*decision.next : input.current;
+    const bool is_spread = latest != nullptr && spans_stores(shared_.metadata, log, *latest);
     const bool needs_fsync =
-        decision.next && commits_without_fsync(access.log->partition()) && ends_in_synced_topic(*decision.next);
+        is_spread || (decision.next && commits_without_fsync(log) && ends_in_synced_topic(*decision.next));
     if (decision.next && !access.log->write(id, *std::move(decision.next)))
       co_return Outcome{ErrorCode::kInvalidRequest};
-    if (wait == Wait::kDurable || !shared_.appends_are_ordered() || access.log->decision_waits()) {
+    if (wait == Wait::kDurable || !shared_.appends_are_ordered() || is_spread || access.log->decision_waits()) {
       const ErrorCode error = co_await access.log->durable_by(until, needs_fsync);
       if (error != ErrorCode::kNone) co_return Outcome{error};
     }

@@ -9,6 +9,7 @@
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/partition/store_set.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/inspect/entry_text.h"
 
@@ -67,14 +68,26 @@ HttpReply entries_response(const storage::ShardState& state, const LogBrowser::E
   return json_response({{"next", next}, {"items", std::move(items)}});
 }
 
+/// Null if the directory is offline.
+const HostedStore* requested_store(const ExplorerSources& sources, UrlQuery& query) {
+  const std::vector<LogDirectory>& all = sources.node.stores.directories();
+  const auto number = query.integer("directory", 0, std::ssize(all) - 1);
+  return number ? all[static_cast<std::size_t>(*number)].store : &sources.node.stores.metadata_store();
+}
+
+HttpReply offline_directory() { return error_response(HttpStatus::kUnavailable, "the data directory is offline"); }
+
 }  // namespace
 
 boost::asio::awaitable<HttpReply> get_log_files(const ExplorerSources& sources, UrlQuery query) {
   ListPage page(query);
+  const HostedStore* const hosted = requested_store(sources, query);
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
-  if (sources.commit_log == nullptr) co_return no_commit_log();
+  if (hosted == nullptr) co_return offline_directory();
+  storage::CommitLogStore* const store = commit_log_of(*hosted);
+  if (store == nullptr) co_return no_commit_log();
 
-  const storage::ShardState& state = sources.commit_log->state();
+  const storage::ShardState& state = store->state();
   std::map<LogPosition, BytesByTopic, std::greater<>> files;
   for (auto file = state.files().rbegin(); file != state.files().rend(); ++file)
     if (page.selects_next()) files.try_emplace(*file);
@@ -90,7 +103,7 @@ boost::asio::awaitable<HttpReply> get_log_files(const ExplorerSources& sources, 
     next = state.partitions().upper_bound(id);
   }
   for (const auto& [file, live] : files) {
-    page.add(file_json(*sources.commit_log, file, live));
+    page.add(file_json(*store, file, live));
     if (pacer.due(live.size())) co_await pacer.yield();
   }
   co_return page.finish();
@@ -99,8 +112,10 @@ boost::asio::awaitable<HttpReply> get_log_files(const ExplorerSources& sources, 
 boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources, UrlQuery query) {
   const LogPosition before{query.integer("before").value_or(INT64_MAX)};
   const auto limit = static_cast<std::size_t>(query.integer("limit", 1, kPageItemsMax).value_or(kPageItemsDefault));
+  const HostedStore* const hosted = requested_store(sources, query);
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
-  storage::CommitLogStore* const store = sources.commit_log;
+  if (hosted == nullptr) co_return offline_directory();
+  storage::CommitLogStore* const store = commit_log_of(*hosted);
   if (store == nullptr) co_return no_commit_log();
 
   const LogBrowser browser = store->browser();

@@ -1,12 +1,19 @@
 #include "broker/http/explorer/sources.h"
 
 #include "broker/http/explorer/response.h"
+#include "broker/partition/data_directory.h"
+#include "broker/partition/hosted_store.h"
 
 namespace braid::broker {
 
-ExplorerSources explorer_sources(const Node& node, storage::LogStore& store, storage::RelocatingStore* relocation) {
-  return {node, dynamic_cast<storage::CommitLogStore*>(&store), dynamic_cast<storage::PartitionStore*>(&store),
-          relocation};
+std::size_t directory_number(const ExplorerSources& sources, const Partition& partition) {
+  StoreSet& stores = sources.node.stores;
+  return static_cast<std::size_t>(stores.directory_of(partition.store()) - stores.directories().data());
+}
+
+storage::CommitLogStore* commit_log_of(const HostedStore& store) {
+  DataDirectory* const directory = store.parts().directory;
+  return dynamic_cast<storage::CommitLogStore*>(directory != nullptr ? &directory->store() : &store.log());
 }
 
 const Partition* ExplorerSources::find(const TopicImage& topic, std::int64_t index) const {
@@ -16,7 +23,8 @@ const Partition* ExplorerSources::find(const TopicImage& topic, std::int64_t ind
 std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, const Partition& partition) const {
   std::vector<StoredSegment> found;
   if (topic.settings->view) return found;
-  if (relocation != nullptr) {
+  const StoreParts& store = partition.store().parts();
+  if (storage::RelocatingStore* const relocation = store.relocation) {
     const storage::RelocationEntry entry = relocation->entry(partition.place().stored);
     for (const storage::RelocatedSegment& segment : entry.segments) {
       const std::string stem = storage::relocated_stem(entry.key, segment);
@@ -26,7 +34,7 @@ std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, co
       found.push_back({stem + storage::kLogSuffix, segment.info, true, open});
     }
   }
-  if (partition_logs != nullptr) {
+  if (auto* const partition_logs = store.directory != nullptr ? store.directory->partition_store() : nullptr) {
     const auto list = partition_logs->segment_files(partition.place().stored);
     for (const auto& segment : *list)
       found.push_back({segment->log_path(), segment->info(), false, [segment] { return segment; }});
@@ -50,6 +58,9 @@ std::optional<HttpReply> ExplorerSources::validate(const UrlQuery& query, const 
   const auto image = node.metadata.image();
   const TopicImage* const known = image->find(*topic);
   if (known == nullptr) return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' does not exist");
+  if (partition &&
+      node.registry.offline()->contains({image->stored_topic(*known).id, static_cast<std::int32_t>(*partition)}))
+    return error_response(HttpStatus::kUnavailable, "the partition's data directory is offline");
   if (partition && find(*known, *partition) == nullptr)
     return error_response(HttpStatus::kNotFound, "topic '" + *topic + "' has no partition " +
                                                      std::to_string(*partition) +

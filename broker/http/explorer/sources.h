@@ -29,9 +29,6 @@ struct StoredSegment {
 /// what it shows. Used on the lane.
 struct ExplorerSources {
   const Node& node;
-  storage::CommitLogStore* commit_log = nullptr;  // one of the two layouts is set
-  storage::PartitionStore* partition_logs = nullptr;
-  storage::RelocatingStore* relocation = nullptr;
   std::string principal = {};  // each request has a copy of the sources with its own user
   Permissions permissions = {};
 
@@ -49,7 +46,9 @@ struct ExplorerSources {
                                     std::optional<std::int64_t> partition = {}) const;
 };
 
-/// `store` is the layout's own store, and `relocation` the wrapper around it, if any. All must outlive the result.
-ExplorerSources explorer_sources(const Node& node, storage::LogStore& store, storage::RelocatingStore* relocation);
+/// The place of the partition's directory in log.dirs.
+std::size_t directory_number(const ExplorerSources& sources, const Partition& partition);
+/// Null for the partition layout.
+storage::CommitLogStore* commit_log_of(const HostedStore& store);
 
 }  // namespace braid::broker

@@ -10,6 +10,7 @@
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
+#include "broker/partition/store_set.h"
 #include "broker/runtime/build_info.h"
 
 namespace braid::broker {
@@ -22,15 +23,28 @@ struct TopicTotals {
   std::int64_t size_bytes = 0;
 };
 
+json::array directories_json(const ExplorerSources& sources) {
+  json::array all;
+  if (!sources.may_describe(kClusterResource)) return all;
+  StoreSet& stores = sources.node.stores;
+  for (const LogDirectory& directory : stores.directories())
+    all.emplace_back(json::object{{"path", directory.path},
+                                  {"online", directory.store != nullptr},
+                                  {"holds_metadata", directory.store == &stores.metadata_store()},
+                                  {"problem", directory.problem}});
+  return all;
+}
+
 json::object broker_json(const ExplorerSources& sources) {
   const auto image = sources.node.metadata.image();
   return {{"version", version()},
           {"node_id", sources.node.facts.node_id},
           {"cluster_id", sources.node.facts.cluster_id},
-          {"layout", sources.commit_log != nullptr ? "commitlog" : "partition"},
+          {"layout", commit_log_of(sources.node.stores.metadata_store()) != nullptr ? "commitlog" : "partition"},
           {"flush_mode", image->broker->text("flush.mode")},
           {"principal", sources.principal},
           {"may_describe_cluster", sources.may_describe(kClusterResource)},
+          {"directories", directories_json(sources)},
           {"topics", image->by_name.size()},
           {"partitions", image->partition_count}};
 }
@@ -72,6 +86,7 @@ json::object partition_json(const ExplorerSources& sources, const TopicImage& to
     newest.emplace_back(segment_json(segment));
   return {{"topic", topic.name},
           {"partition", partition.place().index},
+          {"directory", directory_number(sources, partition)},
           {"start_offset", view.start.value},
           {"high_watermark", partition.high_watermark().value},
           {"last_stable_offset", std::max(partition.last_stable_offset(), view.start).value},

@@ -115,7 +115,7 @@ Locator prepare_locator(const ExplorerSources& sources, const TopicImage& topic,
     if (segment.info.base <= offset && offset < segment.info.end)
       return std::bind_front(locate_in_segment, segment, offset);
   }
-  storage::CommitLogStore* const store = sources.commit_log;
+  storage::CommitLogStore* const store = commit_log_of(partition->store());
   if (store == nullptr) return nullptr;
   const storage::ShardPartition& stored = *store->state().partition(partition->place().stored);
   if (offset < stored.queue.begin() || offset >= stored.queue.end()) return nullptr;
@@ -165,6 +165,7 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
   if (interrupted) co_return read_error_response(storage::StorageErrc::stale_read);
 
   const Locator locator = prepare_locator(sources, topic, index, offset);
+  if (!trace.empty() && locator) trace["directory"] = directory_number(sources, *sources.find(topic, index));
   if (trace.empty() || !locator)
     co_return error_response(HttpStatus::kNotFound,
                              "the record at offset " + std::to_string(offset.value) + " was compacted or deleted");

@@ -316,7 +316,7 @@ void FollowerMachine::restart_from_log(TrackedReplica& replica) {
 }
 
 void FollowerMachine::request_fsync(const TrackedReplica& replica) {
-  context_.table.await_fsync(replica, context_.logs.sync(), replica.term.log_epoch == replica.epoch());
+  context_.table.await_fsync(replica, context_.logs.sync(replica.key), replica.term.log_epoch == replica.epoch());
 }
 
 }  // namespace braid::broker

@@ -60,7 +60,7 @@ void LeaderMachine::start(TrackedReplica& replica) {
   term.started = true;
   term.start = log.start;
   term.epoch_start = term.end = log.end;
-  const storage::LogPosition position = context_.logs.sync();
+  const storage::LogPosition position = context_.logs.sync(replica.key);
   context_.table.await_fsync(replica, position, true);
   shipper_.epoch_started(position);
 }

@@ -34,8 +34,14 @@ bool LogShipper::must_pause(const TrackedReplica& replica, const FollowerProgres
   return is_full(follower.broker) && follower.sent_end >= replica.term.start;
 }
 
+void LogShipper::note_append(storage::LogPosition position) {
+  const std::size_t number = log_number_of(position);
+  if (number >= appended_.size()) appended_.resize(number + 1);
+  appended_[number] = position;
+}
+
 void LogShipper::appended(TrackedReplica& replica, const ReplicaBatch& batch, storage::LogPosition position) {
-  appended_ = position;
+  note_append(position);
   for (FollowerProgress& follower : replica.term.followers) {
     if (follower.stage == FollowerProgress::Stage::kLive) {
       if (context_.host.unsent_bytes(follower.broker) < context_.settings.unsent_bytes_max &&
@@ -81,7 +87,8 @@ protocol::Instant LogShipper::flush() {
         next = std::min(next, due);
       }
     }
-    if (channel.stage == Channel::Stage::kPlanned && channel.readable_at <= context_.table.written())
+    const auto is_written = [this](storage::LogPosition position) { return context_.table.is_written(position); };
+    if (channel.stage == Channel::Stage::kPlanned && std::ranges::all_of(channel.readable_at, is_written))
       read_chunk(id.second, channel);
   }
   return next;

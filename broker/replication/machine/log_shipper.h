@@ -20,7 +20,7 @@ class LogShipper {
   explicit LogShipper(ReplicatorContext& context) : context_(context) {}
 
   /// A new leader's log is readable once `position` is written.
-  void epoch_started(storage::LogPosition position) { appended_ = position; }
+  void epoch_started(storage::LogPosition position) { note_append(position); }
   /// Begins to send at `from`, or with a reset if that is outside the log.
   void start(TrackedReplica& replica, FollowerProgress& follower, storage::Offset from);
   /// Continues with a paused follower if its disk has space again, or all its records have been deleted.
@@ -43,7 +43,7 @@ class LogShipper {
     Stage stage = Stage::kIdle;
     std::deque<Transfer> queue;
     std::vector<Transfer> chunk;
-    storage::LogPosition readable_at;  // the chunk's ranges are written when the log is
+    std::vector<storage::LogPosition> readable_at;  // the chunk's ranges are written when the logs are
     std::uint64_t read_id = 0;
     std::size_t buffered_bytes = 0;
     protocol::Instant retry_at;
@@ -51,6 +51,7 @@ class LogShipper {
   using ChannelId = std::pair<BrokerId, CatchUpClass>;
   using Recipient = std::pair<TrackedReplica*, FollowerProgress*>;
 
+  void note_append(storage::LogPosition position);
   /// Returns nulls if the transfer's session has ended.
   Recipient find_recipient(BrokerId peer, const Transfer& transfer);
   bool is_full(BrokerId peer) const { return context_.brokers.status(peer).disk_full; }
@@ -74,7 +75,7 @@ class LogShipper {
   ReplicatorContext& context_;
   std::map<ChannelId, Channel> channels_;
   CatchUpThrottle throttle_;
-  storage::LogPosition appended_;
+  std::vector<storage::LogPosition> appended_;  // by log number
   std::uint64_t last_read_id_ = 0;
 };
 

@@ -40,6 +40,16 @@ struct CatchUpBatches {
   bool complete = false;                   // the range has no further batch
 };
 
+/// A broker with several stores has several logs, which advance independently. The Replicator sees their positions with
+/// the log's number in the top byte, and compares only those of the same log.
+inline constexpr int kLogNumberShift = 56;
+constexpr storage::LogPosition position_in_log(std::size_t log, storage::LogPosition local) {
+  return storage::LogPosition{static_cast<std::int64_t>(log) << kLogNumberShift | local.value};
+}
+constexpr std::size_t log_number_of(storage::LogPosition position) {
+  return static_cast<std::size_t>(position.value >> kLogNumberShift);
+}
+
 /// The local replicas. A change returns the log position at which it is written or fsynced. It fails with
 /// StorageErrc::not_yet if it should be repeated once the log has progressed. Other failures are retried later.
 /// After a crash, a partition reflects a prefix of its changes.
@@ -64,7 +74,7 @@ class ReplicaLogs {
   virtual protocol::Bytes producer_snapshot(const ReplicaKey& key) = 0;
   virtual Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) = 0;
   /// Requests an fsync of all changes so far, and returns a position that covers them.
-  virtual storage::LogPosition sync() = 0;
+  virtual storage::LogPosition sync(const ReplicaKey& key) = 0;
   /// Reads the ranges in order, up to about `bytes_max` in total but at least one batch. Always leads to a later call
   /// of Replicator::read_finished().
   virtual void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) = 0;

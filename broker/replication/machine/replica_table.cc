@@ -49,33 +49,46 @@ void ReplicaTable::forget_durability(TrackedReplica& replica) {
   replica.term.durable_end = {};
 }
 
+ReplicaTable::LogWaits& ReplicaTable::log_of(storage::LogPosition position) {
+  const std::size_t number = log_number_of(position);
+  if (number >= logs_.size()) logs_.resize(number + 1);
+  return logs_[number];
+}
+
 void ReplicaTable::await_write(const TrackedReplica& replica, storage::LogPosition position) {
-  WaitQueue& queue = replica.state.fsync ? fsyncs_ : writes_;
+  WaitQueue& queue = replica.state.fsync ? log_of(position).fsyncs : log_of(position).writes;
   queue.waits.push_back({replica.key, false, replica.term.generation, replica.term.end, position});
 }
 
 void ReplicaTable::await_fsync(const TrackedReplica& replica, storage::LogPosition position, bool completes_term) {
-  fsyncs_.waits.push_back({replica.key, completes_term, replica.term.generation, replica.term.end, position});
+  log_of(position).fsyncs.waits.push_back(
+      {replica.key, completes_term, replica.term.generation, replica.term.end, position});
 }
 
 void ReplicaTable::progressed(storage::LogPosition written, storage::LogPosition synced) {
-  if (written != writes_.reached || synced != fsyncs_.reached) wake(List::kBlocked);
-  writes_.reached = written;
-  fsyncs_.reached = synced;
+  LogWaits& log = log_of(written);
+  if (written != log.writes.reached || synced != log.fsyncs.reached) wake(List::kBlocked);
+  log.writes.reached = written;
+  log.fsyncs.reached = synced;
 }
 
 void ReplicaTable::release_waits() {
-  for (WaitQueue* queue : {&writes_, &fsyncs_}) {
-    for (; !queue->waits.empty() && queue->waits.front().position <= queue->reached; queue->waits.pop_front()) {
-      const Wait& wait = queue->waits.front();
-      TrackedReplica* replica = find(wait.key);
-      if (replica == nullptr || replica->term.generation != wait.generation) continue;
-      TrackedReplica::Term& term = replica->term;
-      term.durable_end = std::max(term.durable_end, wait.end);
-      term.synced = term.synced || wait.completes_term;
-      term.ack_due = true;
-      changed(*replica);
-    }
+  for (LogWaits& log : logs_) {
+    release(log.writes);
+    release(log.fsyncs);
+  }
+}
+
+void ReplicaTable::release(WaitQueue& queue) {
+  for (; !queue.waits.empty() && queue.waits.front().position <= queue.reached; queue.waits.pop_front()) {
+    const Wait& wait = queue.waits.front();
+    TrackedReplica* replica = find(wait.key);
+    if (replica == nullptr || replica->term.generation != wait.generation) continue;
+    TrackedReplica::Term& term = replica->term;
+    term.durable_end = std::max(term.durable_end, wait.end);
+    term.synced = term.synced || wait.completes_term;
+    term.ack_due = true;
+    changed(*replica);
   }
 }
 

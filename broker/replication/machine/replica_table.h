@@ -48,7 +48,7 @@ class ReplicaTable {
   void progressed(storage::LogPosition written, storage::LogPosition synced);
   /// Ends the waits whose positions were reached.
   void release_waits();
-  storage::LogPosition written() const { return writes_.reached; }
+  bool is_written(storage::LogPosition position) { return position <= log_of(position).writes.reached; }
 
  private:
   struct Wait {
@@ -63,10 +63,17 @@ class ReplicaTable {
     storage::LogPosition reached;
   };
 
+  struct LogWaits {
+    WaitQueue writes;
+    WaitQueue fsyncs;
+  };
+
+  LogWaits& log_of(storage::LogPosition position);
+  void release(WaitQueue& queue);
+
   Replicas replicas_;
   std::array<std::deque<ReplicaKey>, 4> lists_;
-  WaitQueue writes_;
-  WaitQueue fsyncs_;
+  std::deque<LogWaits> logs_;  // by number
   std::uint64_t last_generation_ = 0;
 };
 

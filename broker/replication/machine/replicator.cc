@@ -73,7 +73,7 @@ struct Replicator::Parts {
   /// A vote describes a fsynced log, so that the winner still has it after a crash.
   std::optional<Kind> step_voter(TrackedReplica& replica) {
     if (!std::exchange(replica.term.started, true)) {
-      context.table.await_fsync(replica, context.logs.sync(), true);
+      context.table.await_fsync(replica, context.logs.sync(replica.key), true);
       replica.term.vote_by = context.now + context.settings.voter_wait;
     }
     const std::vector<ReplicaVote>& votes = replica.state.votes;

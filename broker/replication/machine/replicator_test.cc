@@ -74,7 +74,7 @@ struct Fixture final : ReplicaLogs, ReplicaFiles, ReplicatorHost, BrokerStatuses
   Change trim(const ReplicaKey&, Offset) override { return change(); }
   protocol::Bytes producer_snapshot(const ReplicaKey&) override { return {}; }
   Change install_producers(const ReplicaKey&, protocol::ByteView) override { return change(); }
-  LogPosition sync() override { return {}; }
+  LogPosition sync(const ReplicaKey& /*key*/) override { return {}; }
   void start_read(std::uint64_t id, std::vector<CatchUpRange>, std::size_t) override { last_read = id; }
   void begin_copy(const ReplicaSession&, EpochStart, bool) override { ++copies; }
   protocol::Result<void> extend_copy(const ReplicaKey&, const StreamMessage&) override { return copy_outcome; }

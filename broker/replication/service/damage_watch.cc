@@ -17,10 +17,10 @@
 namespace braid::broker {
 
 void DamageWatch::observe(storage::RelocatingStore& store, bool recovery_found_damage) {
-  verifies_all_ = recovery_found_damage;
+  verifies_all_ = verifies_all_ || recovery_found_damage;
   store.observe_corrupt_reads([this, &store](storage::PartitionId partition, storage::Offset offset) {
     boost::asio::post(lane_.loop(), [this, &store, partition, offset] {
-      if (!store.layout().contains(partition)) return;
+      if (store.progress().failed || !store.layout().contains(partition)) return;
       const storage::PartitionView view = store.view(partition);
       found({view.topic, view.queue.value}, offset);
     });

@@ -69,7 +69,7 @@ asio::awaitable<void> DiscardedRecords::save_one(ReplicaKey key, Offset from) {
   const std::string path = discarded_path(key, topic, view.last_epoch(), from);
   Saved saved{path + ".part", from};
   HostedStore& store = logs_.replica(key).partition().store();
-  const bool is_readable = co_await store.reached(storage::Durability::kSynced, logs_.sync());
+  const bool is_readable = co_await store.reached(storage::Durability::kSynced, logs_.sync_store(store));
   if (!is_readable) co_return;  // a failed store drops nothing either
   Result<void> outcome = co_await write_batches(key, end, saved);
 

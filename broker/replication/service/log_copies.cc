@@ -231,7 +231,7 @@ asio::awaitable<void> LogCopies::install(SharedCopy copy) {
   }
   if (copy->is_dropped) co_return;
   HostedStore& store = logs_.replica(copy->key).partition().store();
-  const bool is_synced = co_await store.reached(storage::Durability::kSynced, logs_.sync());
+  const bool is_synced = co_await store.reached(storage::Durability::kSynced, logs_.sync_store(store));
   if (!is_synced || copy->is_dropped) co_return;  // if the store has failed, the next process repeats the install
   auto removing = remove_files(copy);
   co_await std::move(removing);

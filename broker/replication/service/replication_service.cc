@@ -91,7 +91,11 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context
                                         .next_loop = std::move(next_loop),
                                         .on_events = [this] { flush_soon(); },
                                         .on_peer_down = std::move(on_peer_down)});
-  progressed(registry_.stores().metadata_store());
+  for (HostedStore* const store : registry_.stores().all()) progressed(*store);
+  // The earlier listeners have closed the store's replicas. Catch-up for the others must not wait for its writes.
+  registry_.stores().on_failure([this](const HostedStore& store) {
+    if (!lane_.failed()) ignore_log(store);
+  });
   flush();  // gives the Replicator the time
   follow_brokers();
   load_watermarks();
@@ -190,18 +194,26 @@ void ReplicationService::appended(Partition& partition, protocol::ByteView batch
                                   const storage::BatchLoan* loan) {
   HostedReplica& replica = *partition.replica();
   replica.add_uncommitted(batch.size());
-  logs_.appended(where.end_position);
+  logs_.appended(partition.store(), where.end_position);
   replicator_->appended(replica.key(), {where.base, where.end, partition.leader_epoch(), batch, loan},
-                        where.end_position);
+                        position_in_log(partition.store().index(), where.end_position));
   flush_soon();
 }
 
 void ReplicationService::progressed(HostedStore& store) {
   const storage::Progress progress = store.log().progress();
-  if (!replicator_ || (progress.written == reported_.written && progress.synced == reported_.synced)) return;
-  reported_ = progress;
-  replicator_->progressed(progress.written, progress.synced);
+  storage::Progress& reported = reported_[store.index()];
+  if (!replicator_ || (progress.written == reported.written && progress.synced == reported.synced)) return;
+  reported = progress;
+  replicator_->progressed(position_in_log(store.index(), progress.written),
+                          position_in_log(store.index(), progress.synced));
   flush();
+}
+
+void ReplicationService::ignore_log(const HostedStore& store) {
+  const storage::LogPosition end{position_in_log(store.index() + 1, {}).value - 1};
+  replicator_->progressed(end, end);
+  flush_soon();
 }
 
 void ReplicationService::start_moved(Partition& partition) {

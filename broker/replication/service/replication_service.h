@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <cstdint>
@@ -69,6 +70,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   void follow_brokers();
   void follow_topic(const TopicImage* before, const TopicImage& topic);
   void follow_partition(const TopicImage& topic, std::int32_t index);
+  void ignore_log(const HostedStore& store);
   void repair(const ReplicaKey& key, storage::Offset offset);
   void flush_soon();
   void flush();
@@ -98,7 +100,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   boost::asio::steady_timer timer_;
   Trigger save_soon_;
   std::optional<protocol::Instant> timer_due_;
-  storage::Progress reported_;
+  std::array<storage::Progress, kHostedStoresMax> reported_{};  // by store
   std::uint64_t sent_bytes_ = 0;
   std::uint64_t sent_reassigned_bytes_ = 0;
   std::uint64_t failed_proposals_ = 0;

@@ -71,43 +71,77 @@ ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
           partition.settings().cleaning.compacts || stored.compacted_end > stored.start};
 }
 
-ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {
-  HostedReplica& follower = replica(key);
-  const Change change = follower.append(batch, fsync);
-  if (change.has_value()) received_bytes_ += batch.bytes.size();
-  if (change.has_value() && follower.is_being_added()) reassigned_bytes_ += batch.bytes.size();
-  return noted(key, change);
+template <class Function>
+ShardLogs::Change ShardLogs::apply(const ReplicaKey& key, Function change) {
+  HostedReplica& hosted = replica(key);
+  if (hosted.partition().is_paused()) return make_error_code(StorageErrc::not_yet);
+  return noted(hosted, change(hosted));
 }
 
-// A change that had nothing to do may depend on an earlier one, so each waits for all before it.
-ShardLogs::Change ShardLogs::noted(const ReplicaKey& key, const Change& change) {
-  registry_.stores().metadata_store().tell_writer_soon();
+ShardLogs::Change ShardLogs::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {
+  return apply(key, [&](HostedReplica& follower) {
+    const Change change = follower.append(batch, fsync);
+    if (change.has_value()) received_bytes_ += batch.bytes.size();
+    if (change.has_value() && follower.is_being_added()) reassigned_bytes_ += batch.bytes.size();
+    return change;
+  });
+}
+
+ShardLogs::Change ShardLogs::advance(const ReplicaKey& key, storage::EpochStart next) {
+  return apply(key, [&](HostedReplica& hosted) { return hosted.advance(next); });
+}
+
+ShardLogs::Change ShardLogs::truncate(const ReplicaKey& key, storage::EpochStart next) {
+  return apply(key, [&](HostedReplica& hosted) { return hosted.truncate(next); });
+}
+
+ShardLogs::Change ShardLogs::reset(const ReplicaKey& key, storage::EpochStart next) {
+  return apply(key, [&](HostedReplica& hosted) { return hosted.reset(next); });
+}
+
+ShardLogs::Change ShardLogs::install_producers(const ReplicaKey& key, protocol::ByteView snapshot) {
+  return apply(key, [&](HostedReplica& hosted) { return hosted.install_producers(snapshot); });
+}
+
+// A change that had nothing to do may depend on an earlier one, so each waits for all before it in its store.
+ShardLogs::Change ShardLogs::noted(const HostedReplica& hosted, const Change& change) {
+  HostedStore& store = hosted.partition().store();
+  store.tell_writer_soon();
   if (change.has_value()) {
-    changes_end_ = std::max(changes_end_, *change);
-    if (change->value == 0) return sync();
-    return changes_end_;
+    storage::LogPosition& end = changes_end_[store.index()];
+    end = std::max(end, *change);
+    return position_in_log(store.index(), change->value == 0 ? sync_store(store) : end);
   }
   if (change.error() == make_error_code(StorageErrc::not_yet)) return change;
   if (const auto suppressed = error_rate_.admit(lane_.clock().now()))
     log(LogLevel::kError, "replication", "cannot update a replica; retrying",
-        {{"topic", replica(key).partition().topic().name},
-         {"partition", std::to_string(key.index)},
+        {{"topic", hosted.partition().topic().name},
+         {"partition", std::to_string(hosted.key().index)},
          {"cause", change.error().message()},
          {"suppressed", std::to_string(*suppressed)}});
   return change;
 }
 
 ShardLogs::Change ShardLogs::trim(const ReplicaKey& key, Offset start) {
-  Partition& partition = replica(key).partition();
-  return noted(key, partition.store().trim(partition, start));
+  return apply(key, [&](HostedReplica& hosted) { return hosted.partition().store().trim(hosted.partition(), start); });
 }
 
-storage::LogPosition ShardLogs::sync() {
-  if (registry_.stores().metadata_store().log().progress().synced < changes_end_) {
-    registry_.stores().metadata_store().log().request_sync();
-    registry_.stores().metadata_store().tell_writer_soon();
+void ShardLogs::appended(const HostedStore& store, storage::LogPosition position) {
+  changes_end_[store.index()] = position;
+}
+
+storage::LogPosition ShardLogs::sync_store(HostedStore& store) {
+  const storage::LogPosition end = changes_end_[store.index()];
+  if (store.log().progress().synced < end) {
+    store.log().request_sync();
+    store.tell_writer_soon();
   }
-  return changes_end_;
+  return end;
+}
+
+storage::LogPosition ShardLogs::sync(const ReplicaKey& key) {
+  HostedStore& store = replica(key).partition().store();
+  return position_in_log(store.index(), sync_store(store));
 }
 
 void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) {

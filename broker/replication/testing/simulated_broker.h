@@ -111,6 +111,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   protocol::Bytes producer_snapshot(const ReplicaKey& key) override;
   Change install_producers(const ReplicaKey& key, protocol::ByteView snapshot) override;
   storage::LogPosition sync() override;
+  storage::LogPosition sync(const ReplicaKey& /*key*/) override { return sync(); }
   void start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) override;
 
   void send(BrokerId peer, const StreamMessage& message) override;

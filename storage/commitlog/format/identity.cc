@@ -1,5 +1,6 @@
 #include "storage/commitlog/format/identity.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "protocol/base/crc32c.h"
@@ -115,7 +116,9 @@ Result<void> store_identity(FileSystem& files, const Identity& identity, std::ui
 Result<void> update_identity(FileSystem& files, const Identity& identity) {
   TRY(const std::optional<StoredIdentity> stored, load_identity(files));
   if (!stored) return make_error_code(StorageErrc::no_identity);
-  return store_identity(files, identity, stored->sequence + 1);
+  Identity updated = identity;
+  updated.version = std::max(identity.version, stored->identity.version);
+  return store_identity(files, updated, stored->sequence + 1);
 }
 
 }  // namespace braid::storage

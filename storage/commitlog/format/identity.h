@@ -13,9 +13,13 @@ namespace braid::storage {
 
 /// The version of the data directory format that this program writes. It reads all earlier versions.
 inline constexpr std::uint32_t kFormatVersion = 3;
+/// The version of a directory that is one of several. It adds the file of layout/directory_record.h.
+inline constexpr std::uint32_t kMultiDirectoryFormatVersion = 4;
 /// The format version in which checkpoints and the partition catalog last changed.
 inline constexpr std::uint32_t kStateFileVersion = 2;
-constexpr bool is_readable_format(std::uint32_t version) { return version >= 1 && version <= kFormatVersion; }
+constexpr bool is_readable_format(std::uint32_t version) {
+  return version >= 1 && version <= kMultiDirectoryFormatVersion;
+}
 
 /// The values of Identity::layout.
 inline constexpr std::uint32_t kCommitLogLayoutId = 1;
@@ -53,7 +57,7 @@ Result<std::array<std::optional<StoredIdentity>, 2>> read_identity(FileSystem& f
 /// One slot, sync, the other slot, sync; makes the file. After a cut in between one of both is found.
 Result<void> store_identity(FileSystem& files, const Identity& identity, std::uint64_t sequence);
 
-/// Replaces the stored identity.
+/// Replaces the stored identity, but never lowers its version.
 Result<void> update_identity(FileSystem& files, const Identity& identity);
 
 }  // namespace braid::storage

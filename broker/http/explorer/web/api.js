@@ -4,7 +4,8 @@
  * @typedef {Record<string, string>} Query
  * @typedef {Record<string, string | number | null | undefined>} QueryValues
  * @typedef {{version: string, node_id: number, layout: string, flush_mode: string, topics: number, partitions: number,
- *   principal: string, may_describe_cluster: boolean}} Broker
+ *   principal: string, may_describe_cluster: boolean,
+ *   directories: {path: string, online: boolean, holds_metadata: boolean, problem: string}[]}} Broker
  * @typedef {{name: string, partitions: number, offsets: number, size_bytes: number, internal: boolean,
  *   tag_header: string | null, key_index: boolean, view_source: string | null}} Topic
  * @typedef {{id: number, state: string, rack: string | null, endpoints: string[], leaders: number, replicas: number}} Registration
@@ -25,7 +26,7 @@
  * @typedef {{file: string, offset: number, file_position: number}} IndexStep
  * @typedef {{base_offset: number, end_offset: number, records: number, size_bytes: number, compression: string,
  *   leader_epoch: number, producer_id: number, crc: number}} Batch
- * @typedef {{topic: string, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
+ * @typedef {{topic: string, directory: number, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   batch: Batch, record: KafkaRecord}} Trace
  * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number}} Group
  * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,

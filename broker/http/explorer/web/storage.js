@@ -11,7 +11,7 @@ const LEGEND_TOPICS_MAX = 10;
 
 /** @param {Query} query */
 async function mapCard(query) {
-  const { items, next } = await get("commitlog/entries", { before: query.before, limit: MAP_ENTRIES });
+  const { items, next } = await get("commitlog/entries", { directory: query.directory, before: query.before, limit: MAP_ENTRIES });
   const topics = [...new Set(items.flatMap((entry) => (entry.live && entry.topic ? [entry.topic] : [])))].sort();
   const legend = html("div", { class: "legend" },
     ...topics.slice(0, LEGEND_TOPICS_MAX).map((topic) => (isReadable(topic) ? topicLink(topic) : html("span", {}, swatch(colour(topic)), topic))),
@@ -21,12 +21,12 @@ async function mapCard(query) {
     items.length > 0 ? html("div", { class: "scroll" }, logMap(items, Number(query.selected))) : empty("No entry starts in this part of the log."),
     html("div", { class: "row" }, legend,
       next && button("storage", { ...query, ...next }, "Older"),
-      query.before && button("storage", {}, "Newest")));
+      query.before && button("storage", { directory: query.directory }, "Newest")));
 }
 
 /** @param {Query} query */
 async function filesCard(query) {
-  const files = await get("commitlog/files", { skip: query.files, limit: 8 });
+  const files = await get("commitlog/files", { directory: query.directory, skip: query.files, limit: 8 });
   return card("CommitLog files", "Newest first. A file is freed when it holds no live batch.",
     table(files.items, [
       ["File", (file) => link("storage", { ...query, before: file.end_position }, code(file.file))],
@@ -82,6 +82,22 @@ async function segmentsCard(query, sharedLog) {
  * @param {Query} query
  * @param {Broker} broker
  */
+function directoriesCard(query, broker) {
+  const rows = broker.directories.map((each, number) => ({ ...each, number }));
+  const shown = query.directory ? Number(query.directory) : rows.findIndex((each) => each.holds_metadata);
+  const sharedLog = broker.layout === "commitlog";
+  return card("Data directories", sharedLog ? "Each has its own CommitLog. Select one to show it below." : "Each partition is in one of them.",
+    table(rows, [
+      ["Path", (each) => (sharedLog && each.online && each.number !== shown ? link("storage", { directory: each.number }, code(each.path)) : code(each.path))],
+      ["State", (each) => badge(each.online ? "online" : "offline")],
+      ["Note", (each) => (each.holds_metadata ? "holds the metadata" : each.problem)],
+    ]));
+}
+
+/**
+ * @param {Query} query
+ * @param {Broker} broker
+ */
 export async function storagePage(query, broker) {
   const sharedLog = broker.layout === "commitlog";
   const topics = await get("topics", { limit: 1 });
@@ -93,6 +109,7 @@ export async function storagePage(query, broker) {
       "Record data": size(topics.size_bytes),
       "Default flush mode": broker.flush_mode,
     }),
+    broker.directories.length > 1 && directoriesCard(query, broker),
     sharedLog && await mapCard(query),
     sharedLog && await filesCard(query),
     await segmentsCard(query, sharedLog),

@@ -14,7 +14,7 @@ export const traceForm = (query) => form("trace", { partition: "0", offset: "0",
 ]);
 
 /** @param {Trace} trace */
-function commitLogSteps({ topic, queue, entry, record }) {
+function commitLogSteps({ topic, directory, queue, entry, record }) {
   if (!queue || !entry) return [];
   const byte = queue.file_position === null ? "unknown" : count(queue.file_position);
   return [
@@ -30,7 +30,7 @@ function commitLogSteps({ topic, queue, entry, record }) {
       ])),
     card("CommitLog entry", "The unit's position selects a file and a byte in it.",
       facts({ Position: count(entry.position), File: code(entry.file), Byte: count(entry.file_position), Size: size(entry.size_bytes) }),
-      link("storage", { before: entry.position + 1, selected: entry.position }, "Show on the map")),
+      link("storage", { directory, before: entry.position + 1, selected: entry.position }, "Show on the map")),
   ];
 }
 

@@ -1,0 +1,83 @@
+#include "broker/directories/directory_ledger.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/lane_services.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+boost::asio::awaitable<void> DirectoryLedger::lock() {
+  while (locked_) co_await stores_.lane().moved();
+  locked_ = true;
+}
+
+void DirectoryLedger::unlock() {
+  locked_ = false;
+  stores_.lane().wake_moved();
+}
+
+DirectoryLedger::DirectoryLedger(StoreSet& stores, storage::FileSystem& files, storage::DirectoryRecord loaded)
+    : stores_(stores), files_(files), record_(std::move(loaded)) {
+  for (const auto& [key, id] : record_.partitions) ++counts_[id];
+}
+
+std::optional<storage::DirectoryId> DirectoryLedger::find(const Key& key) const {
+  const auto found = record_.partitions.find(key);
+  return found == record_.partitions.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::size_t DirectoryLedger::partition_count(const storage::DirectoryId& id) const {
+  const auto found = counts_.find(id);
+  return found == counts_.end() ? 0 : found->second;
+}
+
+HostedStore* DirectoryLedger::store_of(const storage::DirectoryId& id) const {
+  for (const LogDirectory& directory : stores_.directories())
+    if (directory.id == id && directory.store != nullptr && !directory.store->failed()) return directory.store;
+  return nullptr;
+}
+
+void DirectoryLedger::set_path(const storage::DirectoryId& id, const std::string& path) {
+  if (std::exchange(record_.paths[id], path) != path) changed_ = true;
+}
+
+void DirectoryLedger::forget_directory(const storage::DirectoryId& id) {
+  if (record_.paths.erase(id) > 0) changed_ = true;
+}
+
+void DirectoryLedger::place(const Key& key, const storage::DirectoryId& id) {
+  erase(key);
+  record_.partitions.emplace(key, id);
+  ++counts_[id];
+  changed_ = true;
+}
+
+void DirectoryLedger::erase(const Key& key) {
+  const auto found = record_.partitions.find(key);
+  if (found == record_.partitions.end()) return;
+  --counts_[found->second];
+  record_.partitions.erase(found);
+  changed_ = true;
+}
+
+boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::save() {
+  if (!std::exchange(changed_, false)) co_return protocol::ok();
+  const storage::DirectoryRecord snapshot = record_;
+  protocol::Result<void> saved = protocol::ok();
+  const auto write = [&] { saved = storage::save_directory_record(files_, snapshot); };
+  co_await writer_.finish(stores_.lane().loop(), write);
+  if (saved.has_value()) co_return saved;
+  changed_ = true;
+  if (saved.error() == make_error_code(storage::StorageErrc::failed)) {
+    log(LogLevel::kError, "storage", "cannot fsync the record of the data directories: nothing more is acknowledged");
+    stores_.metadata_store().fail();
+  }
+  if (storage::is_disk_full(saved)) co_return make_error_code(storage::StorageErrc::disk_full);
+  co_return saved;
+}
+
+}  // namespace braid::broker

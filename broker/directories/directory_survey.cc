@@ -1,0 +1,113 @@
+#include "broker/directories/directory_survey.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <filesystem>
+#include <future>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "broker/runtime/system_clock.h"
+#include "storage/env/posix_file_system.h"
+#include "storage/errors.h"
+#include "storage/layout/open_store.h"
+
+namespace braid::broker {
+namespace {
+
+using SurveyedKind = SurveyedDirectory::Kind;
+
+std::vector<SurveyedDirectory> survey_in_parallel(const std::vector<std::string>& paths,
+                                                  std::chrono::milliseconds timeout) {
+  if (paths.size() == 1) return {survey_directory(paths.front())};
+  std::vector<std::future<SurveyedDirectory>> results;
+  for (const std::string& path : paths) {
+    std::packaged_task<SurveyedDirectory()> task([path] { return survey_directory(path); });
+    results.push_back(task.get_future());
+    std::thread(std::move(task)).detach();  // a hung disk may never let it end
+  }
+  const SystemClock clock;
+  const protocol::Instant deadline = clock.now() + timeout;
+  std::vector<SurveyedDirectory> found;
+  for (std::size_t index = 0; index < paths.size(); ++index) {
+    if (results[index].wait_for(deadline - clock.now()) == std::future_status::ready) {
+      found.push_back(results[index].get());
+    } else {
+      found.push_back({.path = paths[index], .problem = "it did not respond within log.dir.failure.timeout.ms"});
+    }
+  }
+  return found;
+}
+
+std::string find_duplicate(const std::vector<SurveyedDirectory>& directories) {
+  std::map<storage::DirectoryId, std::string> seen;
+  for (const SurveyedDirectory& each : directories) {
+    if (each.kind != SurveyedKind::kMember) continue;
+    if (const auto [earlier, is_new] = seen.emplace(each.record.self, each.path); !is_new)
+      return fmt::format("{} and {} are the same data directory or copies of it; remove one from log.dirs",
+                         earlier->second, each.path);
+  }
+  return {};
+}
+
+/// A directory that has never had neighbours holds the metadata only if no other one claims to know better.
+std::string choose_metadata_directory(DirectorySurvey& survey) {
+  const std::vector<SurveyedDirectory>& all = survey.directories;
+  const bool has_member = std::ranges::count(all, SurveyedKind::kMember, &SurveyedDirectory::kind) > 0;
+  const auto holds_metadata = [&](const SurveyedDirectory& each) {
+    if (!has_member) return each.kind == SurveyedKind::kStandalone;
+    return each.kind == SurveyedKind::kMember && each.record.holds_metadata();
+  };
+  if (const auto first = std::ranges::find_if(all, holds_metadata); first != all.end()) {
+    if (const auto second = std::find_if(first + 1, all.end(), holds_metadata); second != all.end())
+      return fmt::format("{} and {} both hold a broker's metadata; remove one from log.dirs", first->path,
+                         second->path);
+    survey.metadata_index = static_cast<std::size_t>(first - all.begin());
+    return {};
+  }
+  if (const auto unusable = std::ranges::find(all, SurveyedKind::kUnusable, &SurveyedDirectory::kind);
+      unusable != all.end())
+    return fmt::format("the data directory {} cannot be opened: {}", unusable->path, unusable->problem);
+  if (!has_member) return {};
+  const auto member = std::ranges::find(all, SurveyedKind::kMember, &SurveyedDirectory::kind);
+  return fmt::format(
+      "{} is one of several data directories, but the one with the broker's metadata (id {}) is not in log.dirs or is "
+      "not mounted",
+      member->path, protocol::to_text(member->record.metadata));
+}
+
+}  // namespace
+
+SurveyedDirectory survey_directory(const std::string& path) {
+  const auto files = storage::open_posix_file_system(path + "/shard-0");
+  if (files.has_error() && storage::is_missing(files.error())) return {.path = path, .kind = SurveyedKind::kEmpty};
+  if (files.has_error()) return {.path = path, .problem = files.error().message()};
+  auto record = storage::load_directory_record(**files);
+  if (record.has_error()) {
+    std::error_code ignored;
+    const bool is_corrupt = record.error() == make_error_code(storage::StorageErrc::corrupt);
+    return {.path = path,
+            .problem = is_corrupt ? "shard-0/directories is missing or corrupt; restore it from a backup"
+                                  : record.error().message(),
+            .needs_record =
+                is_corrupt || std::filesystem::exists(path + "/shard-0/" + storage::kDirectoryRecordPath, ignored)};
+  }
+  if (*record) return {.path = path, .kind = SurveyedKind::kMember, .record = **std::move(record)};
+  if (const auto listed = (*files)->list(""); listed.has_error())
+    return {.path = path, .problem = listed.error().message()};
+  return {.path = path, .kind = storage::detect_layout(**files) ? SurveyedKind::kStandalone : SurveyedKind::kEmpty};
+}
+
+std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<std::string>& paths,
+                                                              std::chrono::milliseconds timeout) {
+  DirectorySurvey survey{.directories = survey_in_parallel(paths, timeout)};
+  const SurveyedDirectory& first = survey.directories.front();
+  // Opening a lone directory explains better what is wrong with it.
+  if (paths.size() == 1 && first.kind == SurveyedKind::kUnusable && !first.needs_record) return survey;
+  if (std::string problem = find_duplicate(survey.directories); !problem.empty()) return problem;
+  if (std::string problem = choose_metadata_directory(survey); !problem.empty()) return problem;
+  return survey;
+}
+
+}  // namespace braid::broker

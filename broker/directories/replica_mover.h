@@ -1,0 +1,52 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/directories/directory_ledger.h"
+#include "broker/directories/partition_copy.h"
+#include "broker/metadata/metadata_log.h"
+
+namespace braid::broker {
+
+/// Moves partitions between the directories of this broker, one at a time. A partition is copied while it is in use.
+/// Its writes then pause until the rest is copied and the ledger names the new directory. Lane only.
+class ReplicaMover {
+ public:
+  using Key = ReplicaPlacement::Key;
+  /// Called after each move, whatever its outcome, to delete the copy that is not in use.
+  using Ended = std::function<void(const Key&)>;
+
+  /// The references must outlive this object.
+  ReplicaMover(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, DirectoryLedger& ledger,
+               Ended ended)
+      : registry_(registry), metadata_(metadata), workers_(workers), ledger_(ledger), ended_(std::move(ended)) {}
+
+  // As in ReplicaPlacement.
+  void move(const Partition& partition, HostedStore& target);
+  std::optional<ReplicaPlacement::FutureReplica> future_replica(const Partition& partition) const;
+  /// The store that the partition is being copied to now, or null.
+  const HostedStore* copy_target(const Key& key) const;
+
+ private:
+  boost::asio::awaitable<void> run();
+  boost::asio::awaitable<protocol::Result<void>> catch_up();
+  boost::asio::awaitable<protocol::Result<void>> complete();
+  bool is_wanted() const;
+  void report(const std::string& name, const boost::system::error_code& outcome) const;
+
+  PartitionRegistry& registry_;
+  MetadataLog& metadata_;
+  Workers& workers_;
+  DirectoryLedger& ledger_;
+  const Ended ended_;
+  std::map<Key, HostedStore*> wanted_;  // including the current move
+  std::optional<PartitionCopy> copy_;
+  bool running_ = false;
+};
+
+}  // namespace braid::broker

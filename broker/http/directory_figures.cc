@@ -1,0 +1,84 @@
+#include "broker/http/directory_figures.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "broker/cleaner/log_cleaner.h"
+#include "broker/partition/data_directory.h"
+#include "broker/partition/disk_monitor.h"
+
+namespace braid::broker {
+namespace {
+
+template <class Counts>
+void add_counts(const Counts& more, Counts& total) {
+  total.first_end = std::max(total.first_end, more.first_end);
+  for (std::size_t index = 0; index < more.buckets.size(); ++index) total.buckets[index] += more.buckets[index];
+  total.sum += more.sum;
+}
+
+void add_log_figures(const LogFigures& more, LogFigures& total) {
+  total.appended.value += more.appended.value;
+  total.progress.written.value += more.progress.written.value;
+  total.progress.synced.value += more.progress.synced.value;
+  total.progress.failed = total.progress.failed || more.progress.failed;
+  add_counts(more.groups.bytes, total.groups.bytes);
+  add_counts(more.groups.written_us, total.groups.written_us);
+  add_counts(more.groups.synced_us, total.groups.synced_us);
+  add_counts(more.appends_us, total.appends_us);
+}
+
+void add_log_footprint(const storage::LogFootprint& more, storage::LogFootprint& total) {
+  total.bytes += more.bytes;
+  total.checkpoint.value += more.checkpoint.value;
+  total.read_bytes += more.read_bytes;
+  total.asked_bytes += more.asked_bytes;
+  if (more.fsyncs_us && total.fsyncs_us) add_counts(*more.fsyncs_us, *total.fsyncs_us);
+}
+
+/// The log files are left out, because their names are unique only within a directory.
+std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus total,
+                                                          const storage::CleanerStatus& more) {
+  using Counters = storage::CleanerCounters;
+  for (std::int64_t Counters::* const counter :
+       {&Counters::rounds, &Counters::expired_bytes, &Counters::relocated_bytes, &Counters::compactions,
+        &Counters::compaction_written_bytes, &Counters::errors})
+    total.counters.*counter += more.counters.*counter;
+  using Use = storage::SpaceReport::Topic;
+  for (const auto& [topic, use] : more.space.topics)
+    for (std::int64_t Use::* const bytes :
+         {&Use::live_bytes, &Use::relocated_bytes, &Use::dead_bytes, &Use::pinned_bytes})
+      total.space.topics[topic].*bytes += use.*bytes;
+  total.space.files.clear();
+  total.grace_left_ms = std::max(total.grace_left_ms, more.grace_left_ms);
+  return std::make_shared<const storage::CleanerStatus>(std::move(total));
+}
+
+}  // namespace
+
+void add_directory(const LogDirectory& directory, const DiskMonitor* monitor, const LogCleaner* cleaner,
+                   MetricsSnapshot& snapshot) {
+  DirectoryFigures& own = snapshot.directories.emplace_back();
+  own.path = directory.path;
+  if (directory.store == nullptr) return;
+  const LogFigures figures = directory.store->figures();
+  const storage::LogFootprint footprint = directory.store->parts().directory->footprint();
+  own.online = true;
+  own.disk = monitor->state();
+  own.size_bytes = footprint.bytes;
+  own.written = figures.progress.written;
+  if (cleaner != nullptr) own.cleaner = cleaner->status();
+
+  add_log_figures(figures, snapshot.log);
+  if (snapshot.directories.size() == 1) {
+    snapshot.footprint = footprint;
+  } else {
+    add_log_footprint(footprint, snapshot.footprint);
+  }
+  snapshot.disk = std::max(snapshot.disk, own.disk);
+  snapshot.disk_stall = std::max(snapshot.disk_stall, monitor->stall());
+  if (own.cleaner != nullptr)
+    snapshot.cleaner = snapshot.cleaner == nullptr ? own.cleaner : with_status(*snapshot.cleaner, *own.cleaner);
+}
+
+}  // namespace braid::broker

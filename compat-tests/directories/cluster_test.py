@@ -1,0 +1,97 @@
+"""Broker 1 of three has two directories. Each topic has one partition, led by broker 1, and is named after its replication mode."""
+
+import contextlib
+import shutil
+import unittest
+
+from harness import log_dirs
+from harness.broker import eventually
+from harness.cluster import Cluster
+from harness.cluster_admin import PREFERRED, Admin
+from harness.cluster_calls import append, await_isr, create, first_partition
+from harness.faults import Faults
+from harness.transaction_calls import Session
+
+MODES = ("sync", "majority", "async")
+SETTINGS = {"commitlog.file.bytes": 1 << 20, "commitlog.tail.bytes": 4 << 20, "auto.leader.rebalance.enable": "false",
+            "broker.session.timeout.ms": 30_000, "replica.lag.time.max.ms": 600_000, "replica.election.wait.ms": 100}
+
+
+class OnCommitLog(unittest.TestCase):
+    layout = "commitlog"
+
+    def setUp(self):
+        self.faults = self.enterContext(Faults())
+        self.cluster = self.enterContext(Cluster(0, SETTINGS | {"storage.layout": self.layout}))
+        self.broker = self.cluster.add_broker(start=False)
+        self.first, self.second = self.broker.directory / "first", self.broker.directory / "second"
+        self.broker.settings["log.dirs"] = log_dirs.joined([self.first, self.second])
+        self.broker.environment.update(self.faults.environment)
+        self.faults.begin("only-below", self.second)
+        self.other, _ = (self.cluster.add_broker(start=False) for _ in range(2))
+        self.cluster.start_brokers()
+        eventually(lambda: len(Admin(self.broker.port).metadata()["brokers"]) == 3, "all brokers")
+        self.session = self.enterContext(contextlib.closing(Session(self.broker.port)))
+        self.written = {}
+        for topic in (*MODES, "alone", "healthy"):
+            self.assertEqual(create(self.broker, topic, [1] if topic == "alone" else [1, 2, 3], {"replication.mode": topic if topic in MODES else "sync"}), 0)
+            self.write(topic)
+            log_dirs.move(self.broker.port, (topic, 0), self.first if topic == "healthy" else self.second)
+            self.write(topic)
+
+    def write(self, topic):
+        offset = append(self.cluster, topic)
+        self.assertGreater(offset, self.written.get(topic, -1), f"{topic} has lost records")
+        self.written[topic] = offset
+
+    def await_leader(self, topic, leaders):
+        eventually(lambda: first_partition(self.other, topic)["leader_id"] in leaders, f"{topic} to be led by one of {leaders}")
+
+    def expect_failover(self):
+        for topic in ("sync", "majority"):
+            self.await_leader(topic, (2, 3))
+            self.write(topic)
+        self.await_leader("alone", (-1,))
+        for topic in (*MODES, "alone"):
+            eventually(lambda of=topic: first_partition(self.other, of)["offline_replicas"] == [1], f"the replica of {topic} to be offline")
+        self.write("healthy")
+        await_isr(self.other, "healthy", [1, 2, 3])
+
+    def takes_lead(self, topic):
+        Admin(self.broker.port).elect(PREFERRED, topic)
+        return first_partition(self.broker, topic)["leader_id"] == 1
+
+    def expect_broker_1_to_serve(self, topics):
+        for topic in topics:
+            await_isr(self.broker, topic, [1] if topic == "alone" else [1, 2, 3])
+            eventually(lambda of=topic: self.takes_lead(of), f"broker 1 to lead {topic}")
+            self.write(topic)
+            eventually(lambda of=topic: len(self.session.values(of)) == self.written[of] + 1, f"all records of {topic}")
+
+    def test_the_partitions_of_a_failed_directory_fail_over_and_return(self):
+        self.faults.begin("syncs-fail")
+        self.assertEqual(Admin(self.broker.port).produce("alone"), set())
+        self.expect_failover()
+        self.assertEqual(first_partition(self.other, "healthy")["leader_id"], 1)
+        self.faults.end("syncs-fail")
+        self.expect_broker_1_to_serve((*MODES, "alone"))
+
+    def test_a_replaced_disk_is_filled_from_the_other_brokers(self):
+        self.assertEqual(self.broker.stop(), 0)
+        shutil.rmtree(self.second)
+        self.broker.start()
+        self.expect_failover()
+        self.broker.await_ready()
+        self.broker.settings["log.dirs.lost"] = log_dirs.missing_id(self.broker)
+        self.assertEqual(self.broker.stop(), 0)
+        self.broker.start()
+        del self.written["alone"]
+        self.expect_broker_1_to_serve((*MODES, "alone"))
+
+
+class OnPartitionLayout(OnCommitLog):
+    layout = "partition"
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "storage/env/file_system.h"
+#include "storage/types.h"
+
+namespace braid::storage {
+
+using DirectoryId = protocol::Uuid;
+
+/// The name of the record in a shard's directory. A broker that has only ever had one data directory has no such file.
+inline constexpr const char* kDirectoryRecordPath = "directories";
+
+/// What ties the data directories of one broker together. The format is in docs/formats/directories.md.
+struct DirectoryRecord {
+  using PartitionName = std::pair<TopicId, std::int32_t>;
+
+  DirectoryId self = {};
+  DirectoryId metadata = {};  // the directory that holds the broker's metadata
+  // Only the metadata directory has these. Every directory in `partitions` is in `paths`.
+  std::map<DirectoryId, std::string> paths = {};  // where each directory was last seen
+  std::map<PartitionName, DirectoryId> partitions = {};
+
+  bool holds_metadata() const { return self == metadata; }
+  bool operator==(const DirectoryRecord&) const = default;
+};
+
+protocol::Bytes encode_directory_record(const DirectoryRecord& record);
+/// Fails with corrupt, or with foreign for a newer format.
+Result<DirectoryRecord> decode_directory_record(ByteView bytes);
+
+/// Returns nothing for a directory that is not part of a set. Fails with corrupt if the file is damaged, or if it is
+/// missing although the format version requires it.
+Result<std::optional<DirectoryRecord>> load_directory_record(FileSystem& files);
+/// Replaces the file atomically and durably. After StorageErrc::failed, a crash may leave either record. Every other
+/// error leaves the old one.
+Result<void> save_directory_record(FileSystem& files, const DirectoryRecord& record);
+/// Raises the format version of a store that has a record, so that releases with only one data directory refuse it. The
+/// store's threads must not be running.
+Result<void> raise_to_multi_directory_format(FileSystem& files);
+
+}  // namespace braid::storage

@@ -1,0 +1,56 @@
+#include "storage/layout/directory_record.h"
+
+#include <gtest/gtest.h>
+
+#include "storage/commitlog/format/identity.h"
+#include "storage/env/file_text.h"
+#include "storage/env/memory_file_system.h"
+#include "storage/errors.h"
+
+namespace braid::storage::directory_record_test {
+namespace {
+
+DirectoryRecord two_directories() {
+  const DirectoryId first = protocol::uuid_from_halves(1, 1);
+  const DirectoryId second = protocol::uuid_from_halves(2, 2);
+  const TopicId topic = protocol::uuid_from_halves(7, 7);
+  return {first, first, {{first, "/a"}, {second, "/b"}}, {{{topic, 0}, first}, {{topic, 1}, second}}};
+}
+
+TEST(DirectoryRecord, IsLoadedAsItWasSaved) {
+  MemoryFileSystem files;
+  EXPECT_FALSE(load_directory_record(files)->has_value());
+  expect_ok(save_directory_record(files, two_directories()));
+  EXPECT_EQ(*load_directory_record(files), two_directories());
+}
+
+TEST(DirectoryRecord, EveryChangedOrMissingByteIsDetected) {
+  const protocol::Bytes intact = encode_directory_record(two_directories());
+  for (std::size_t at = 0; at < intact.size(); ++at) {
+    protocol::Bytes changed = intact;
+    changed[at] ^= std::byte{1};
+    EXPECT_EQ(decode_directory_record(changed).error(), make_error_code(StorageErrc::corrupt)) << at;
+    EXPECT_EQ(decode_directory_record(ByteView(intact).first(at)).error(), make_error_code(StorageErrc::corrupt)) << at;
+  }
+}
+
+TEST(DirectoryRecord, MustExistOnceTheFormatIsRaised) {
+  for (const std::uint32_t layout : {kCommitLogLayoutId, kPartitionLayoutId}) {
+    MemoryFileSystem files;
+    expect_ok(store_identity(files, {.layout = layout, .store = {}, .cluster = {}}, 1));
+    EXPECT_TRUE(load_directory_record(files).has_value());
+    expect_ok(raise_to_multi_directory_format(files));
+    EXPECT_EQ(load_directory_record(files).error(), make_error_code(StorageErrc::corrupt));
+  }
+}
+
+TEST(DirectoryRecord, AnOpenStoreDoesNotLowerTheFormatAgain) {
+  MemoryFileSystem files;
+  expect_ok(store_identity(files, {}, 1));
+  expect_ok(raise_to_multi_directory_format(files));
+  expect_ok(update_identity(files, {}));
+  EXPECT_EQ((*load_identity(files))->identity.version, kMultiDirectoryFormatVersion);
+}
+
+}  // namespace
+}  // namespace braid::storage::directory_record_test
