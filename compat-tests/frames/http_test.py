@@ -13,6 +13,8 @@ from harness.broker import PATIENCE_SECONDS, SANITIZED, Broker, eventually, star
 from harness.group_calls import GroupClient
 from harness.http_pages import ON, get, http_port, scrape
 from harness.records_on_the_wire import create_topic, delete_topic, fetch, fetch_request, produce, record_batch
+from harness.share_calls import set_start_offsets
+from harness.transaction_calls import Session
 from harness.wire import Client, api_versions
 
 METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
@@ -149,6 +151,8 @@ class Metrics(unittest.TestCase):
             produce(client, "orders", 9, records=1)
             client.find_coordinator("billing")
             client.commit("billing", "orders", {0: 1})
+            with contextlib.closing(Session(broker.port)) as session:
+                set_start_offsets(session, "workers", "orders", [0])
             eventually(lambda: "braid_topic_live_bytes{" in get(broker, "/metrics")[1], "the first round of the cleaner")
             served = scrape(broker, "/metrics?detail=partition")
         expected = [f"| `{name}` | {kind} | {', '.join(sorted(served.labels.get(name, ())))} | {served.helps[name]} |"

@@ -11,7 +11,20 @@ import time
 from collections.abc import Iterator, Sequence
 
 from harness.broker import eventually
-from harness.share_calls import ACCEPT, REJECT, RELEASE, ShareSession, configure_group, dead_letters, delivery_counts, progress, set_start_offsets, topic_id
+from harness.schema_client import call
+from harness.share_calls import (
+    ACCEPT,
+    GROUP_RESOURCE,
+    REJECT,
+    RELEASE,
+    ShareSession,
+    configure_group,
+    dead_letters,
+    delivery_counts,
+    progress,
+    set_start_offsets,
+    topic_id,
+)
 from harness.tagged_batches import Row, encode
 from harness.transaction_calls import Refused, Session
 
@@ -54,6 +67,11 @@ def findings(holds: dict[Record, list[Hold]], produced: set[Record], dead: set[R
             yield f"{record} exceeded the delivery limit"
 
 
+def knows_the_configuration(port: int) -> bool:
+    resource = {"resource_type": GROUP_RESOURCE, "resource_name": GROUP, "configuration_keys": ["errors.deadletterqueue.topic.name"]}
+    return [each["value"] for each in call(port, "describe_configs", 4, {"resources": [resource]})["results"][0]["configs"]] == [DEAD_LETTERS]
+
+
 class ShareWorkload:
     """Runs from its creation until it is closed."""
 
@@ -63,9 +81,10 @@ class ShareWorkload:
         self._produced: set[Record] = set()
         self._stop_producing, self._stop_consuming = threading.Event(), threading.Event()
         self._confirmations = [0] * PARTITIONS
-        self._session.create(TOPIC, PARTITIONS, replicas=len(ports))
+        self._session.create(TOPIC, PARTITIONS, {"retention.ms": -1}, replicas=len(ports))  # the records have a timestamp of the past
         self._session.create(DEAD_LETTERS, 1, {"errors.deadletterqueue.group.enable": "true"}, replicas=len(ports))
         configure_group(self._session, GROUP, {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "share.delivery.count.limit": DELIVERY_LIMIT})
+        eventually(lambda: all(map(knows_the_configuration, ports)), "every broker to know the group's configuration")
         eventually(self._initialize, "the group's state")
         self._topic_id = topic_id(self._session, TOPIC)
         self._pool = concurrent.futures.ThreadPoolExecutor(1 + PARTITIONS * MEMBERS_PER_PARTITION)

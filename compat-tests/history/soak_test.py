@@ -1,5 +1,6 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, a streams group, compaction, relocation, retention, tags, views, the key index, both ConsumeQueue formats and several data directories.
+group offsets, a streams group, a share group, compaction, relocation, retention, tags, views, the key index, both ConsumeQueue formats and
+several data directories.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -32,12 +33,14 @@ from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.streams_member import keep_rebalancing
 from harness.transaction_calls import Session
+from share_workload import BROKER_SETTINGS as SHARE_SETTINGS
+from share_workload import ShareWorkload
 from transaction_rules import findings
 from transaction_workload import Workload
 
 SECONDS = int(os.environ.get("BRAID_SOAK_SECONDS") or (1800 if os.environ.get("BRAID_FULL") else 45))
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
-SETTINGS = TLS | SASL | AUTHORIZER | {
+SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
     "super.users": "User:ANONYMOUS;User:alice",
     "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
@@ -165,7 +168,8 @@ class Soak(unittest.TestCase):
 
     def soak(self):
         table = CompactedTable(self.ports, SEED)
-        with Workload(self.ports, SEED) as workload, concurrent.futures.ThreadPoolExecutor(3) as pool:
+        with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED)) as share_group, \
+                concurrent.futures.ThreadPoolExecutor(3) as pool:
             writers = [pool.submit(table.run), pool.submit(self.write_expiring_records), pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped)]
             try:
                 count = self.inject_faults(workload, table, writers)
@@ -174,6 +178,7 @@ class Soak(unittest.TestCase):
                 self.stopped.set()
             for writer in writers:
                 writer.result()
+            self.assertEqual(share_group.finish(deposed_leaders_serve=True)[:20], [])
         self.assertEqual(findings(workload.history)[:20], [])
         table.check_replicas()
         eventually(lambda: table.stored_records() < table.committed_records, "every replica to be compacted")
