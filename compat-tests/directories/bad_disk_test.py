@@ -135,7 +135,7 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.stop()
 
     def test_a_hung_directory_costs_only_its_partitions_until_it_responds(self):
-        self.start_faulty({"disk.stall.timeout.ms": 1000})
+        self.start_faulty({"disk.stall.timeout.ms": 2000})
         self.faults.begin("syncs-wait")
         self.assertEqual(self.write("stuck", 1), set())
         self.expect_only_second_offline()

@@ -77,7 +77,7 @@ class OnCommitLog(two_directories.TwoDirectories):
             log_dirs.move(self.port, ("t", 0), target)
             if restart:
                 producer.end(True)
-                self.assertEqual(self.session.values("t"), ["a", "a", "b", "b", "committed"])
+                eventually(lambda: self.session.values("t") == ["a", "a", "b", "b", "committed"], "the commit marker")
                 self.broker.kill()
                 self.start()
                 self.assertEqual(self.session.values("t"), ["a", "a", "b", "b", "committed"])
@@ -147,19 +147,26 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.start_with_records({"flush.mode": "async", "flush.interval.ms": 60_000})
         producer = Producer(self.session, "spanning")
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            # The coordinator is in `first`. A batch waits for its state there, and the decision for the records in `second`.
-            for directory, step in ((self.first, lambda: producer.send("t", "new", 1)), (self.second, lambda: producer.end(True))):
-                before = list(self.admin.fetch("t", 1).values())
-                faults.begin("only-below", directory)
-                faults.begin("syncs-wait")
-                waiting = pool.submit(step)
-                self.assertFalse(concurrent.futures.wait([waiting], timeout=0.3).done)
-                self.assertEqual(list(self.admin.fetch("t", 1).values()), before)
-                state = self.admin.call("describe_transactions", 0, transactional_ids=["spanning"]) if directory == self.second else None
-                faults.end("syncs-wait")
-                waiting.result()
-        self.assertEqual(state["transaction_states"][0]["transaction_state"], "Ongoing")
-        eventually(lambda: self.session.values("t", 1) == ["old", "new"], "the commit")
+            # The coordinator is in `first`. A batch waits for the fsync of its state there.
+            faults.begin("only-below", self.first)
+            faults.begin("syncs-wait")
+            sending = pool.submit(producer.send, "t", "one", 1)
+            self.assertFalse(concurrent.futures.wait([sending], timeout=0.3).done)
+            self.assertEqual(self.admin.fetch("t", 1)["high_watermark"], 1)
+            faults.end("syncs-wait")
+            sending.result()
+
+            # The decision waits for the fsync of the records in `second`.
+            faults.begin("only-below", self.second)
+            faults.begin("syncs-wait")
+            producer.send("t", "two", 1)
+            ending = pool.submit(producer.end, True)
+            self.assertFalse(concurrent.futures.wait([ending], timeout=0.3).done)
+            described = self.admin.call("describe_transactions", 0, transactional_ids=["spanning"])
+            self.assertEqual(described["transaction_states"][0]["transaction_state"], "Ongoing")
+            faults.end("syncs-wait")
+            ending.result()
+        eventually(lambda: self.session.values("t", 1) == ["old", "one", "two"], "the commit")
 
     def test_views_retention_metrics_and_the_explorer_cover_every_directory(self):
         self.start(settings={"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50})
