@@ -112,7 +112,8 @@ def measure_restart(options: argparse.Namespace) -> dict[str, dict[str, list[flo
 
 
 def print_table(*rows: list[object]) -> None:
-    for row in (rows[0], ["---"] * len(rows[0]), *rows[1:]):
+    rule: list[object] = ["---"] * len(rows[0])
+    for row in (rows[0], rule, *rows[1:]):
         print("|", " | ".join(map(str, row)), "|")
     print()
 
