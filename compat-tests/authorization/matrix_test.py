@@ -10,15 +10,20 @@ from matrix import RECORDED, apache_kafka, settings, transcript
 from matrix_cases import CASES
 
 
+def without_disclosed_id(line):
+    """The one deliberate difference: Kafka gives a topic's id to a principal that has no rights on the topic, and Braid does not."""
+    return line.replace("topic_id=ID", "topic_id=0") if line.startswith("alter_share_group_offsets\tlacks Read Topic\t") else line
+
+
 class AuthorizationMatrix(unittest.TestCase):
-    def assert_as_recorded(self, port):
-        recorded, found = set(RECORDED.read_text().splitlines()), set(transcript(port))
+    def assert_as_recorded(self, port, expected=str):
+        recorded, found = set(map(expected, RECORDED.read_text().splitlines())), set(transcript(port))
         differences = [f"{'recorded' if line in recorded else 'found   '} {line}" for line in sorted(recorded ^ found)]
         self.assertEqual(len(differences), 0, "\n" + "\n".join(differences))
 
     def test_braid_responds_as_kafka_did(self):
         with Broker(settings()) as broker:
-            self.assert_as_recorded(broker.port)
+            self.assert_as_recorded(broker.port, without_disclosed_id)
 
     @unittest.skipUnless(os.environ.get("BRAID_FULL"), "starts Apache Kafka")
     def test_kafka_responds_as_recorded(self):
