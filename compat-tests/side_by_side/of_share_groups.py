@@ -69,13 +69,19 @@ def leftovers() -> list[Step]:
     return [idle("last", 0, max_wait_ms=500), acknowledge("last", -1)]
 
 
+def released(member: str) -> Step:
+    """What a closed session held. Kafka releases that after its response, and may not wake a fetch that already waits."""
+    return until(lambda answer: any(partition["acquired_records"] for topic in answer["responses"].values() for partition in topic["partitions"].values()),
+                 idle(member, 0))
+
+
 def batch(first: int, last: int, delivery_state: int, count: int) -> dict[str, int]:
     return {"first_offset": first, "last_offset": last, "delivery_state": delivery_state, "delivery_count": count}
 
 
 SHARE_COORDINATOR = until(lambda answer: answer["coordinators"][0]["error_code"] == 0,
                           call("find_coordinator", 6, key_type=2, coordinator_keys=["g:AAAAAAAAAAAAAAAAAAAAAg:0"]))
-READY = [made({"name": "t"}), COORDINATOR, SHARE_COORDINATOR, configured(share_assignment_interval_ms=0)]
+READY = [made({"name": "t"}), COORDINATOR, SHARE_COORDINATOR, configured(share_assignment_interval_ms=0, share_assignor_offload_enable="false")]
 JOINED = until(lambda answer: answer["assignment"]["topic_partitions"], beat("a", 0, ["t"]))
 FILLED = [*READY, altered(0), produced(), produced(), produced()]
 LISTED = call("list_groups", 5)
@@ -103,12 +109,13 @@ SCENARIOS = {
         idle("a", -2),
         acknowledge("a", 2), acknowledge("a", 1), fetch("a", 2, topics=[], max_records=3),
         idle("a", 3, topics=[], forgotten_topics_data=[{"topic_id": TOPIC, "partitions": [0]}]), idle("a", 4, topics=verdicts([], "topic_id#9")),
-        idle("a", 0, topics=verdicts([], partition=5)), acknowledge("a", 1, (0, 5, ACCEPT)), acknowledge("a", -1), acknowledge("a", 2), *leftovers()],
+        idle("a", 0, topics=verdicts([], partition=5)), acknowledge("a", 1, (0, 5, ACCEPT)), acknowledge("a", -1), acknowledge("a", 2),
+        fetch("last", 0), acknowledge("last", -1, (6, 8, ACCEPT))],
     "share groups: acknowledgements": [
         *FILLED, fetch("a", 0, max_records=4, batch_size=2), fetch("b", 0, version=1), acknowledge("b", 1, (0, 0, ACCEPT)),
         acknowledge("a", 1, (1, 3, [ACCEPT, RELEASE, REJECT])), acknowledge("a", 2, (1, 1, ACCEPT)), acknowledge("a", 3, (0, 0, ACCEPT), (6, 6, ACCEPT)),
         fetch("b", 2), offsets(), acknowledge("a", 4, (0, 0, GAP), (4, 5, ACCEPT), version=1), acknowledge("a", 5, (0, 1, REJECT)),
-        idle("b", 3, (2, 2, ACCEPT), (6, 6, ACCEPT)), idle("b", -1, (7, 7, ACCEPT)), fetch("a", 6), acknowledge("a", -1, (8, 8, ACCEPT)), *leftovers()],
+        idle("b", 3, (2, 2, ACCEPT), (6, 6, ACCEPT)), idle("b", -1, (7, 7, ACCEPT)), released("a"), acknowledge("a", -1, (8, 8, ACCEPT)), *leftovers()],
     "share groups: invalid acknowledgements": [
         *FILLED, fetch("a", 0),
         *(acknowledge("a", epoch, *batches) for epoch, batches in enumerate([
@@ -130,7 +137,8 @@ SCENARIOS = {
         *READY, produced(), offsets(), offsets_deleted("t"), altered(0, group=""), offsets_deleted("t", group=""), altered(1, topic="missing"),
         altered(1, partition=7),
         altered(1), *(offsets(version=version) for version in versions("describe_share_group_offsets")), offsets([]), offsets(group="missing"),
-        offsets([{"topic_name": "t", "partitions": [0, 7]}, {"topic_name": "missing", "partitions": [0]}]), altered(2), fetch("a", 0),
+        # For a missing partition of a topic that exists, Kafka retries for half a minute.
+        offsets([{"topic_name": "t", "partitions": [0]}, {"topic_name": "missing", "partitions": [0]}]), altered(2), fetch("a", 0),
         acknowledge("a", -1, (2, 2, ACCEPT)),
         *leftovers(), offsets_deleted("t", "missing"), offsets_deleted("t"), offsets()],
     "share groups: the share coordinator": [
