@@ -7,6 +7,7 @@ import struct
 import subprocess
 import unittest
 
+from harness import log_dirs
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr, create, first_partition
@@ -231,6 +232,31 @@ class OutdatedReplicas(unittest.TestCase):
                 wait_until(lambda node=node, topic=topic: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
                 self.assertEqual(self.live_records(topic), kept)
                 self.assertEqual(self.copies(node), [])
+
+    def test_a_complete_copy_waits_for_a_directory_that_goes_offline_during_the_install(self):
+        with self.running({"replica.election.wait.ms": 600_000}), Faults() as faults:
+            broker = self.brokers[3]
+            second, away = broker.directory / "second", broker.directory / "away"
+            self.assertEqual(broker.stop(), 0)
+            broker.settings.update({"log.dirs": log_dirs.joined([broker.directory, second]), "cordoned.log.dirs": broker.directory})
+            broker.start()
+            wait_until(lambda: len(Admin(self.brokers[1].port).metadata()["brokers"]) == 3, "all brokers")
+            kept = self.outdate("away", 3)
+            broker.environment.update(faults.environment)
+            faults.begin("copy-reads-wait")
+            broker.start()
+            self.await_line(3, "away", DISCARDED)
+            second.rename(away)
+            broker.logged("a data directory is offline")
+            faults.end("copy-reads-wait")
+            wait_until(lambda: first_partition(self.brokers[1], "away")["offline_replicas"] == [3], "the replica to be offline")
+            broker.kill()
+            self.brokers[1].wipe()
+            self.cluster.start_brokers()
+            away.rename(second)
+            wait_until(lambda: first_partition(self.brokers[1], "away")["leader_id"] == 3, "the election")
+            self.assertEqual([key for key, _ in self.live_records("away")], [key for key, _ in kept])
+            self.assertEqual(self.copies(3), [])
 
     def fill_around_a_snapshot(self, leader, modes):
         """Returns the records of each topic, of which the snapshot has half."""

@@ -59,7 +59,13 @@ void LogCopies::find_existing() {
 }
 
 void LogCopies::remove_unclaimed() {
-  for (const std::string& path : std::exchange(unclaimed_, {}))
+  const auto offline = registry_.offline();
+  std::set<std::string> awaited;  // they are installed when their directories return
+  for (const auto& [topic, index] : *offline) {
+    const std::string path = copy_path(ReplicaKey{topic, index});
+    if (unclaimed_.erase(path) > 0) awaited.insert(path);
+  }
+  for (const std::string& path : std::exchange(unclaimed_, std::move(awaited)))
     if (const auto removed = remove_side_file(*files_, path); removed.has_error())
       log(LogLevel::kError, "replication", "cannot delete an unused copy of a log",
           {{"file", path}, {"cause", removed.error().message()}});
@@ -181,6 +187,12 @@ void LogCopies::drop_copy(const ReplicaKey& key) {
   if (found == copies_.end()) return;
   const SharedCopy copy = found->second;
   forget(*copy);
+  // A log that went offline during the install lacks records that the replica has acknowledged.
+  const Partition* const partition = registry_.find(key.topic, key.index);
+  if ((copy->replaced_from || copy->is_resumed) && partition != nullptr && partition->store().failed()) {
+    unclaimed_.insert(copy_path(key));
+    return;
+  }
   if (files_ != nullptr) asio::co_spawn(lane_.loop(), remove_files(copy), asio::detached);
 }
 
@@ -211,7 +223,7 @@ bool LogCopies::resume_install(const ReplicaKey& key) {
   if (unclaimed_.empty() || unclaimed_.erase(copy_path(key)) == 0) return false;
   const SharedCopy copy = add(key);
   copy->is_resumed = true;
-  report(LogLevel::kInfo, *copy, "installing a replica's copy again after a restart");
+  report(LogLevel::kInfo, *copy, "installing a replica's copy again after an interruption");
   install_copy(key);
   return true;
 }
@@ -232,7 +244,7 @@ asio::awaitable<void> LogCopies::install(SharedCopy copy) {
   if (copy->is_dropped) co_return;
   HostedStore& store = logs_.replica(copy->key).partition().store();
   const bool is_synced = co_await store.reached(storage::Durability::kSynced, logs_.sync_store(store));
-  if (!is_synced || copy->is_dropped) co_return;  // if the store has failed, the next process repeats the install
+  if (!is_synced || copy->is_dropped) co_return;  // after a failure, the install is repeated with the next store
   auto removing = remove_files(copy);
   co_await std::move(removing);
   if (copy->is_dropped) co_return;
