@@ -230,8 +230,11 @@ int convert_each(const ConvertOptions& options, const std::vector<std::string>& 
   std::set<std::string> targets;
   for (std::size_t index = 0; index < from.size(); ++index) {
     const ConvertCommand& command = commands.emplace_back(options, from[index], to[index], topics);
-    if (const std::string problem = command.check_target(); !problem.empty())
-      return fail_conversion(problem, kExitUsage);
+    for (const std::string& source : from) {
+      const ConvertCommand pairing(options, source, to[index], topics);
+      if (const std::string problem = pairing.check_target(); !problem.empty())
+        return fail_conversion(problem, kExitUsage);
+    }
     if (!targets.insert(command.target()).second) return fail_conversion("--to lists a directory twice", kExitUsage);
   }
   const bool json = options.format == "json";

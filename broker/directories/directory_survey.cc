@@ -51,6 +51,20 @@ std::string find_duplicate(const std::vector<SurveyedDirectory>& directories) {
   return {};
 }
 
+/// Empty directories have no ids to compare yet, and each name would format the directory with its own.
+std::string find_alias(const std::vector<SurveyedDirectory>& directories) {
+  std::vector<std::string> seen;
+  for (const SurveyedDirectory& each : directories) {
+    if (each.kind != SurveyedKind::kEmpty) continue;
+    std::error_code ignored;  // a path may not exist yet
+    for (const std::string& earlier : seen)
+      if (std::filesystem::equivalent(earlier, each.path, ignored))
+        return fmt::format("{} and {} are the same directory; remove one from log.dirs", earlier, each.path);
+    seen.push_back(each.path);
+  }
+  return {};
+}
+
 /// A directory that has never had neighbours holds the metadata only if no other one claims to know better.
 std::string choose_metadata_directory(DirectorySurvey& survey) {
   const std::vector<SurveyedDirectory>& all = survey.directories;
@@ -106,6 +120,7 @@ std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<
   // Opening a lone directory explains better what is wrong with it.
   if (paths.size() == 1 && first.kind == SurveyedKind::kUnusable && !first.needs_record) return survey;
   if (std::string problem = find_duplicate(survey.directories); !problem.empty()) return problem;
+  if (std::string problem = find_alias(survey.directories); !problem.empty()) return problem;
   if (std::string problem = choose_metadata_directory(survey); !problem.empty()) return problem;
   return survey;
 }

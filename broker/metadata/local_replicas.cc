@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <filesystem>
 #include <vector>
 
 #include "broker/logging/warn_once.h"
@@ -161,7 +162,9 @@ ReplicaPlacement* placement_of(MetadataLog& metadata) { return metadata.applied(
 
 bool is_cordoned(const MetadataImage& image, std::string_view directory) {
   const auto cordoned = image.broker->list("cordoned.log.dirs");
-  return std::ranges::any_of(cordoned, [&](std::string_view each) { return each == directory || each == "*"; });
+  const auto normal = [](std::string_view text) { return (std::filesystem::path(text) / "").lexically_normal(); };
+  return std::ranges::any_of(cordoned,
+                             [&](std::string_view each) { return each == "*" || normal(each) == normal(directory); });
 }
 
 }  // namespace braid::broker

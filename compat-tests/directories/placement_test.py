@@ -55,6 +55,13 @@ class OnCommitLog(two_directories.TwoDirectories):
                 self.assertEqual(refused.returncode, 1, refused.stderr)
                 self.assertIn("cannot be opened", refused.stderr)
 
+    def test_a_new_directory_under_two_names_is_refused(self):
+        link = self.root / "link"
+        self.second.mkdir()
+        link.symlink_to(self.second)
+        self.assertIn("are the same directory", self.refusal(self.first, self.second, link))
+        self.assertEqual(list(self.second.iterdir()), [])
+
     def test_a_moved_partition_keeps_its_offsets_epochs_and_producers(self):
         self.start()
         self.session.create("t", 1)
@@ -130,7 +137,7 @@ class OnCommitLog(two_directories.TwoDirectories):
 
     def test_a_cordoned_directory_is_drained_and_removed(self):
         self.start_with_records()
-        self.assertEqual(self.admin.configure(BROKER, 1, {"cordoned.log.dirs": self.second}), 0)
+        self.assertEqual(self.admin.configure(BROKER, 1, {"cordoned.log.dirs": f"{self.second}/"}), 0)
         self.assertEqual([each["is_cordoned"] for each in log_dirs.describe(self.port).values()], [False, True])
         self.session.create("u", 3)
         self.assertEqual(log_dirs.begin_move(self.port, ("u", 0), self.second), 39)
@@ -200,6 +207,8 @@ class OnCommitLog(two_directories.TwoDirectories):
             self.assertEqual(inspected.returncode, 0, inspected.stdout + inspected.stderr)
         targets = (self.root / "new-second", self.root / "new-first")
         self.assertIn("lacks the broker's directory", run("convert", "--from", self.first, "--to", targets[0], "--layout", other).stderr)
+        nested = log_dirs.joined([self.first / "new", targets[1]])
+        self.assertIn("must be outside of --from", run("convert", "--from", both, "--to", nested, "--layout", other).stderr)
         converted = run("convert", "--from", both, "--to", log_dirs.joined(targets), "--layout", other)
         self.assertEqual(converted.returncode, 0, converted.stderr)
         self.assertEqual([format_version(each) for each in targets], [4, 4])
