@@ -234,6 +234,31 @@ TEST(CompactQueueStore, ARepairKeepsTheEntriesThatAreWrittenMeanwhile) {
   EXPECT_EQ(store.files().list("consumequeue/orders/0.compact")->size(), 1U);
 }
 
+TEST(QueueRepairInPlace, ServesNoTruncatedBatchBetweenItsSteps) {
+  FormatStore store(QueueFormat::kRocketMq);
+  ASSERT_TRUE(store.store().truncate(store.id(), Offset{400}).has_value());
+  StoreModel::truncate(store.expected(store.id()), Offset{400});
+  store.grow(300);
+  ASSERT_GT(store.partition().queue.written_end(), Offset{400});
+  store.damage("consumequeue/orders/0/00000000000000000000", 0, "ff");
+  const ReadRequest damaged{Offset{0}, Offset{1000}, 1};
+  const ReadRequest replaced{Offset{400}, Offset{1000}, 1};
+  const auto read = [&](const ReadRequest& request) {
+    return store.store().read(*store.store().plan_read(store.id(), request));
+  };
+  ASSERT_TRUE(read(damaged).has_error());
+  const auto expected = StoreModel::read(store.expected(store.id()), replaced);
+  for (int i = 0; i < 100; ++i) {
+    store.step();
+    const auto found = read(replaced);
+    ASSERT_TRUE(found.has_value() && !found->batches.empty()) << "step " << i;
+    ASSERT_TRUE(std::ranges::equal(found->batches[0], expected[0]->bytes)) << "step " << i;
+  }
+  EXPECT_TRUE(read(damaged).has_value());
+  store.settle();
+  EXPECT_EQ(store.difference_to_model(), "");
+}
+
 TEST(CompactQueueStore, InspectListsLocatesVerifiesAndRebuilds) {
   FormatStore store(QueueFormat::kCompact);
   ASSERT_TRUE(store.close_and_open());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <compare>
+#include <iterator>
 #include <span>
 #include <utility>
 #include <vector>
@@ -22,6 +23,19 @@ Key key_of(const PartitionIdentity& identity) { return {identity.topic, identity
 
 void cut(ConsumeQueue& queue, Offset end) {
   if (end < queue.end()) queue.truncate(std::max(end, queue.begin()));
+}
+
+/// What all in-place repairs of a pass hold back together: 10 MiB of runs, and 80 MiB for the last step to write.
+constexpr std::int64_t kHeldBackBatchesMax = std::int64_t{1} << 18;
+constexpr std::int64_t kHeldBackOffsetsMax = std::int64_t{1} << 22;
+
+/// The first offset that stays in memory for now, if `queue_count` queues share the limits. A later entry may truncate
+/// the newest batches, and readers would serve them if their units had replaced those in use.
+Offset first_held_back(const ConsumeQueue& queue, std::int64_t queue_count) {
+  const auto batches = static_cast<std::uint32_t>(std::max<std::int64_t>(1, kHeldBackBatchesMax / queue_count));
+  const Offset by_batches =
+      queue.run_count() > batches ? queue.run(queue.run_count() - batches).run.first : queue.written_end();
+  return Offset{std::max(by_batches.value, queue.end().value - kHeldBackOffsetsMax / queue_count)};
 }
 
 }  // namespace
@@ -148,7 +162,9 @@ void QueueRebuild::append(Target& to, const LogScan::Found& found) {
 Result<void> QueueRebuild::write_out(ConsumeQueueFiles& queues, Target& target) {
   const std::int64_t units_max =
       target.of.format == QueueFormat::kCompact ? kCompactWriteOffsetsMax : kQueueWriteUnitsMax;
-  const auto missing = [&] { return target.end.value - target.queue.written_end().value; };
+  Offset end = target.end;
+  if (target.is_in_place() && !done()) end = std::min(end, first_held_back(target.queue, std::ssize(targets_)));
+  const auto missing = [&] { return end.value - target.queue.written_end().value; };
   QueueWrite units;
   while (missing() > 0 && target.queue.take(to_, units, std::min(units_max, missing()))) {
     const auto written = queues.write(target.name(), units);
