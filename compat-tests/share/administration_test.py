@@ -62,6 +62,16 @@ class Administration(ShareCase):
         self.assertEqual(old.acknowledge((0, 2, ACCEPT)), NOT_LEADER)
         self.assertEqual(delivery_counts(old.fetch()), {1: 1, 2: 1})
 
+    def test_a_new_group_inherits_nothing_from_a_session_of_a_deleted_one(self):
+        self.start()
+        self.produce(3)
+        old = self.member()
+        old.fetch()
+        self.assertEqual(old.acknowledge((0, 2, ACCEPT)), 0)
+        self.session.call((GROUP, "g"), "delete_groups", 2, groups_names=["g"])
+        set_start_offsets(self.session, "g", "t", [0])
+        self.assertEqual(delivery_counts(self.member().fetch()), {0: 1, 1: 1, 2: 1})
+
     def test_deleting_a_group_or_a_topic_leaves_no_state(self):
         self.start()
         self.session.create("u")

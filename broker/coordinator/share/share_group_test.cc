@@ -139,6 +139,7 @@ TEST_F(ShareStates, AReadFencesEarlierLeadersAndAResetFencesAll) {
 TEST_F(ShareStates, ALateWriteMovesNoRecordBackAndARewriteKeepsTheUpdates) {
   using enum DeliveryState;
   run(StateOperation::kInitialize, {.start_offset = 0});
+  run(StateOperation::kRead, {});
   run(StateOperation::kWrite, {0, 0, 2, 0, {{4, 6, kAcknowledged, 1}}});
   run(StateOperation::kWrite, {0, 0, 1, 0, {{1, 8, kAvailable, 2}}});
   const std::vector<StateBatch> expected = {{2, 3, kAvailable, 2}, {4, 6, kAcknowledged, 1}, {7, 8, kAvailable, 2}};

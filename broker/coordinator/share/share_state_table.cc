@@ -23,6 +23,8 @@ using MaybeRecord = std::optional<CoordinatorRecord>;
 constexpr std::int16_t kSnapshotType = 0;
 constexpr std::int16_t kUpdateType = 1;
 constexpr std::int16_t kVersion = 0;
+/// The leader epoch of a state that no leader has read yet.
+constexpr std::int32_t kNeverRead = -1;
 
 /// Both types have the same key layout.
 protocol::Bytes encode_key(std::int16_t type, const ShareKey& key) {
@@ -56,7 +58,7 @@ MaybeRecord initialize(StateCall& call, const Entry* entry, const Circumstances&
     if (!has_start) return std::nullopt;  // a repeated or late request must not undo deliveries
     if (call.state.state_epoch < entry->state.state_epoch) return refuse(call, ErrorCode::kFencedStateEpoch);
   }
-  const ShareState state{call.state.state_epoch, entry == nullptr ? 0 : entry->state.leader_epoch,
+  const ShareState state{call.state.state_epoch, entry == nullptr ? kNeverRead : entry->state.leader_epoch,
                          std::max(call.state.start_offset, kNoStartOffset), has_start ? 0 : -1};
   return snapshot(call.key, state, entry, given.now);
 }
@@ -73,6 +75,9 @@ MaybeRecord read(StateCall& call, const Entry& entry, const Circumstances& given
 MaybeRecord write(StateCall& call, const Entry& entry, const Circumstances& given) {
   const ShareState& change = call.state;
   if (change.state_epoch != entry.state.state_epoch) return refuse(call, ErrorCode::kFencedStateEpoch);
+  // The writer has the state of a deleted group of the same name, whose epochs may be the same.
+  if (entry.state.leader_epoch == kNeverRead && change.leader_epoch >= 0)
+    return refuse(call, ErrorCode::kFencedStateEpoch);
   if (!are_well_formed(change.batches)) return refuse(call, ErrorCode::kInvalidRequest);
   ShareState merged = entry.state;
   merged.merge(change);
@@ -113,7 +118,7 @@ std::optional<CoordinatorRecord> ShareStateTable::decide(StateCall& call, const 
     case StateOperation::kSummarize:
       call.state = {};
       if (entry != nullptr)
-        call.state = {entry->state.state_epoch, entry->state.leader_epoch, entry->state.start_offset,
+        call.state = {entry->state.state_epoch, std::max(entry->state.leader_epoch, 0), entry->state.start_offset,
                       entry->state.complete_count};
       return std::nullopt;
     case StateOperation::kRead:
