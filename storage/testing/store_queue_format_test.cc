@@ -170,8 +170,9 @@ TEST_P(QueueConversion, SurvivesAPowerLossAtEveryCallAndTheLossOfEitherCheckpoin
   store_.files().observe({});
   ASSERT_GT(disks.size(), 20U);
   for (const auto& disk : disks) {
-    if (random.chance(1, 2))
+    if (random.chance(1, 2)) {
       ASSERT_TRUE(remove_tree(*disk, random.chance(1, 2) ? "checkpoint/0" : "checkpoint/1").has_value());
+    }
     const auto reopened = *CommitLogStore::open(*disk, small_store_options(), {});
     EXPECT_FALSE(reopened->report().has(RecoveryFinding::Kind::kBadQueue));
     StoreModel expected = store_.model();
@@ -339,7 +340,7 @@ TEST_P(QueueReadCost, AFetchOpensNoQueueFileAgainAndReadsItInFewCalls) {
 
   std::map<Operation, std::uint64_t> calls;
   disk.observe(
-      [&](const MemoryCall& call) { calls[call.operation] += call.path.starts_with("consumequeue/") ? 1 : 0; });
+      [&](const MemoryCall& call) { calls[call.operation] += call.path.starts_with("consumequeue/") ? 1U : 0U; });
   const auto partitions = static_cast<std::uint64_t>(given.partitions);
   for (const bool is_first : {true, false}) {
     calls.clear();
