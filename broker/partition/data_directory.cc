@@ -79,6 +79,14 @@ storage::CommitLogOptions options_from(const StorageSettings& settings) {
   return options;
 }
 
+/// Connections cannot use these descriptors. Reopening a queue file is cheap and refusing a client is not, so the
+/// share is small unless the limit is large.
+std::int64_t extra_queue_files(std::int64_t limit) {
+  const auto above = [limit](std::int64_t threshold) { return std::max<std::int64_t>(0, limit - threshold); };
+  return std::min<std::int64_t>(above(storage::kSmallDescriptorLimit) / 64 + above(storage::kExtraQueueFilesMax) / 4,
+                                storage::kExtraQueueFilesMax);
+}
+
 std::size_t descriptors_per_store(const StorageSettings& settings) {
   const auto stores = std::max<std::size_t>(1, settings.log_dirs.size());
   return (static_cast<std::size_t>(segment_descriptors_max(settings)) + stores - 1) / stores;
@@ -97,9 +105,7 @@ std::string explanation(const boost::system::error_code& error, const std::strin
 }  // namespace
 
 std::int64_t segment_descriptors_max(const StorageSettings& settings) {
-  if (settings.layout != storage::Layout::kPartition)
-    return std::clamp<std::int64_t>((raise_descriptor_limit() - storage::kSmallDescriptorLimit) / 4, 0,
-                                    storage::kExtraQueueFilesMax);
+  if (settings.layout != storage::Layout::kPartition) return extra_queue_files(raise_descriptor_limit());
   return std::clamp<std::int64_t>((raise_descriptor_limit() - kReservedDescriptors) / 2, 1, storage::kOpenSegmentsMax);
 }
 

@@ -72,7 +72,7 @@ class Runs(CompareTest):
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "2", "--rounds", "1")
         self.assertTrue(results["complete"])
-        self.assertEqual(len(results["metrics"]), 28)
+        self.assertEqual(len(results["metrics"]), 29)
         for metric in results["metrics"]:
             self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             self.assertIn(metric["title"], ended.stdout)
