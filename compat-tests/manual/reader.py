@@ -31,7 +31,8 @@ FEW_PARTITIONS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.
 KAFKA_TOOLS = {"acls": "AclCommand", "cluster": "ClusterTool", "configs": "ConfigCommand", "console-consumer": "consumer.ConsoleConsumer",
                "console-producer": "ConsoleProducer", "consumer-groups": "consumer.group.ConsumerGroupCommand", "features": "FeatureCommand",
                "leader-election": "LeaderElectionCommand", "reassign-partitions": "reassign.ReassignPartitionsCommand", "topics": "TopicCommand",
-               "transactions": "TransactionsCommand", "console-share-consumer": "consumer.ConsoleShareConsumer"}
+               "transactions": "TransactionsCommand", "console-share-consumer": "consumer.ConsoleShareConsumer",
+               "streams-groups": "streams.StreamsGroupCommand"}
 # Placeholders, and paths outside the reader's directory, which is "{}".
 REPLACEMENTS = {"/var/lib/braid": "{}/data", "/etc/braid": "{}", "/mnt/nvme": "{}/nvme", "broker1:9092,broker2:9092": "127.0.0.1:9092,127.0.0.1:9093"}
 # Options that keep a benchmark short. Each is added unless the command has it.
