@@ -42,6 +42,7 @@ ServedApi overlapping(ServedApi served) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-function-size): a table with one row per API
 std::span<const ServedApi> served_apis() {
   using enum AclOperation;
   using ResourceType::kCluster, ResourceType::kGroup, ResourceType::kTopic, ResourceType::kTransactionalId;

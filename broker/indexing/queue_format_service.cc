@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -9,6 +10,7 @@
 
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
+#include "broker/metadata/metadata_change.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
@@ -21,6 +23,8 @@ constexpr std::chrono::seconds kQueueFormatTick{1};
 constexpr std::chrono::seconds kQueueProgressInterval{5};
 /// A size check visits every partition, so this much time passes between two checks for each of them.
 constexpr std::chrono::milliseconds kQueueSizeCheckPerPartition{5};
+/// Applying the setting visits every topic. With more topics than this, the next tick does it instead of each change.
+constexpr std::size_t kTopicsConfiguredAtOnceMax = 256;
 /// A smaller queue is not worth a warning.
 constexpr std::int64_t kOversizedQueueBytesMin = 1 << 20;
 
@@ -45,14 +49,20 @@ void warn_of_partition_layout(const MetadataImage& image) {
 
 std::set<storage::TopicId> compact_queue_topics(const MetadataImage& image) {
   std::set<storage::TopicId> topics;
-  for (const auto& topic : image.by_id)
-    if (derive_queue_format(topic->configs, *image.broker) == storage::QueueFormat::kCompact) topics.insert(topic->id);
+  const storage::QueueFormat by_default = derive_queue_format({}, *image.broker);
+  for (const auto& topic : image.by_id) {
+    const bool has_own = topic->configs.contains("consumequeue.format");
+    const storage::QueueFormat format = has_own ? derive_queue_format(topic->configs, *image.broker) : by_default;
+    if (format == storage::QueueFormat::kCompact) topics.insert(topic->id);
+  }
   return topics;
 }
 
 QueueFormatService::QueueFormatService(StoreSet& stores, MetadataLog& metadata)
     : stores_(stores), metadata_(metadata), timer_(stores.lane().loop()) {
-  metadata_.listen([this](const auto&...) { configure(); });
+  metadata_.listen([this](const MetadataChange& change) {
+    if (change.after.by_id.size() <= kTopicsConfiguredAtOnceMax) configure();
+  });
   tick();
 }
 

@@ -173,8 +173,8 @@ TEST_F(ProducerKeeperTest, KeepsWithoutAStopWhenMuchWasAppended) {
     ASSERT_EQ(produce(node, batch).base_offset, sent);
     ++sent;
   }
-  EXPECT_GE(sent, 60);
-  EXPECT_LT(sent, 70) << "32 MiB";
+  EXPECT_GE(sent, 30);
+  EXPECT_LT(sent, 35) << "16 MiB";
 }
 
 TEST_F(ProducerKeeperTest, ForgetsProducersThatWereSilentTooLong) {

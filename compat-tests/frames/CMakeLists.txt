@@ -1,8 +1,12 @@
-# The program against raw sockets and as an operator meets it, with one loop and with several. Python's standard library only.
+# The program against raw sockets and as an operator meets it, with one loop and with several.
 set(everyday_with_one_loop disk frames kills waiting)  # ./dev full runs all tests with one loop too
 foreach(kind admin_scale altered bad_batches clock consumer_groups deployment dev disk frames freeing group_kills group_soak groups http isolation kills log_events overload partitions producers read_cost requests retries serve streams streams_groups waiting write_cost zero_copy)
-  braid_python_test(frames.${kind} ${kind}_test.py)
-  braid_python_test(frames.${kind}_with_one_loop ${kind}_test.py ENV BRAID_LOOPS=1)
+  set(python)
+  if(kind STREQUAL "zero_copy")
+    set(python SYSTEM_PYTHON)
+  endif()
+  braid_python_test(frames.${kind} ${kind}_test.py ${python})
+  braid_python_test(frames.${kind}_with_one_loop ${kind}_test.py ${python} ENV BRAID_LOOPS=1)
   if(NOT kind IN_LIST everyday_with_one_loop)
     set_tests_properties(frames.${kind}_with_one_loop PROPERTIES LABELS full)
   endif()

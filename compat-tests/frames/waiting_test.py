@@ -7,7 +7,7 @@ import struct
 import time
 import unittest
 
-from harness.broker import Broker, eventually
+from harness.broker import LOOPS, Broker, eventually
 from harness.group_calls import GroupClient, Refused
 from harness.records_on_the_wire import create_topic, fetch, fetch_request, fetched, produce, produce_error, produce_request, record_batch
 from harness.wire import Client, api_versions
@@ -96,11 +96,14 @@ class Groups(unittest.TestCase):
 
 
 class Files(unittest.TestCase):
-    def test_descriptors_do_not_grow_with_the_files_of_the_log(self):
-        batch = record_batch(value=bytes(MIB // 4))
-        with Broker({"commitlog.file.bytes": str(MIB)}) as broker, Client(broker.port) as client:
-            create_topic(broker.port, "t", 1)
-            counts = []
+    @staticmethod
+    def descriptors(broker):
+        return len(list(pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir()))
+
+    def descriptors_as_the_log_grows(self, broker):
+        batch, counts = record_batch(value=bytes(MIB // 4)), []
+        create_topic(broker.port, "t", 1)
+        with Client(broker.port) as client:
             for _ in range(5):
                 for _ in range(80):  # 20 files, which are also read
                     produced = produce(client, "t", 0, batch=batch)
@@ -108,9 +111,21 @@ class Files(unittest.TestCase):
                 for offset in range(0, produced.offset, 4):
                     client.send(fetch_request("t", 0, offset, bytes_max=1))
                     self.assertGreater(len(client.receive_frame()), MIB // 4)
-                counts.append(len(list(pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir())))
+                counts.append(self.descriptors(broker))
+        return counts
+
+    def test_descriptors_do_not_grow_with_the_files_of_the_log(self):
+        with Broker({"commitlog.file.bytes": str(MIB), "fetch.zero.copy.enable": "false"}) as broker:
+            counts = self.descriptors_as_the_log_grows(broker)
             self.assertLessEqual(counts[-1], counts[-2] + 1, counts)
             self.assertLess(max(counts), counts[0] + 20, f"some files stay open to be read again: {counts}")
+
+    def test_mapped_files_take_a_bounded_share_of_descriptors_and_return_it(self):
+        limit, pipes = 1024, 3 * int(LOOPS)
+        with Broker({"commitlog.file.bytes": str(MIB)}, descriptors_max=limit) as broker:
+            counts = self.descriptors_as_the_log_grows(broker)
+            self.assertLess(max(counts), counts[0] + 20 + pipes + limit // 32, counts)
+            eventually(lambda: self.descriptors(broker) < counts[0] + 20 + pipes, "the mappings to expire")
 
 
 if __name__ == "__main__":

@@ -184,7 +184,7 @@ Result<void> ConsumeQueueFiles::scan_units(const QueueName& name, const QueueSca
       seen_bytes += static_cast<std::size_t>(unit.size_bytes);
     }
     count = units_for(range.bytes_wanted - std::min(range.bytes_wanted, seen_bytes),
-                      static_cast<std::int64_t>(seen_bytes) / (at.value - range.from.value));
+                      static_cast<std::int64_t>(seen_bytes) / std::max<std::int64_t>(1, at.value - range.from.value));
     count = std::max(count, (at.value - range.from.value) / 2);  // a batch may have any number of records
   }
   return protocol::ok();

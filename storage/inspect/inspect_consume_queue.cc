@@ -301,7 +301,7 @@ InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path,
     if (stored.identity->queue_format.load() == QueueFormat::kCompact) {
       list_compact_partition(files, queues, stored, options, out);
     } else {
-      tell_queue(files, queues + "/" + stored.identity->name + "/" + number, stored.queue, options, out);
+      tell_queue(files, path_in(path_in(queues, stored.identity->name), number), stored.queue, options, out);
     }
     return out.summary();
   }

@@ -166,7 +166,8 @@ TEST(AlteredBroker, TakesNothingThatNeedsANewStartAndNoClass) {
                             key.name == "metric.reporters" || key.name == "config.providers";
     for (const std::string_view broker : {"1", ""}) {
       const ErrorCode error = set(node, ConfigResource::kBroker, broker, key.name, key.default_value.value_or("x"));
-      const bool for_one = key.update_mode == UpdateMode::kPerBroker && key.effect == Effect::kNone && !key.sensitive;
+      const bool needs_no_restart = key.effect == Effect::kNone || key.name == "cordoned.log.dirs";
+      const bool for_one = key.update_mode == UpdateMode::kPerBroker && needs_no_restart && !key.sensitive;
       const bool is_open = key.update_mode == UpdateMode::kClusterWide || (for_one && !broker.empty());
       if (!is_open || names_code) {
         EXPECT_EQ(error, ErrorCode::kInvalidRequest) << key.name;

@@ -75,7 +75,7 @@ void expect_exclusive(const std::map<std::string, Client>& clients) {
 }
 
 TEST_F(StreamsGroups, NoTaskHasTwoOwnersThroughChurnLostResponsesAndRestarts) {
-  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): the test is deterministic
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): the test is deterministic
   config_.assignment.standby_count = 1;
   std::map<std::string, Client> clients;
   for (int step = 1; step <= 600 && !HasFailure(); ++step) {

@@ -38,6 +38,7 @@ struct TasksByRole {
   bool operator==(const TasksByRole&) const = default;
 };
 
+// NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): the argument is an element of a set
 inline const StreamsTask& task_of(const StreamsTask& task) { return task; }
 inline const StreamsTask& task_of(const TaskEpochs::value_type& entry) { return entry.first; }
 
