@@ -197,6 +197,10 @@ class OutdatedReplicas(unittest.TestCase):
     def await_line(self, node, topic, *texts):
         wait_until(lambda: any(f"topic={topic} " in line and text in line for line in self.brokers[node].log().splitlines() for text in texts), texts[0])
 
+    def await_election(self, topic, node):
+        wait_until(lambda: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
+        self.session.offset_at(topic)  # is retried until the new leader knows the high watermark
+
     def copies(self, node):
         return list((self.brokers[node].directory / "shard-0/copies").glob("*"))
 
@@ -212,7 +216,7 @@ class OutdatedReplicas(unittest.TestCase):
                 if node == 3:
                     self.brokers[node].kill()
                 self.cluster.start_brokers()
-                wait_until(lambda node=node, topic=topic: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
+                self.await_election(topic, node)
                 self.assertEqual(self.live_records(topic), [("deleted", "old"), *kept])
                 wait_until(lambda node=node: not self.copies(node), "the partial copy to be deleted")
 
@@ -229,9 +233,9 @@ class OutdatedReplicas(unittest.TestCase):
                 faults.end("copy-reads-wait")
                 self.brokers[1].wipe()
                 self.cluster.start_brokers()
-                wait_until(lambda node=node, topic=topic: first_partition(self.brokers[1], topic)["leader_id"] == node, "the election")
+                self.await_election(topic, node)
                 self.assertEqual(self.live_records(topic), kept)
-                self.assertEqual(self.copies(node), [])
+                wait_until(lambda node=node: not self.copies(node), "the installed copy to be deleted")
 
     def test_a_complete_copy_waits_for_a_directory_that_goes_offline_during_the_install(self):
         with self.running({"replica.election.wait.ms": 600_000}), Faults() as faults:
@@ -254,9 +258,9 @@ class OutdatedReplicas(unittest.TestCase):
             self.brokers[1].wipe()
             self.cluster.start_brokers()
             away.rename(second)
-            wait_until(lambda: first_partition(self.brokers[1], "away")["leader_id"] == 3, "the election")
+            self.await_election("away", 3)
             self.assertEqual([key for key, _ in self.live_records("away")], [key for key, _ in kept])
-            self.assertEqual(self.copies(3), [])
+            wait_until(lambda: not self.copies(3), "the installed copy to be deleted")
 
     def fill_around_a_snapshot(self, leader, modes):
         """Returns the records of each topic, of which the snapshot has half."""

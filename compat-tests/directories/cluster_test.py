@@ -38,6 +38,7 @@ class OnCommitLog(unittest.TestCase):
             self.write(topic)
             log_dirs.move(self.broker.port, (topic, 0), self.first if topic == "healthy" else self.second)
             self.write(topic)
+        eventually(lambda: self.session.offset_at("async") > self.written["async"], "the asynchronous writes to be replicated")
 
     def write(self, topic):
         offset = append(self.cluster, topic)

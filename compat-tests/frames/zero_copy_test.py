@@ -125,13 +125,21 @@ class ZeroCopyCase(unittest.TestCase):
 
 class BothLayouts:
     def test_each_batch_size_takes_its_path(self):
-        for batch, count, path in ((SMALL, 600, "gather"), (MEDIUM, 100, "splice"), (LARGE, 20, "sendfile")):
+        # The large batches fit into the socket, because what follows a partly sent one is spliced.
+        for batch, count, path in ((SMALL, 600, "gather"), (MEDIUM, 100, "splice"), (LARGE, 4, "sendfile")):
             with self.subTest(batch_bytes=len(batch)):
                 self.start()
                 self.fill(batch, count, partitions=2)
                 for _ in ("first read", "repeated read"):
                     self.check_fetch(batch, count, path if self.layout == "commitlog" else "sendfile")
                 self.assertEqual(self.sent(path="copy"), 0)
+
+    def test_large_batches_that_overflow_the_socket_are_not_copied(self):
+        self.start(SMALL_SOCKETS)
+        self.fill(LARGE, 20, partitions=2)
+        self.check_batches(fetched(self.client.round_trip(fetch_request("t", 0)), "t")[1], LARGE, 20)
+        eventually(lambda: self.sent() == 20 * len(LARGE), "the bytes are counted")
+        self.assertEqual(self.sent(path="copy"), 0)
 
     def test_the_tail_and_the_key_select_copying(self):
         self.start()

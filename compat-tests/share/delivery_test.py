@@ -17,6 +17,7 @@ from harness.share_calls import (
     dead_letters,
     delivery_counts,
     heartbeat,
+    progress,
     set_start_offsets,
     values_of,
 )
@@ -105,7 +106,11 @@ class Delivery(ShareCase):
         member = self.member("paid")
         self.assertEqual(delivery_counts(member.fetch()), {1008: 2})
         self.assertEqual(delivery_counts(member.fetch([(1008, 1008, ACCEPT)], wait_ms=100)), {})
-        self.await_progress(3000, 0, "paid")
+
+        def has_passed_the_rest():  # a fetch that runs out of time leaves the rest of the scan to the next one
+            self.assertEqual(delivery_counts(member.fetch(wait_ms=100)), {})
+            return progress(self.session, "g").get(("paid", 0)) == (3000, 0)
+        eventually(has_passed_the_rest, "start offset 3000 and lag 0")
 
     def test_deleted_records_are_passed_even_while_they_are_locked(self):
         self.start()
