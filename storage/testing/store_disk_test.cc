@@ -59,7 +59,7 @@ TEST(StoreOnFullDisk, UpgradesTheFormatBeforeItsFirstWrite) {
   const auto stored = [&] { return (*load_identity(store.files()))->identity; };
   Identity old = stored();
   old.version = 1;
-  ASSERT_TRUE(update_identity(store.files(), old).has_value());
+  ASSERT_TRUE(store_identity(store.files(), old, (*load_identity(store.files()))->sequence + 1).has_value());
   store.files().plan({.operation = Operation::kWrite, .path_prefix = "identity", .for_ever = true, .error = ENOSPC});
   ASSERT_TRUE(store.open());
   store.settle();

@@ -10,6 +10,7 @@
 
 #include "storage/commitlog/state/checkpoint.h"
 #include "storage/consumequeue/limits.h"
+#include "storage/env/split_mix.h"
 #include "storage/errors.h"
 #include "storage/inspect/inspect_consume_queue.h"
 #include "storage/inspect/inspect_where.h"

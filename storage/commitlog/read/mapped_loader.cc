@@ -1,6 +1,7 @@
 #include "storage/commitlog/read/mapped_loader.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/limits.h"
@@ -74,12 +75,12 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
   const protocol::RecycledVector<ByteView> missing = file->find_missing(views);
   if (pattern == ReadPattern::kScattered) file->prefetch(missing);
 
-  protocol::RecycledVector<Read*> reached;
+  protocol::RecycledVector<std::reference_wrapper<Read>> reached;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     Read& read = *entries[i].read;
     if (!read.is_good) continue;
     if (read.file != file.get()) {
-      reached.push_back(&read);
+      reached.emplace_back(read);
       read.file = file.get();
       read.first = read.next;
       read.verified_end = Offset{missing.empty() ? file->verified().end_of(read.key, read.next.value) : 0};
@@ -88,9 +89,9 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
     loaded_bytes_ += views[i].size();
   }
   const protocol::Instant now = mappings_->now();
-  for (Read* const read : reached) {
-    read->result.files.add(file, now);
-    file->verified().add(read->key, read->first.value, read->next.value);
+  for (Read& read : reached) {
+    read.result.files.add(file, now);
+    file->verified().add(read.key, read.first.value, read.next.value);
   }
   if (!std::ranges::all_of(reached, &Read::is_good)) file->verified().clear();
 }
