@@ -46,9 +46,12 @@ class Administration(ShareCase):
 
         heartbeat(self.session, "g", "m", -1)
         self.assertEqual(self.broker.stop(), 0)
-        rows = {row["kind"]: row for row in self.stored_rows()}
+        stored = self.stored_rows()
+        rows = {row["kind"]: row for row in stored}
         self.assertEqual((rows["group"]["type"], rows["share_topic"]["topic"], rows["share_partition"]["start_offset"]), ("share", "t", 1))
-        self.assertEqual((rows["share_records"]["first_offset"], rows["share_records"]["state"]), (2, "acknowledged"))
+        # The release of the other records, when the member left, may or may not have been stored before the broker stopped.
+        settled = [(row["first_offset"], row["state"]) for row in stored if row["kind"] == "share_records" and row["state"] != "available"]
+        self.assertEqual(settled, [(2, "acknowledged")])
         self.restart()
         self.braid("group", "reset-offsets", "g", "--all-topics", "--to-earliest", "--execute")
         self.assertEqual(progress(self.session, "g"), {("t", 0): (0, 5)})
