@@ -131,7 +131,8 @@ boost::json::object mirror_topic_json(const std::string& name, const MirrorTopic
   row["topic"] = name;
   row["state"] = topic.state();
   row["partitions"] = topic.partition_count;
-  row["lag"] = row["last_fetch_ms"] = nullptr;
+  row["lag"] = nullptr;
+  row["last_fetch_ms"] = nullptr;
   if (const auto lag = topic.lag(); lag && is_mirrored) row["lag"] = *lag;
   if (topic.age_ms() != kNeverMs && is_mirrored) row["last_fetch_ms"] = topic.age_ms();
   row["open_transactions"] = topic.open_transactions();
