@@ -5,7 +5,7 @@
 
 namespace braid::storage {
 
-/// A broker whose descriptor limit is above the usual default gives a quarter of the surplus to queue files that are
+/// A broker whose descriptor limit is above the usual default gives a fraction of the excess to queue files that are
 /// being read, in addition to kOpenQueueFilesMax. The maximum covers 10,000 partitions, and takes about 5 MiB when
 /// used.
 inline constexpr std::int64_t kSmallDescriptorLimit = 1024;
