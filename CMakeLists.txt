@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(braid VERSION 0.2.0 LANGUAGES CXX)
 
-# One target per layer box: base <- wire <- records <- {messages, storage} <- broker. The include lines are checked by compat-tests/tidy.
+# One target per layer box: base <- wire <- records <- {messages, storage} <- broker <- tools. The include lines are checked by compat-tests/tidy.
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -56,6 +56,8 @@ include(cmake/targets.cmake)
 add_subdirectory(protocol)
 add_subdirectory(storage)
 add_subdirectory(broker)
+add_subdirectory(tools)
+set(braid_pch braid_pch_standard)
 add_subdirectory(packaging)
 if(BRAID_TESTS)
   add_subdirectory(compat-tests)

@@ -1,8 +1,7 @@
-# Meaning, and the program braid.
+# The broker, as a library.
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED COMPONENTS core)
-find_package(CLI11 REQUIRED)
 find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
@@ -58,8 +57,7 @@ add_subdirectory(replication)  # it needs none of the headers below
 braid_precompile(broker DEPS braid_boost HEADERS
   boost/asio.hpp boost/asio/ssl.hpp boost/beast/core.hpp boost/beast/http.hpp
   boost/intrusive/list.hpp boost/intrusive/set.hpp boost/json.hpp boost/unordered/unordered_flat_map.hpp)
-
-add_subdirectory(bench)
+set(braid_pch ${braid_pch} PARENT_SCOPE)  # tools/ uses it too
 
 braid_embed(braid_explorer_assets
   kExplorerPage http/explorer/web/index.html
@@ -88,31 +86,27 @@ braid_library(braid_broker_foundation
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
   DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
 add_dependencies(braid_broker_foundation braid_revision)
-target_link_libraries(braid_bench PRIVATE braid_broker_foundation)
 
 set(folders
   .
   security/acl security/quota
   cluster/model cluster/controller
-  partition
-  etcd metadata metadata/shared
+  partition/producers partition partition/read
+  metadata metadata/etcd
   peer replication/service cluster/service
   indexing
   cleaner directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
-  coordinator/share delivery
+  share/state share/members share/delivery
   mirror
   api api/cluster api/configs api/data api/groups api/replicas api/security api/share api/topics api/transactions
   net
-  http http/explorer
-  cli cli/client)
+  http http/explorer)
 braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${metadata_sources}
-  DEPS braid_messages braid_records braid_replication braid_boost spdlog::spdlog CLI11::CLI11 prometheus-cpp::core braid_broker_foundation)
-target_link_libraries(braid_broker PRIVATE braid_bench)
+  DEPS braid_messages braid_records braid_replication braid_boost spdlog::spdlog prometheus-cpp::core braid_broker_foundation)
 target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
-braid_program(braid SOURCES main.cc DEPS braid_broker)
 
 braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)

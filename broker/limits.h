@@ -16,7 +16,7 @@ inline constexpr std::int64_t kFailureDrainMs = 200;
 /// Timers that come so late tell of a process that was away; then they wait, once, until what lies in sockets is read.
 inline constexpr std::chrono::milliseconds kTimersLateMin{100};
 
-// -- broker/cli
+// -- tools/cli
 
 /// From this size on a block goes back to the system when it is freed. Else the heap of each loop keeps what large
 /// requests once took there.

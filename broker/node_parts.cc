@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/api/share/local_produce.h"
-#include "broker/coordinator/group_kinds.h"
+#include "broker/group_kinds.h"
 #include "broker/partition/hosted_store.h"
 
 namespace braid::broker {

@@ -6,16 +6,16 @@
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
-#include "broker/delivery/share_sessions.h"
 #include "broker/indexing/indexer.h"
 #include "broker/mirror/mirror.h"
-#include "broker/partition/fetch_session.h"
-#include "broker/partition/mapped_reads.h"
 #include "broker/partition/producer_expiry.h"
+#include "broker/partition/read/fetch_session.h"
+#include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/store_set.h"
 #include "broker/peer/peers.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/security/quota/client_quotas.h"
+#include "broker/share/delivery/share_sessions.h"
 
 namespace braid::broker {
 

@@ -41,7 +41,7 @@ endif()
 braid_precompile(standard)
 
 # Folders that no record passes through. -O1 compiles them faster.
-set(braid_cold_folders "^(broker_(cli|cli_client|config|etcd|http.*|metadata_shared|cluster_service|security_sasl|api_cluster|api_configs|api_replicas|api_security|bench_compare|bench_report)|storage_inspect.*)$")
+set(braid_cold_folders "^(broker_(config|http.*|metadata_etcd|cluster_service|security_sasl|api_cluster|api_configs|api_replicas|api_security)|tools_(cli.*|bench_compare|bench_report)|storage_inspect.*)$")
 
 # braid_speed_up(target): one translation unit per folder. Names in anonymous namespaces must therefore be unique within a folder.
 function(braid_speed_up target)

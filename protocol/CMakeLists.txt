@@ -25,6 +25,5 @@ braid_test(records_test FOLDERS records DEPS braid_protocol_testing braid_test_a
 braid_test(messages_test FOLDERS messages DEPS braid_messages_json braid_protocol_testing braid_test_allocations)
 braid_test(recode_test FOLDERS recode DEPS braid_recode)
 
-braid_benchmarks(FOLDERS bench DEPS braid_records braid_messages)
 # Each has an oracle besides "does not crash".
 braid_fuzzers(FOLDERS fuzz SOURCES fuzz/message_input.cc DEPS braid_messages_json braid_records)

@@ -7,10 +7,11 @@ set_source_files_properties(commitlog/format/commit_log_format.cc commitlog/form
   commitlog/state/checkpoint.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What tests, fuzzers and measures of stores share.
-braid_library(braid_storage_testing FOLDERS testing DEPS braid_storage)
-set_target_properties(braid_storage_testing PROPERTIES EXCLUDE_FROM_ALL ON)
+braid_library(braid_storage_env_testing FOLDERS testing/env DEPS braid_storage_env)
+braid_library(braid_storage_testing FOLDERS testing DEPS braid_storage braid_storage_env_testing)
+set_target_properties(braid_storage_env_testing braid_storage_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 
-braid_test(storage_env_test FOLDERS env DEPS braid_storage_env)
+braid_test(storage_env_test FOLDERS env testing/env DEPS braid_storage_env_testing)
 braid_test(commitlog_test FOLDERS . ${commitlog} consumequeue index DEPS braid_storage_testing braid_protocol_testing)
 braid_test(segment_test FOLDERS segment DEPS braid_storage_testing)
 braid_test(layout_test FOLDERS partition layout DEPS braid_storage_testing braid_protocol_testing)
@@ -18,7 +19,6 @@ braid_test(cleaner_test FOLDERS cleaner DEPS braid_storage_testing braid_protoco
 braid_test(inspect_test FOLDERS inspect DEPS braid_storage_testing braid_protocol_testing)
 braid_test(store_test OPTIMIZED FOLDERS testing DEPS braid_storage_testing)
 add_subdirectory(mutants)
-add_subdirectory(bench)
 
 braid_fuzzers(FOLDERS ${commitlog} consumequeue DEPS braid_storage_testing)
 if(BRAID_FUZZ)

@@ -9,10 +9,10 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/logging/log.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/together.h"
+#include "broker/share/state/share_coordinator.h"
 #include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {

@@ -4,7 +4,7 @@
 
 #include "broker/directories/limits.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/planned_reads.h"
 #include "broker/partition/suspended_ack.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"

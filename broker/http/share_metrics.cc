@@ -1,8 +1,8 @@
 #include "broker/http/share_metrics.h"
 
 #include "broker/api/high_watermarks.h"
-#include "broker/delivery/share_sessions.h"
 #include "broker/http/metrics_parts.h"
+#include "broker/share/delivery/share_sessions.h"
 
 namespace braid::broker {
 

@@ -12,11 +12,11 @@
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/http/limits.h"
 #include "broker/partition/data_directory.h"
-#include "broker/partition/fetch_session.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/log_figures.h"
-#include "broker/partition/mapped_reads.h"
+#include "broker/partition/read/fetch_session.h"
+#include "broker/partition/read/mapped_reads.h"
 
 namespace braid::broker {
 namespace {

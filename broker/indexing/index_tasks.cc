@@ -9,7 +9,7 @@
 
 #include "broker/indexing/limits.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/planned_reads.h"
 
 namespace braid::broker {
 namespace {

@@ -7,7 +7,7 @@
 #include "broker/indexing/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/planned_reads.h"
 #include "broker/partition/stored_partitions.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/partition/producer_entry.h"
+#include "broker/partition/producers/producer_entry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {

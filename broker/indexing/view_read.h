@@ -1,6 +1,6 @@
 #pragma once
 
-#include "broker/partition/fetch_reader.h"
+#include "broker/partition/read/fetch_reader.h"
 #include "broker/partition/topic_settings.h"
 
 namespace braid::broker {

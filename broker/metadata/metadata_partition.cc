@@ -9,7 +9,7 @@
 #include "broker/limits.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/planned_reads.h"
 #include "broker/partition/stored_partitions.h"
 #include "protocol/records/record_batch_builder.h"
 #include "storage/errors.h"

@@ -17,7 +17,7 @@
 #include "broker/api/node.h"
 #include "broker/limits.h"
 #include "broker/logging/log.h"
-#include "broker/partition/mapped_reads.h"
+#include "broker/partition/read/mapped_reads.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/workers.h"
 #include "broker/security/sasl/authentication.h"

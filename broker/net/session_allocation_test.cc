@@ -16,7 +16,7 @@
 #include "protocol/messages/01_fetch.h"
 #include "protocol/testing/test_allocations.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::broker::session_allocation_test {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/partition/deadlines.h"
-#include "broker/partition/producer_table.h"
+#include "broker/partition/producers/producer_table.h"
 #include "broker/partition/replica_role.h"
 #include "broker/partition/topic_counters.h"
 #include "broker/partition/topic_settings.h"

@@ -1,7 +1,7 @@
 #include "broker/partition/transaction_guard.h"
 
 #include "broker/partition/partition_errc.h"
-#include "broker/partition/producer_entry.h"
+#include "broker/partition/producers/producer_entry.h"
 
 namespace braid::broker {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/etcd/etcd_store.h"
+#include "broker/metadata/etcd/etcd_store.h"
 
 namespace braid::broker {
 

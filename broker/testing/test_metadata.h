@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/metadata/etcd/etcd_backend.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/metadata/shared/etcd_backend.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/loop.h"
 #include "broker/runtime/system_clock.h"

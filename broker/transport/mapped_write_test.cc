@@ -15,9 +15,9 @@
 #include "storage/env/mapping_cache.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
 #include "storage/segment/segment.h"
 #include "storage/segment/shrink_log.h"
+#include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/test_batch.h"
 
 namespace braid::broker::mapped_write_test {

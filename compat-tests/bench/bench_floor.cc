@@ -26,13 +26,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/bench/client/frames.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/messages/header_request.h"
 #include "protocol/records/record_batch.h"
 #include "storage/doorbell.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/posix_file_system.h"
+#include "tools/bench/client/frames.h"
 
 namespace braid::bench {
 namespace {

@@ -19,10 +19,10 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/bench/workload/workload.h"
 #include "broker/client/share_groups.h"
 #include "protocol/messages/08_offset_commit.h"
 #include "protocol/messages/78_share_fetch.h"
+#include "tools/bench/workload/workload.h"
 
 namespace braid::bench {
 namespace {

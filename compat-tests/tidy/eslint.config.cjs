@@ -4,6 +4,6 @@ const globals = require("../../build/tools/node/node_modules/globals");
 
 module.exports = [
   js.configs.recommended,
-  { files: ["broker/**"], languageOptions: { globals: globals.browser } },
+  { files: ["broker/**", "tools/**"], languageOptions: { globals: globals.browser } },
   { files: ["compat-tests/**"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

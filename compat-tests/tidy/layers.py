@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Layer check: base <- wire <- records <- {messages, storage} <- broker, read off the #include lines.
+"""Layer check: base <- wire <- records <- {messages, storage} <- broker <- tools, read off the #include lines.
 
 usage: layers.py PROJECT_ROOT
 """
@@ -17,6 +17,7 @@ ALLOWED = {
     "protocol/messages": {"protocol/base", "protocol/wire", "protocol/records"},
     "storage": {"protocol/base", "protocol/wire", "protocol/records"},
     "broker": {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages", "storage", "embedded"},
+    "tools": {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages", "storage", "broker", "embedded"},
 }
 PROTOCOL = {"protocol/base", "protocol/wire", "protocol/records", "protocol/messages"}
 # Beside the layers: nothing includes programs, and only what is for tests includes what is in a room `testing`.
@@ -24,23 +25,22 @@ PROGRAMS = {
     "protocol/testing": PROTOCOL,
     "protocol/recode": PROTOCOL,
     "protocol/fuzz": PROTOCOL,
-    "protocol/bench": PROTOCOL,
-    "compat-tests": PROTOCOL | {"storage", "broker"},
+    "compat-tests": PROTOCOL | {"storage", "broker", "tools"},
 }
-# Inside broker/ and storage/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
+# Inside broker/, storage/ and tools/, a folder includes only itself and the folders listed before it. A single file may have a place of its own.
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
                "transport", "security/sasl", "client", "security/acl", "security/quota",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
-               "partition", "etcd", "metadata", "metadata/shared",
+               "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "cleaner", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
-               "coordinator/transactions", "coordinator/share", "coordinator/group_kinds", "delivery",
+               "coordinator/transactions", "share/state", "share/members", "share/delivery",
                "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",
-               "net", "http", "http/explorer",
-               "bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare", "", "cli", "main"],
+               "net", "http", "http/explorer", ""],
+    "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout",
                 "relocation", "compaction", "cleaner", "inspect"],
@@ -53,7 +53,7 @@ OUTSIDE = {
 # These folders append and read through broker/partition, never through the store itself.
 ABOVE_THE_STORE = ("broker/api/", "broker/coordinator/", "broker/metadata/", "broker/net/")
 STORE_USE = re.compile(r"\bLogStore\b|[Ss]tore_?(\(\))?(\.|->)log\(\)")
-FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^(protocol|storage)/bench/|^compat-tests/")
+FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^tools/bench/(codec|storage)/|^compat-tests/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
 
 

@@ -12,7 +12,9 @@ import sys
 from source_tree import Finding, files, lines, report
 
 FILE_LINES_MAX = 500
-TOP_FOLDERS = ("protocol", "storage", "broker")
+# The namespace of each folder; the first match decides. Clients have their own, because their names would collide with the broker's.
+NAMESPACES = {"protocol/": "protocol", "storage/": "storage", "broker/client/": "client", "broker/": "broker",
+              "tools/bench/codec/": "protocol", "tools/bench/storage/": "storage", "tools/bench/": "bench", "tools/": "broker"}
 SHAPELESS = re.compile(r"(^|[_/])(util|utils|common|manager|helper|helpers|misc|impl)(_|/|\.|$)", re.IGNORECASE)
 SHAPELESS_TYPE = re.compile(r"^\s*(?:class|struct)\s+\w*(Manager|Helper|Util|Utils|HandlerBase|Impl)\b")
 NAMESPACE = re.compile(r"^namespace\s+(braid\S*)\s*\{")
@@ -23,7 +25,7 @@ DOORS = [
     ("the wall clock and the monotonic clock", re.compile(r"(system|steady)_clock::now\s*\("), re.compile(r"_clock\.(h|cc)$|_bench\.cc$|_test\.cc$")),
     ("randomness", re.compile(r"\bstd::random_device\b|\b(getrandom|s?rand)\s*\("), re.compile(r"random(_\w+)?\.(h|cc)$|_test\.cc$|_fuzz\.cc$")),
     ("opening files", re.compile(r"(?<![\w.>])(::open|::openat|fopen)\s*\(|\bstd::[io]?fstream\b"),
-     re.compile(r"^storage/env/posix_\w+\.cc$|^broker/config/config_file\.cc$|^broker/runtime/(standard_streams|process_figures|resource_limits)\.cc$|^protocol/testing/document_example\.cc$|^broker/bench/host/files\.cc$|^storage/bench/machine\.cc$|_test\.cc$")),
+     re.compile(r"^storage/env/posix_\w+\.cc$|^broker/config/config_file\.cc$|^broker/runtime/(standard_streams|process_figures|resource_limits)\.cc$|^protocol/testing/document_example\.cc$|^tools/bench/host/files\.cc$|^tools/bench/storage/machine\.cc$|_test\.cc$")),
 ]
 # (rule, pattern, where it holds)
 NEVER = [
@@ -55,11 +57,9 @@ def header_guard(path, numbered):
 
 
 def namespaces(path, numbered):
-    top = path.parts[0]
-    if path.suffix not in CODE or top not in TOP_FOLDERS:
+    top = next((name for folder, name in NAMESPACES.items() if str(path).startswith(folder)), None)
+    if path.suffix not in CODE or top is None:
         return []
-    if path.parts[:2] in (("broker", "client"), ("broker", "bench")):  # clients, whose names would collide with the broker's
-        top = path.parts[1]
     allowed = {f"braid::{top}"}
     if path.name.endswith("_test.cc"):  # the tests of a folder share a translation unit, so each file may have its own namespace
         allowed.add(f"braid::{top}::{path.stem.lstrip('0123456789_')}")

@@ -18,7 +18,7 @@
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/format/superblock.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 
 namespace braid::storage {

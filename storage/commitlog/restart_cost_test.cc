@@ -8,10 +8,10 @@
 
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/read/log_scan.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
+#include "storage/testing/env/memory_file_system.h"
+#include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/small_store.h"
 
 namespace braid::storage::restart_cost_test {

@@ -10,9 +10,9 @@
 #include "protocol/testing/document_example.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/split_mix.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_seed.h"
 
 namespace braid::storage::compact_queue_test {

@@ -9,7 +9,7 @@
 
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::consume_queue_fault_test {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "protocol/base/hex.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::consume_queue_files_test {
 namespace {

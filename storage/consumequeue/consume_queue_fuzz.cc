@@ -10,9 +10,9 @@
 #include "protocol/base/check.h"
 #include "protocol/wire/writer.h"
 #include "storage/consumequeue/consume_queue_files.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
 #include "storage/inspect/inspect_consume_queue.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage {
 namespace {

@@ -15,9 +15,9 @@
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
+#include "storage/testing/env/memory_file_system.h"
+#include "storage/testing/env/temporary_directory.h"
 
 namespace braid::storage::file_system_contract_test {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::open_files_test {
 namespace {

@@ -19,7 +19,7 @@
 
 #include "storage/env/descriptor.h"
 #include "storage/env/file_text.h"
-#include "storage/env/temporary_directory.h"
+#include "storage/testing/env/temporary_directory.h"
 
 namespace braid::storage::posix_file_system_test {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::simulated_disk_test {
 

@@ -12,12 +12,12 @@
 #include "protocol/testing/document_example.h"
 #include "protocol/testing/test_batches.h"
 #include "storage/consumequeue/tag_hash.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
 #include "storage/index/index_writer.h"
 #include "storage/index/key_lookup.h"
 #include "storage/index/limits.h"
 #include "storage/index/record_tag.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/test_clock.h"
 
 namespace braid::storage {

@@ -12,7 +12,7 @@
 #include "protocol/base/bytes.h"
 #include "protocol/testing/document_example.h"
 #include "storage/consumequeue/consume_queue_format.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/inspect_lines.h"
 
 namespace braid::storage::inspect_consume_queue_test {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/layout/overlay_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_partition_store.h"

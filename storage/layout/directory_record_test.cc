@@ -4,8 +4,8 @@
 
 #include "storage/commitlog/format/identity.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::directory_record_test {
 namespace {

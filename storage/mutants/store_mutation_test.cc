@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "storage/env/file_system.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/errors.h"
 #include "storage/mutants/mutants.h"
 #include "storage/testing/crash_judge.h"
 #include "storage/testing/earlier_life.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/recycled_log.h"
 #include "storage/testing/store_image.h"
 #include "storage/testing/test_store.h"

@@ -7,8 +7,8 @@
 #include <set>
 
 #include "storage/background_work.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/partition/partition_store.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_partition_store.h"

@@ -13,8 +13,8 @@
 #include "storage/env/mapping_limits.h"
 #include "storage/env/page_transfer.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
 #include "storage/segment/segment.h"
+#include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/test_batch.h"
 
 namespace braid::storage::segment_map_test {

@@ -4,8 +4,8 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/test_batch.h"
 
 namespace braid::storage::segment_test {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/split_mix.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/store_model.h"
 #include "storage/types.h"
 

@@ -6,8 +6,8 @@
 
 #include "protocol/base/check.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/posix_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 
 namespace braid::storage {

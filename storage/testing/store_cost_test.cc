@@ -9,7 +9,7 @@
 
 #include "storage/env/passing_file_system.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
+#include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_store.h"
 

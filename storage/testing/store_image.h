@@ -9,7 +9,7 @@
 
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/commitlog/format/commit_log_format.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/store_model.h"
 
 namespace braid::storage {

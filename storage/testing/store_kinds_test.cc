@@ -4,10 +4,10 @@
 
 #include "protocol/base/check.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/split_mix.h"
 #include "storage/memory_store.h"
 #include "storage/partition/partition_store.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/queue_format_choice.h"
 #include "storage/testing/small_partition_store.h"
 #include "storage/testing/small_store.h"

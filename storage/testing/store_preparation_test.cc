@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "storage/commitlog/maintenance/store_chores.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 
 namespace braid::storage::store_preparation_test {

@@ -14,11 +14,11 @@
 
 #include "protocol/base/check.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/env/posix_file_system.h"
-#include "storage/env/temporary_directory.h"
 #include "storage/errors.h"
 #include "storage/store_threads.h"
+#include "storage/testing/env/memory_file_system.h"
+#include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_store.h"

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/test_batch.h"

@@ -8,7 +8,7 @@
 
 #include "storage/background_work.h"
 #include "storage/commitlog/commit_log_store.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_store.h"
 #include "storage/testing/store_model.h"
 

@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "storage/commitlog/write/log_room.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
 #include "storage/partition/write_budget.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::write_buffer_test {
 

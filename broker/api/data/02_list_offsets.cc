@@ -26,8 +26,8 @@
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
 #include "broker/partition/epoch_end.h"
-#include "broker/partition/partition_reads.h"
-#include "broker/partition/time_lookup.h"
+#include "broker/partition/read/partition_reads.h"
+#include "broker/partition/read/time_lookup.h"
 #include "broker/runtime/request_hash.h"
 #include "protocol/messages/02_list_offsets.h"
 

@@ -10,10 +10,10 @@
 #include "broker/indexing/view_read.h"
 #include "broker/limits.h"
 #include "broker/partition/epoch_end.h"
-#include "broker/partition/fetch_prefetch.h"
 #include "broker/partition/limits.h"
-#include "broker/partition/mapped_reads.h"
 #include "broker/partition/partition_errc.h"
+#include "broker/partition/read/fetch_prefetch.h"
+#include "broker/partition/read/mapped_reads.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {

@@ -12,8 +12,8 @@
 #include "broker/api/node.h"
 #include "broker/api/request.h"
 #include "broker/api/throttling.h"
-#include "broker/partition/fetch_reader.h"
-#include "broker/partition/fetch_session.h"
+#include "broker/partition/read/fetch_reader.h"
+#include "broker/partition/read/fetch_session.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
 

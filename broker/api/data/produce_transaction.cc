@@ -5,7 +5,7 @@
 #include "broker/api/data/produce_run.h"
 #include "broker/api/error_map.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
-#include "broker/partition/producer_entry.h"
+#include "broker/partition/producers/producer_entry.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {

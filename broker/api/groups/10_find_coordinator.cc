@@ -18,9 +18,9 @@
 #include "broker/api/denials.h"
 #include "broker/api/later.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/metadata/features.h"
+#include "broker/share/state/share_coordinator.h"
 #include "protocol/messages/10_find_coordinator.h"
 
 namespace braid::broker {

@@ -11,8 +11,8 @@
 
 #include "broker/api/groups/group_request.h"
 #include "broker/api/later.h"
-#include "broker/coordinator/share/state_lifecycle.h"
 #include "broker/runtime/request_hash.h"
+#include "broker/share/members/state_lifecycle.h"
 #include "protocol/messages/42_delete_groups.h"
 
 namespace braid::broker {

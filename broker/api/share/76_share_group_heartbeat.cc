@@ -20,8 +20,8 @@
 #include "broker/api/share/share_request.h"
 #include "broker/config/value.h"
 #include "broker/coordinator/consumer/limits.h"
-#include "broker/coordinator/share/state_lifecycle.h"
-#include "broker/delivery/limits.h"
+#include "broker/share/delivery/limits.h"
+#include "broker/share/members/state_lifecycle.h"
 #include "protocol/messages/76_share_group_heartbeat.h"
 
 namespace braid::broker {

@@ -12,9 +12,9 @@
 #include "broker/api/groups/describe_request.h"
 #include "broker/api/later.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/share_assignor.h"
-#include "broker/coordinator/share/share_group.h"
 #include "broker/metadata/features.h"
+#include "broker/share/members/share_assignor.h"
+#include "broker/share/members/share_group.h"
 #include "protocol/messages/77_share_group_describe.h"
 
 namespace braid::broker {

@@ -22,8 +22,8 @@
 #include "broker/api/data/routing.h"
 #include "broker/api/share/share_fetch_run.h"
 #include "broker/api/throttling.h"
-#include "broker/delivery/limits.h"
 #include "broker/security/quota/quota_set.h"
+#include "broker/share/delivery/limits.h"
 #include "protocol/messages/78_share_fetch.h"
 
 namespace braid::broker {

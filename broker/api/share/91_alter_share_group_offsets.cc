@@ -13,7 +13,7 @@
 #include "broker/api/mapped.h"
 #include "broker/api/share/share_request.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/state_lifecycle.h"
+#include "broker/share/members/state_lifecycle.h"
 #include "protocol/messages/91_alter_share_group_offsets.h"
 
 namespace braid::broker {

@@ -12,7 +12,7 @@
 #include "broker/api/later.h"
 #include "broker/api/share/share_request.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/state_lifecycle.h"
+#include "broker/share/members/state_lifecycle.h"
 #include "protocol/messages/92_delete_share_group_offsets.h"
 
 namespace braid::broker {

@@ -4,7 +4,7 @@
 
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
-#include "broker/delivery/limits.h"
+#include "broker/share/delivery/limits.h"
 
 namespace braid::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/api/share/share_request.h"
-#include "broker/delivery/share_sessions.h"
+#include "broker/share/delivery/share_sessions.h"
 
 /// What ShareFetch and ShareAcknowledge have in common. Used on the lane.
 namespace braid::broker {

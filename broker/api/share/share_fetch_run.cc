@@ -5,7 +5,7 @@
 #include <boost/asio/use_awaitable.hpp>
 
 #include "broker/api/error_map.h"
-#include "broker/delivery/limits.h"
+#include "broker/share/delivery/limits.h"
 
 namespace braid::broker {
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/api/high_watermarks.h"
-#include "broker/coordinator/share/share_coordinator.h"
+#include "broker/share/state/share_coordinator.h"
 
 namespace braid::broker {
 

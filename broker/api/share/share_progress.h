@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/api/node.h"
-#include "broker/coordinator/share/share_group.h"
+#include "broker/share/members/share_group.h"
 
 namespace braid::broker {
 

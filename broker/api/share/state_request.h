@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "broker/api/later.h"
-#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/metadata/features.h"
 #include "broker/runtime/together.h"
+#include "broker/share/state/share_coordinator.h"
 
 /// The handling that APIs 83 to 87 share. Brokers send them to share coordinators, so they need ClusterAction. Each
 /// partition has its own result, in the order of the request, once that is committed.

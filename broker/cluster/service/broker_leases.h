@@ -6,7 +6,7 @@
 #include <string>
 
 #include "broker/cluster/model/partition_state.h"
-#include "broker/etcd/etcd_client.h"
+#include "broker/metadata/etcd/etcd_client.h"
 #include "protocol/base/uuid.h"
 
 namespace braid::broker {

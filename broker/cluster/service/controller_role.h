@@ -5,8 +5,8 @@
 
 #include "broker/cluster/service/broker_leases.h"
 #include "broker/metadata/cluster_decisions.h"
+#include "broker/metadata/etcd/etcd_backend.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/metadata/shared/etcd_backend.h"
 
 namespace braid::broker {
 

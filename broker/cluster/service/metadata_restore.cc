@@ -7,9 +7,9 @@
 #include "broker/cluster/service/limits.h"
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/etcd/etcd_history.h"
+#include "broker/metadata/etcd/history_start.h"
 #include "broker/metadata/metadata_errc.h"
-#include "broker/metadata/shared/etcd_history.h"
-#include "broker/metadata/shared/history_start.h"
 #include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
 

@@ -3,8 +3,8 @@
 #include <string>
 #include <variant>
 
-#include "broker/etcd/etcd_client.h"
-#include "broker/metadata/shared/history_format.h"
+#include "broker/metadata/etcd/etcd_client.h"
+#include "broker/metadata/etcd/history_format.h"
 #include "broker/metadata/state.h"
 
 namespace braid::broker {

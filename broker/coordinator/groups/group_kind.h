@@ -31,7 +31,7 @@ struct GroupLoad {
 
 /// A type of group that stores itself in several records of __consumer_offsets, each with a key that begins with the
 /// record type and the group id. The coordinator keeps the latest record of each key and rewrites it when it trims the
-/// log. The broker's kinds are listed in broker/coordinator/group_kinds.h.
+/// log. The broker's kinds are listed in broker/group_kinds.h.
 struct GroupKind {
   GroupType type = GroupType::kConsumer;
   std::span<const std::int16_t> record_types;

@@ -6,7 +6,7 @@
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/planned_reads.h"
 #include "protocol/records/record_iterator.h"
 #include "storage/errors.h"
 #include "storage/resource_shortage.h"

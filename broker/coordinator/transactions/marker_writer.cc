@@ -9,7 +9,7 @@
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
-#include "broker/partition/producer_entry.h"
+#include "broker/partition/producers/producer_entry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {

@@ -11,11 +11,11 @@
 #include "broker/coordinator/groups/embedded_protocol.h"
 #include "broker/coordinator/groups/group.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/share/share_assignor.h"
 #include "broker/coordinator/streams/streams_group.h"
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/share/members/share_assignor.h"
 
 namespace braid::broker {
 namespace {

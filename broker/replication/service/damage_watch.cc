@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/partition/partition_reads.h"
+#include "broker/partition/read/partition_reads.h"
 #include "broker/replication/service/limits.h"
 #include "broker/runtime/delay.h"
 #include "protocol/records/record_batch.h"

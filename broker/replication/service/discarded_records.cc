@@ -6,7 +6,7 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/partition_reads.h"
+#include "broker/partition/read/partition_reads.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
 #include "broker/runtime/delay.h"

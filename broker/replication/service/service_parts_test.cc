@@ -10,8 +10,8 @@
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
 #include "storage/env/file_text.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::broker::service_parts_test {
 namespace {

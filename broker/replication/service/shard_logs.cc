@@ -8,8 +8,8 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/mapped_reads.h"
-#include "broker/partition/planned_reads.h"
+#include "broker/partition/read/mapped_reads.h"
+#include "broker/partition/read/planned_reads.h"
 #include "protocol/base/check.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <variant>
 
-#include "broker/partition/mapped_reads.h"
+#include "broker/partition/read/mapped_reads.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/transport/mapped_write.h"

@@ -15,7 +15,7 @@
 #include "storage/commitlog/format/superblock.h"
 #include "storage/consumequeue/queue_run.h"
 #include "storage/consumequeue/queue_times_format.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "storage/commitlog/format/superblock.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::identity_test {
 namespace {

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "storage/commitlog/maintenance/store_chores.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::block_preparation_test {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
-#include "storage/env/memory_file_system.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::checkpoint_test {
 namespace {

@@ -11,8 +11,8 @@
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
 #include "storage/commitlog/write/log_room.h"
-#include "storage/env/memory_file_system.h"
 #include "storage/errors.h"
+#include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::log_writer_test {
 namespace {

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <boost/asio/steady_timer.hpp>
+#include <cstddef>
+#include <functional>
+#include <memory>
+
+#include "broker/partition/read/fetch_reader.h"
+#include "broker/runtime/byte_budget.h"
+
+namespace braid::broker {
+
+/// Loads and verifies the response that a lagging consumer is expected to ask for next, while it receives the current
+/// one. The result is dropped after kFetchPrefetchLifetime. Owned through shared_ptr, on the lane.
+class FetchPrefetch : public std::enable_shared_from_this<FetchPrefetch> {
+ public:
+  /// The references must outlive this object. `share` is the fetch memory that it may fill.
+  FetchPrefetch(PartitionRegistry& registry, Workers& workers, MappedReads& mapped, ByteShare share);
+
+  /// For adding the expected reads before start(). While it runs, only FetchReader::begins_like() may be given it.
+  FetchReader& reader() { return reader_; }
+  void start();
+  /// Calls `use` when the read has finished, possibly before returning.
+  void when_finished(std::function<void(FetchReader&)> use);
+
+ private:
+  void finish();
+
+  FetchReader reader_;
+  ByteShare share_;
+  bool is_running_ = false;
+  std::function<void(FetchReader&)> waiter_;
+  boost::asio::steady_timer expiry_;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,243 @@
+#include "broker/partition/read/fetch_reader.h"
+
+#include <algorithm>
+#include <cstring>
+#include <span>
+#include <utility>
+
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/limits.h"
+#include "broker/partition/read/mapped_reads.h"
+#include "broker/partition/read/planned_reads.h"
+#include "protocol/records/record_batch.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+/// Estimates the size of a read from the partition's average record size.
+std::size_t estimate_bytes(const storage::PartitionView& view, const storage::ReadRequest& request) {
+  const std::int64_t record_bytes = 1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value);
+  return std::min(request.bytes_max, static_cast<std::size_t>(record_bytes * (request.end.value - request.from.value)));
+}
+
+/// Closes any gaps that the store left between the batches.
+protocol::RecycledBytes concatenate(storage::ReadBatches read) {
+  std::size_t size = 0;
+  for (const protocol::ByteView batch : read.batches) {
+    if (batch.data() != read.memory.data() + size) std::memmove(read.memory.data() + size, batch.data(), batch.size());
+    size += batch.size();
+  }
+  read.memory.resize(size);
+  return std::move(read.memory);
+}
+
+MappedRecords merge_ranges(storage::ReadBatches read) {
+  MappedRecords merged{
+      .ranges = std::move(read.batches), .files = std::move(read.files), .end = read.offsets.back().end};
+  std::size_t count = 0;
+  for (const protocol::ByteView batch : merged.ranges) {
+    merged.bytes += batch.size();
+    protocol::ByteView& last = merged.ranges[count == 0 ? 0 : count - 1];
+    if (count > 0 && last.data() + last.size() == batch.data() && merged.files.find(last) == merged.files.find(batch)) {
+      last = {last.data(), last.size() + batch.size()};
+    } else {
+      merged.ranges[count++] = batch;
+    }
+  }
+  merged.ranges.resize(count);
+  return merged;
+}
+
+bool ends_before(const storage::ReadBatches& read, storage::Offset end) {
+  if (!read.offsets.empty()) return read.limited || read.offsets.back().end < end;
+  return read.limited ||
+         (!read.batches.empty() && protocol::RecordBatch(read.batches.back()).next_offset() < end.value);
+}
+
+}  // namespace
+
+std::size_t FetchReader::add(const Partition& partition, const storage::ReadRequest& request) {
+  reads_.push_back({partition.topic().id, partition.place().index, request, {}});
+  totals_.requested_bytes += request.bytes_max;
+  totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
+  if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
+    const std::size_t expected = estimate_bytes(partition.view(), reads_.back().request);
+    totals_.expected_bytes += expected;
+    if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
+  }
+  return reads_.size() - 1;
+}
+
+// Equal slices keep the partitions at about the same place in a shared log, so that it is read sequentially.
+std::size_t FetchReader::shrink(std::size_t requested, std::int64_t bytes_min) {
+  if (std::cmp_greater(bytes_min, kFetchResponseBytesPreferred / 2)) return requested;
+  const std::size_t preferred = std::max(kFetchResponseBytesPreferred, totals_.partition_bytes_max);
+  if (requested <= preferred) return requested;
+  const bool has_equal_limits = totals_.requested_bytes == reads_.size() * totals_.partition_bytes_max;
+  if (has_equal_limits && totals_.expected_bytes > preferred && totals_.large_reads > 0)
+    totals_.slice_bytes = preferred / totals_.large_reads;
+  return preferred;
+}
+
+std::size_t FetchReader::memory_bytes() const {
+  return totals_.read_bytes - totals_.mapped_bytes + totals_.mapped_bytes / kMappedBytesPerMemoryByte;
+}
+
+bool FetchReader::begins_like(const FetchReader& other) const {
+  if (empty() || other.empty()) return false;
+  const Read& mine = reads_.front();
+  const Read& theirs = other.reads_.front();
+  return mine.topic == theirs.topic && mine.partition == theirs.partition && mine.request.from == theirs.request.from;
+}
+
+void FetchReader::adopt(FetchReader& earlier, std::size_t bytes_max) {
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (; count < std::min(reads_.size(), earlier.round_end_); ++count) {
+    Read& found = earlier.reads_[count];
+    const std::size_t with_it = bytes + found.outcome.bytes();
+    if (with_it == 0 || with_it > bytes_max || !can_adopt(reads_[count], found)) break;
+    reads_[count].outcome = std::move(found.outcome);
+    bytes = with_it;
+  }
+  round_end_ = count;
+  finish_round(bytes_max);
+  if (mapped_reads_ != nullptr) mapped_reads_->count_prefetched(bytes);
+}
+
+bool FetchReader::can_adopt(const Read& wanted, const Read& earlier) const {
+  const storage::ReadRequest& request = wanted.request;
+  const bool covers =
+      earlier.outcome.has_more ? earlier.request.end <= request.end : earlier.request.end == request.end;
+  if (wanted.filtered || wanted.topic != earlier.topic || wanted.partition != earlier.partition ||
+      request.from != earlier.request.from || request.bytes_max != earlier.request.bytes_max || !covers ||
+      earlier.outcome.error || earlier.outcome.stale)
+    return false;
+  const Partition* const partition = registry_.find(wanted.topic, wanted.partition);
+  if (partition == nullptr) return false;
+  const auto plan = partition->store().plan_read(*partition, {request.from, request.end, 0});
+  return plan.has_value() &&
+         earlier.version == Version{plan->generation, partition->leader_epoch(), partition->view().compacted_end};
+}
+
+void FetchReader::clear() {
+  reads_.clear();
+  totals_ = {};
+  round_begin_ = round_end_ = 0;
+}
+
+FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
+  if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
+  budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0};
+  if (totals_.slice_bytes != SIZE_MAX) budget_.first_batch_bytes_max = totals_.partition_bytes_max;
+  round_begin_ = round_end_;
+  if (reads_[round_begin_].filtered) {
+    ++round_end_;
+    return Round::kFiltered;
+  }
+  std::size_t expected_bytes = 0;
+  while (round_end_ < reads_.size() && !reads_[round_end_].filtered &&
+         expected_bytes < budget_.bytes_left + kFetchRoundSlackBytes) {
+    Read& next = reads_[round_end_++];
+    const Partition* const partition = registry_.find(next.topic, next.partition);
+    if (partition == nullptr) {
+      next.outcome.error = make_error_code(storage::StorageErrc::unknown_partition);
+      continue;
+    }
+    storage::ReadRequest request = next.request;
+    request.bytes_max = std::min({request.bytes_max, totals_.slice_bytes, budget_.bytes_left});
+    auto plan = partition->store().plan_read(*partition, request);
+    if (plan.has_error()) {
+      next.outcome.error = plan.error();
+      continue;
+    }
+    const storage::PartitionView view = partition->view();
+    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(view, next.request));
+    next.version = {plan->generation, partition->leader_epoch(), view.compacted_end};
+    if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings();
+    plans_.push_back(*std::move(plan));
+  }
+  return place_round(std::min(expected_bytes, budget_.bytes_left));
+}
+
+// A copy from memory avoids the workers if it can, because they may all be waiting for the disk.
+FetchReader::Round FetchReader::place_round(std::size_t expected_bytes) {
+  if (is_speculative_ || expected_bytes > kFetchOnLoopBytesMax ||
+      !std::ranges::all_of(plans_, &storage::ReadPlan::from_memory))
+    return Round::kOnWorker;
+  if (copying_loop_ == &lane_.loop() || expected_bytes <= kFetchOnLaneBytesMax) return Round::kOnLane;
+  for (storage::ReadPlan& plan : plans_) plan.avoids_disk = true;  // the lane may reuse the tail meanwhile
+  return Round::kOnLoop;
+}
+
+// `next` owns this object and stays here, so that a loop that stops never destroys what belongs to the lane.
+void FetchReader::read_round_on_loop(std::function<void()> next) {
+  after_loop_round_ = std::move(next);
+  boost::asio::post(*copying_loop_, [this] {
+    read_round();
+    boost::asio::post(lane_.loop(), [resume = std::exchange(after_loop_round_, nullptr)] { resume(); });
+  });
+}
+
+void FetchReader::read_round() {
+  storage::ReadResults results = read_planned(plans_, budget_);
+  auto result = results.begin();
+  for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
+    if (each.outcome.error) continue;
+    if (result->has_error()) {
+      each.outcome.error = result->error();
+    } else {
+      each.outcome.has_more = ends_before(**result, each.request.end);
+      if ((*result)->offsets.empty()) {
+        each.outcome.records = concatenate(std::move(**result));
+      } else {
+        each.outcome.mapped = merge_ranges(std::move(**result));
+      }
+    }
+    ++result;
+  }
+}
+
+void FetchReader::finish_round(std::size_t bytes_max) {
+  if (std::ranges::any_of(plans_, [](const storage::ReadPlan& plan) { return plan.mappings != nullptr; }))
+    mapped_reads_->schedule_sweep();
+  plans_.clear();
+  for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
+    if (each.outcome.error) {
+      if (!is_speculative_) handle_error(each);
+      continue;
+    }
+    const std::size_t bytes = each.outcome.bytes();
+    const std::size_t available = each.outcome.has_more ? std::max(bytes, each.request.bytes_max) : bytes;
+    // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
+    const bool is_capped = bytes_max < totals_.requested_bytes;
+    totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
+    totals_.lagging = totals_.lagging || is_a_segment_behind(each);
+    totals_.read_bytes += bytes;
+    totals_.mapped_bytes += each.outcome.mapped.bytes;
+    totals_.available_bytes += available;
+  }
+}
+
+void FetchReader::handle_error(Read& failed) {
+  Outcome& outcome = failed.outcome;
+  outcome.stale = outcome.error == make_error_code(storage::StorageErrc::stale_read);
+  // The offset was in range, so records are being deleted. Clients learn of that only once it is durable.
+  if (outcome.stale || outcome.error == make_error_code(storage::StorageErrc::offset_out_of_range)) {
+    outcome.error = {};
+  } else if (const Partition* const partition = registry_.find(failed.topic, failed.partition)) {
+    partition->store().report_read_error(*partition, failed.request.from, outcome.error);
+  }
+}
+
+// Kafka never delays a fetch from a segment other than the active one.
+bool FetchReader::is_a_segment_behind(const Read& finished) const {
+  const Partition* const partition = registry_.find(finished.topic, finished.partition);
+  if (partition == nullptr) return false;
+  const std::size_t backlog_bytes_max =
+      finished.outcome.has_more ? static_cast<std::size_t>(partition->view().size_bytes) : finished.outcome.bytes();
+  return backlog_bytes_max > partition->settings().rules.segment_bytes_max;
+}
+
+}  // namespace braid::broker

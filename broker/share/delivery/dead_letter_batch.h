@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "broker/share/delivery/dead_letter_queue.h"
+#include "storage/log_store.h"
+
+namespace braid::broker {
+
+struct DeadLetterBatch {
+  protocol::Bytes bytes = {};
+  std::int64_t end = 0;  // it covers the ranges below this offset
+  std::int32_t record_count = 0;
+};
+
+/// Builds the dead letters of the first ranges, at least one: Kafka's __dlq.errors.* headers, and the key and value if
+/// `originals` has the record and the result fits `bytes_max`. It stops where `originals` ends, unless that is empty.
+/// Any thread.
+protocol::Result<DeadLetterBatch> build_dead_letters(const DeadLetters& letters, std::string_view source_name,
+                                                     const storage::ReadBatches& originals, protocol::WallTime now,
+                                                     std::size_t bytes_max);
+
+}  // namespace braid::broker

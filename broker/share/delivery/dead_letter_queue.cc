@@ -1,0 +1,158 @@
+#include "broker/share/delivery/dead_letter_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/client/produce_messages.h"
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+#include "broker/logging/log.h"
+#include "broker/partition/read/partition_reads.h"
+#include "broker/peer/peers.h"
+#include "broker/share/delivery/dead_letter_batch.h"
+#include "broker/share/delivery/limits.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr std::string_view kDeadLetterEnableKey = "errors.deadletterqueue.group.enable";
+
+bool has_dead_letter_prefix(const MetadataImage& image, std::string_view name) {
+  return name.starts_with(trimmed(image.broker->text("errors.deadletterqueue.topic.name.prefix")));
+}
+
+bool may_create_dead_letter_topic(const MetadataImage& image, std::string_view name) {
+  return image.broker->boolean("errors.deadletterqueue.auto.create.topics.enable") && is_topic_name(name) &&
+         has_dead_letter_prefix(image, name);
+}
+
+/// The same batch would be refused again.
+bool is_final_produce_error(protocol::ErrorCode error) {
+  using enum protocol::ErrorCode;
+  return error == kMessageTooLarge || error == kRecordListTooLarge || error == kInvalidRecord ||
+         error == kInvalidTopicException;
+}
+
+}  // namespace
+
+DeadLetterQueue::DeadLetterQueue(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
+                                 Peers& peers, LocalProduce produce_locally)
+    : registry_(registry),
+      metadata_(metadata),
+      topics_(topics),
+      workers_(workers),
+      peers_(peers),
+      produce_locally_(std::move(produce_locally)) {}
+
+std::string_view DeadLetterQueue::obstacle(const MetadataImage& image, const std::string& name) {
+  if (name.empty()) return "the group no longer has errors.deadletterqueue.topic.name";
+  if (!has_dead_letter_prefix(image, name)) return "its name lacks errors.deadletterqueue.topic.name.prefix";
+  const TopicImage* const topic = image.find(name);
+  if (topic == nullptr) return may_create_dead_letter_topic(image, name) ? "" : "it does not exist";
+  const auto enabled = topic->configs.find(std::string(kDeadLetterEnableKey));
+  if (enabled != topic->configs.end() && parse_boolean(trimmed(enabled->second)).value_or(false)) return {};
+  return "it lacks errors.deadletterqueue.group.enable=true";
+}
+
+boost::asio::awaitable<std::optional<std::int64_t>> DeadLetterQueue::write(const DeadLetters& letters) {
+  const std::int64_t end = letters.ranges.back().end;
+  auto image = metadata_.image();
+  if (const std::string_view cause = obstacle(*image, letters.topic); !cause.empty())
+    co_return drop(letters, end, cause);
+  if (image->find(letters.topic) == nullptr) {
+    NewTopic wanted;
+    wanted.name = letters.topic;
+    wanted.configs.emplace(kDeadLetterEnableKey, "true");
+    const TopicOutcome created = co_await topics_.create(std::move(wanted));
+    if (!created.good() && created.error != protocol::ErrorCode::kTopicAlreadyExists)
+      report(letters, "cannot create the dead-letter topic; retrying", created.message);
+    co_return std::nullopt;
+  }
+  const TopicImage& topic = *image->find(letters.topic);
+  const TopicImage* const source = image->find(letters.source.topic);
+  if (source == nullptr) co_return end;
+
+  const protocol::Result<storage::ReadBatches> originals = co_await read_originals(letters);
+  if (originals.has_error()) co_return std::nullopt;
+  const protocol::BatchRules& rules = topic.settings->rules;
+  const std::size_t bytes_max = std::min<std::size_t>(rules.batch_bytes_max, rules.segment_bytes_max);
+  const protocol::WallTime now = registry_.lane().clock().wall_now();
+  protocol::Result<DeadLetterBatch> batch = DeadLetterBatch{};
+  const auto build = [&] {
+    batch = build_dead_letters(letters, source->name, *originals, now, bytes_max);
+    if (batch.has_error()) batch = build_dead_letters(letters, source->name, {}, now, bytes_max);  // unreadable ones
+  };
+  co_await workers_.finish(registry_.lane().loop(), build);
+  if (batch.has_error()) co_return drop(letters, end, batch.error().message());
+
+  const protocol::ErrorCode error =
+      co_await produce(*image, topic, letters.source.partition % topic.partition_count, batch->bytes);
+  if (is_final_produce_error(error)) co_return drop(letters, batch->end, protocol::name(error));
+  if (error != protocol::ErrorCode::kNone) {
+    report(letters, "cannot write to the dead-letter topic; retrying", protocol::name(error));
+    co_return std::nullopt;
+  }
+  written_count_ += static_cast<std::uint64_t>(batch->record_count);
+  co_return batch->end;
+}
+
+/// Empty if the records are not to be copied, or are gone. An error means that the read should be repeated.
+boost::asio::awaitable<protocol::Result<storage::ReadBatches>> DeadLetterQueue::read_originals(
+    const DeadLetters& letters) {
+  using storage::StorageErrc;
+  const auto image = metadata_.image();
+  const TopicImage* const topic = image->find(letters.source.topic);
+  if (!letters.copies_records || topic == nullptr) co_return storage::ReadBatches{};
+  const Partition* const partition = registry_.find(image->stored_topic(*topic).id, letters.source.partition);
+  if (partition == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
+  const storage::Offset from = std::max(storage::Offset{letters.ranges.front().begin}, partition->view().start);
+  const storage::ReadRequest request{from, storage::Offset{letters.ranges.back().end}, kDeadLetterReadBytes};
+  if (request.from >= request.end) co_return storage::ReadBatches{};
+  protocol::Result<storage::ReadBatches> read = co_await read_batches(registry_, workers_, *partition, request);
+  if (read.has_value() || read.error() == make_error_code(StorageErrc::stale_read) ||
+      read.error() == make_error_code(StorageErrc::not_yet))
+    co_return read;
+  report(letters, "writing dead letters without their keys and values", read.error().message());
+  co_return storage::ReadBatches{};
+}
+
+boost::asio::awaitable<protocol::ErrorCode> DeadLetterQueue::produce(const MetadataImage& image,
+                                                                     const TopicImage& topic, std::int32_t index,
+                                                                     protocol::ByteView batch) {
+  constexpr std::int16_t kVersion = 9;
+  protocol::Bytes body = client::encode_produce_body(topic.name, {index, batch},
+                                                     static_cast<std::int32_t>(kDeadLetterTimeout.count()), kVersion);
+
+  const std::int32_t leader = image.leader(topic, index);
+  const Endpoint* const endpoint = image.cluster->live_endpoint(BrokerId{leader}, peers_.listener_name());
+  if (leader != image.node_id && endpoint == nullptr) co_return protocol::ErrorCode::kLeaderNotAvailable;
+  auto pending = leader == image.node_id ? produce_locally_(kVersion, std::move(body))
+                                         : peers_.exchange({endpoint->host, endpoint->port}, protocol::ApiKey::kProduce,
+                                                           kVersion, std::move(body), 2 * kDeadLetterTimeout);
+  const protocol::Result<protocol::Bytes> received = co_await std::move(pending);
+  if (received.has_error()) co_return protocol::ErrorCode::kNetworkException;
+  co_return client::error_of_produce_body(*received, kVersion);
+}
+
+void DeadLetterQueue::report(const DeadLetters& letters, std::string_view message, std::string_view cause) {
+  const auto suppressed = log_rate_.admit(registry_.lane().clock().now());
+  if (!suppressed) return;
+  log(LogLevel::kWarning, "share", std::string(message).append(": ").append(cause),
+      {{"group", excerpt(letters.source.group)},
+       {"dead_letter_topic", excerpt(letters.topic)},
+       {"topic_id", to_text(letters.source.topic)},
+       {"partition", std::to_string(letters.source.partition)},
+       {"offset", std::to_string(letters.ranges.front().begin)},
+       {"suppressed", std::to_string(*suppressed)}});
+}
+
+std::int64_t DeadLetterQueue::drop(const DeadLetters& letters, std::int64_t end, std::string_view cause) {
+  for (const DeadRange& range : letters.ranges)
+    dropped_count_ += static_cast<std::uint64_t>(std::max<std::int64_t>(0, std::min(range.end, end) - range.begin));
+  report(letters, "archiving records without writing them to the dead-letter topic", cause);
+  return end;
+}
+
+}  // namespace braid::broker

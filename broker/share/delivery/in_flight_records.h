@@ -1,0 +1,157 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "broker/share/state/share_state.h"
+#include "protocol/base/clock.h"
+#include "protocol/messages/error_code.h"
+
+namespace braid::broker {
+
+/// The values are those of the protocol.
+enum class AcknowledgeType : std::int8_t { kGap = 0, kAccept = 1, kRelease = 2, kReject = 3, kRenew = 4 };
+
+/// A client's verdict on the offsets from `first` to `last`.
+struct Acknowledgement {
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  AcknowledgeType type = AcknowledgeType::kAccept;
+};
+
+/// Identifies the share session that holds a lock.
+using LockHolder = std::uint64_t;
+
+/// The part of a group's configuration that decides what happens to a record.
+struct DeliveryRules {
+  std::int16_t delivery_limit = 5;
+  std::int64_t locks_max = 2'000;
+  bool has_dead_letter_queue = false;
+};
+
+/// Consecutive offsets of one batch, all of which have a record to deliver.
+struct RecordRun {
+  std::int64_t begin = 0;
+  std::int64_t end = 0;
+  std::int64_t batch_begin = 0;
+  std::int64_t batch_record_count = 0;
+};
+
+/// What a read found. Offsets in [begin, end) that are in no run have nothing to deliver.
+struct ReadOffsets {
+  std::int64_t begin = 0;
+  std::int64_t end = 0;
+  std::vector<RecordRun> runs = {};  // ascending; the first may start below `begin`
+};
+
+struct AcquireRequest {
+  LockHolder holder = 0;
+  protocol::Instant lock_due{};
+  std::int64_t records_max = 0;
+  bool splits_batches = false;  // else the batch that reaches a limit is acquired whole
+  std::int64_t range_size = 0;  // a range of new records ends with the batch in which it reaches this size
+};
+
+struct AcquiredRange {
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  std::int16_t delivery_count = 0;
+
+  bool operator==(const AcquiredRange&) const = default;
+};
+
+/// Offsets that wait for the dead-letter queue.
+struct DeadRange {
+  std::int64_t begin = 0;
+  std::int64_t end = 0;
+  std::int16_t delivery_count = 0;
+  bool was_rejected = false;  // else it reached the delivery limit
+};
+
+/// The delivery state of one share partition, from its first incomplete offset to the last one that was delivered. It
+/// keeps ranges, so its cost does not depend on the number of records in them. Changes take effect at once, and the
+/// owner stores them before it confirms them. There is no clock, disk or socket. One thread.
+class InFlightRecords {
+ public:
+  /// The state must have a start offset and well-formed batches.
+  InFlightRecords(const ShareState& stored, const DeliveryRules& rules);
+
+  void set_rules(const DeliveryRules& rules) { rules_ = rules; }
+  std::int64_t start_offset() const { return start_; }
+  std::int64_t end_offset() const { return end_; }
+  /// The first offset that can be acquired, which may be end_offset().
+  std::int64_t next_offset() const;
+  /// How many more records may be locked now.
+  std::int64_t room() const;
+  bool holds_any(LockHolder holder) const;
+
+  /// Locks available records of a read, and completes the offsets in it that have no record.
+  std::vector<AcquiredRange> acquire(const ReadOffsets& read, const AcquireRequest& request);
+  /// Applies all verdicts or none. Offsets below the start are ignored. Fails with INVALID_RECORD_STATE if the holder
+  /// lacks a lock, and with INVALID_REQUEST for an offset that was never delivered.
+  protocol::ErrorCode acknowledge(LockHolder holder, std::span<const Acknowledgement> verdicts,
+                                  protocol::Instant renewed_due);
+  void release_all(LockHolder holder);
+  /// Releases the locks that are due, and returns their number.
+  std::int64_t expire_locks(protocol::Instant now);
+  std::optional<protocol::Instant> next_lock_due() const;
+  /// Completes the records below the log start, locked or not.
+  void skip_deleted(std::int64_t log_start);
+
+  /// The first offsets that wait for the dead-letter queue, at most `count_max`.
+  std::vector<DeadRange> dead_ranges(std::int64_t count_max) const;
+  bool has_dead_ranges() const { return archiving_count_ > 0; }
+  /// The dead-letter queue has taken the parts of `ranges` below `end`.
+  void archive(std::span<const DeadRange> ranges, std::int64_t end);
+
+  /// Whether take_changes() has something new.
+  bool has_changes() const { return has_changes_; }
+  /// The start offset, and the batches that changed since the last call.
+  ShareState take_changes();
+  /// Makes the next take_changes() return the whole state, because a write may have been lost.
+  void mark_all_changed();
+
+ private:
+  struct Span {
+    std::int64_t end = 0;
+    DeliveryState state = DeliveryState::kAvailable;
+    std::int16_t delivery_count = 0;  // 0 in a complete span: its offsets had no records
+    bool was_rejected = false;
+    bool changed = false;
+    LockHolder holder = 0;
+    protocol::Instant lock_due{};
+  };
+  using Spans = std::map<std::int64_t, Span>;  // by first offset; they cover [start_, end_)
+  struct Acquisition;
+
+  void extend_to(std::int64_t end);
+  /// The span that begins at `offset`, which is split off if necessary. spans_.end() for end_.
+  Spans::iterator split_at(std::int64_t offset);
+  void count(const Spans::value_type& span, std::int64_t sign);
+  void set_state(Spans::value_type& span, DeliveryState state);
+  void release(Spans::value_type& span);
+  void give_up(Spans::value_type& span, bool was_rejected);
+  void skip_gap(std::int64_t begin, std::int64_t end);
+  /// Returns false if the acquisition must end.
+  bool acquire_run(const RecordRun& run, std::int64_t from, Acquisition& acquisition);
+  std::optional<std::int64_t> isolation_size(const Span& span, const RecordRun& run) const;
+  protocol::ErrorCode check_held(LockHolder holder, std::int64_t first, std::int64_t last) const;
+  /// Merges alike neighbours from `begin` to `end`, and moves the start over complete spans.
+  void tidy(std::int64_t begin, std::int64_t end);
+
+  DeliveryRules rules_;
+  Spans spans_;
+  std::int64_t start_;
+  std::int64_t end_;
+  std::int64_t log_start_ = 0;
+  std::int64_t available_count_ = 0;
+  std::int64_t locked_count_ = 0;
+  std::int64_t archiving_count_ = 0;
+  bool has_changes_ = false;
+};
+
+}  // namespace braid::broker

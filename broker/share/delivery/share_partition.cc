@@ -1,0 +1,180 @@
+// Fetching, acknowledging and locks. Loading and storing the state are in share_partition_state.cc.
+#include "broker/share/delivery/share_partition.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/partition/hosted_store.h"
+#include "broker/share/delivery/limits.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+
+using protocol::ErrorCode;
+
+SharePartition::SharePartition(DeliveryContext& context, ShareKey key, Partition& source)
+    : context_(context),
+      key_(std::move(key)),
+      source_(&source),
+      leader_epoch_(source.leader_epoch()),
+      settings_(context.environment, key_.group),
+      lock_timer_(context.registry.lane().loop()) {
+  source.follow(*this);
+}
+
+void SharePartition::partition_changed(std::size_t /*bytes*/) {
+  if (!source_->is_leader() || source_->leader_epoch() != leader_epoch_) return end(ErrorCode::kNotLeaderOrFollower);
+  if (!records_) return;
+  records_->skip_deleted(source_->view().start.value);
+  records_changed();
+}
+
+void SharePartition::end(ErrorCode reason) {
+  if (has_ended()) return;
+  source_ = nullptr;
+  end_reason_ = reason;
+  Follower::unlink();
+  set_base_hook::unlink();
+  lock_timer_.cancel();
+  for (const ShareWatcher& watcher : watchers_) watcher.signal->wake();
+  release_write_waiters();
+}
+
+void SharePartition::records_changed() {
+  is_dry_ = false;
+  if (records_->has_changes()) request_write();
+  offer();
+}
+
+// -- fetching
+
+std::int64_t SharePartition::visible_end() {
+  return (settings_.get().reads_committed ? source_->last_stable_offset() : source_->high_watermark()).value;
+}
+
+bool SharePartition::can_acquire() {
+  if (!is_ready() || is_reading_ || is_dry_ || is_stalled_) return false;
+  records_->set_rules(settings_.get().rules);
+  return records_->room() > 0 && records_->next_offset() < visible_end();
+}
+
+void SharePartition::offer() {
+  if (watchers_.empty() || !can_acquire()) return;
+  for (ShareWatcher& watcher : watchers_) {
+    if (!watcher.signal->wake()) continue;
+    watcher.unlink();
+    return watchers_.push_back(watcher);
+  }
+}
+
+std::size_t SharePartition::average_record_bytes() const {
+  const storage::PartitionView view = source_->view();
+  return static_cast<std::size_t>(1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value));
+}
+
+std::size_t SharePartition::acquirable_bytes() {
+  return average_record_bytes() * static_cast<std::size_t>(visible_end() - records_->next_offset());
+}
+
+/// Reads little more than can be acquired, because the rest would be read again for the next member.
+storage::ReadRequest SharePartition::plan_read(const Fetch& fetch) {
+  const std::int64_t wanted = std::min(fetch.acquire.records_max, records_->room());
+  storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{visible_end()},
+                               std::min(fetch.bytes_max, kShareReadBytesMax)};
+  const std::size_t expected_bytes = average_record_bytes() * static_cast<std::size_t>(wanted);
+  if (fetch.view != nullptr || request.from < source_->view().compacted_end) {
+    request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
+    return request;
+  }
+  request.end.value = std::min(request.end.value, records_->end_offset() + wanted);
+  if (request.from.value < records_->end_offset())  // much of what follows may be locked or complete
+    request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, 2 * expected_bytes));
+  return request;
+}
+
+boost::asio::awaitable<SharePartition::Delivery> SharePartition::acquire(Fetch fetch) {
+  using storage::StorageErrc;
+  const storage::ReadRequest request = plan_read(fetch);
+  is_reading_ = is_dry_ = true;  // any change during the read resets the second
+  protocol::Result<ShareRead> found =
+      co_await context_.reader.read(*source_, fetch.view, request, settings_.get().reads_committed);
+  is_reading_ = false;
+  Delivery delivery;
+  if (has_ended()) co_return delivery;
+  if (found.has_error()) {
+    // The partition announces a new log start once that is durable.
+    if (found.error() == make_error_code(StorageErrc::offset_out_of_range)) co_return delivery;
+    is_dry_ = false;
+    if (found.error() == make_error_code(StorageErrc::stale_read)) co_return delivery;
+    source_->store().report_read_error(*source_, request.from, found.error());
+    delivery.error = found.error();
+    co_return delivery;
+  }
+  if (found->offsets.end == found->offsets.begin) {
+    // Compaction may have removed all that was asked for, which changes the next plan.
+    if (request.end.value < visible_end() && request.from < source_->view().compacted_end) is_dry_ = false;
+    offer();
+    co_return delivery;
+  }
+  const bool fits = fetch.allows_oversized_batch || found->read.batches.front().size() <= fetch.bytes_max;
+  if (fits && !*fetch.is_cancelled) {
+    fetch.acquire.lock_due = lane().clock().now() + settings_.get().lock_duration;
+    delivery.ranges = records_->acquire(found->offsets, fetch.acquire);
+  }
+  if (!delivery.ranges.empty()) {
+    delivery.batches = found->take_batches(delivery.ranges);
+    arm_lock_timer(fetch.acquire.lock_due);
+  }
+  for (const AcquiredRange& range : delivery.ranges)
+    context_.counters.acquired += static_cast<std::uint64_t>(range.last - range.first + 1);
+  records_changed();
+  co_return delivery;
+}
+
+// -- acknowledging
+
+ErrorCode SharePartition::acknowledge(LockHolder holder, std::span<const Acknowledgement> verdicts) {
+  const ShareSettings& settings = settings_.get();
+  const bool renews = std::ranges::count(verdicts, AcknowledgeType::kRenew, &Acknowledgement::type) > 0;
+  if (renews && !settings.allows_renewal) return ErrorCode::kInvalidRecordState;
+  records_->set_rules(settings.rules);
+  const std::int64_t start = records_->start_offset();
+  const protocol::Instant renewed_due = lane().clock().now() + settings.lock_duration;
+  const ErrorCode error = records_->acknowledge(holder, verdicts, renewed_due);
+  if (error != ErrorCode::kNone) return error;
+  if (renews) arm_lock_timer(renewed_due);
+  for (const Acknowledgement& verdict : verdicts) {
+    if (verdict.last >= start)
+      context_.counters.acknowledged[static_cast<std::size_t>(verdict.type)] +=
+          static_cast<std::uint64_t>(verdict.last - std::max(verdict.first, start) + 1);
+  }
+  records_changed();
+  return ErrorCode::kNone;
+}
+
+void SharePartition::release_all(LockHolder holder) {
+  records_->set_rules(settings_.get().rules);
+  records_->release_all(holder);
+  records_changed();
+}
+
+/// One timer runs until the earliest lock is due. It is not moved when that lock ends early.
+void SharePartition::arm_lock_timer(protocol::Instant due) {
+  if (lock_timer_due_ && *lock_timer_due_ <= due) return;
+  lock_timer_due_ = due;
+  lock_timer_.expires_after(due - lane().clock().now());
+  lock_timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+    const Self self = weak.lock();
+    if (!error && self && self->is_ready()) self->expire_locks();
+  });
+}
+
+void SharePartition::expire_locks() {
+  lock_timer_due_.reset();
+  records_->set_rules(settings_.get().rules);
+  context_.counters.expired_locks += static_cast<std::uint64_t>(records_->expire_locks(lane().clock().now()));
+  if (const auto due = records_->next_lock_due()) arm_lock_timer(*due);
+  records_changed();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,223 @@
+// Loading and storing the state of a share partition. A task that finds itself the only owner stops retrying.
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/post.hpp>
+#include <string>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
+#include "broker/partition/epoch_end.h"
+#include "broker/partition/read/partition_reads.h"
+#include "broker/runtime/wake.h"
+#include "broker/share/delivery/limits.h"
+#include "broker/share/delivery/share_partition.h"
+
+namespace braid::broker {
+
+using protocol::ErrorCode;
+
+struct SharePartition::WriteWaiter final : Deadline {
+  WriteWaiter(boost::asio::io_context& loop, std::uint64_t awaited) : wake(loop), write(awaited) {}
+  void passed() override { wake.now(); }
+
+  Wake wake;
+  const std::uint64_t write;
+};
+
+boost::asio::awaitable<void> SharePartition::pause() {
+  boost::asio::steady_timer timer(lane().loop(), kDeliveryRetryPause);
+  static_cast<void>(co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));
+}
+
+void SharePartition::call_failed(const StateCall& call) {
+  using enum ErrorCode;
+  if (call.error == kFencedLeaderEpoch) return end(kNotLeaderOrFollower);
+  if (call.error == kFencedStateEpoch || call.error == kUnknownTopicOrPartition) return end(call.error);
+  // The group has not initialized the partition, or has deleted its state.
+  if (call.error == kInvalidRequest) return end(records_ ? kFencedStateEpoch : kUnknownServerError);
+  if (const auto suppressed = context_.log_rate.admit(lane().clock().now()))
+    log(LogLevel::kWarning, "share",
+        std::string("cannot reach the state of a share partition; retrying: ").append(protocol::name(call.error)),
+        {{"group", excerpt(key_.group)},
+         {"topic_id", to_text(key_.topic)},
+         {"partition", std::to_string(key_.partition)},
+         {"suppressed", std::to_string(*suppressed)}});
+}
+
+// -- loading
+
+void SharePartition::start() { boost::asio::co_spawn(lane().loop(), load(shared_from_this()), boost::asio::detached); }
+
+boost::asio::awaitable<void> SharePartition::load(Self self) {
+  ShareState kept;
+  do {
+    StateCall call{StateOperation::kRead, self->key_};
+    call.state.leader_epoch = self->leader_epoch_.value;
+    call.error = co_await self->rewind_to_log(kept);
+    if (self->has_ended()) co_return;
+    if (call.error == ErrorCode::kNone)
+      co_await self->context_.coordinator.submit(call, self->context_.coordinator.deadline());
+    if (call.error != ErrorCode::kNone) self->call_failed(call);
+    const bool is_new = call.state.start_offset < 0;
+    if (call.error == ErrorCode::kNone && is_new && !self->has_ended()) {
+      const std::optional<std::int64_t> start = co_await self->choose_start_offset();
+      call.state.start_offset = start.value_or(kNoStartOffset);
+    }
+    if (self->has_ended()) co_return;
+    if (call.error == ErrorCode::kNone && call.state.start_offset >= 0) {
+      self->state_epoch_ = call.state.state_epoch;
+      const bool restores = !kept.batches.empty() && kept.state_epoch == call.state.state_epoch;
+      if (restores) call.state.merge(kept);
+      self->records_.emplace(call.state, self->settings_.get().rules);
+      if (restores) self->records_->mark_all_changed();
+      self->records_->skip_deleted(self->source_->view().start.value);
+      // The next leader must not choose a later start than the one from which records were delivered.
+      self->is_stalled_ = is_new;
+      if (is_new || self->records_->has_dead_ranges()) self->request_write();
+      co_return self->records_changed();
+    }
+    co_await self->pause();
+  } while (self.use_count() > 1 && !self->has_ended());
+}
+
+/// The stored leader epoch shows a loss even if the log has grown again since (as in KIP-320). A read with this
+/// leader's epoch would replace it, so that has to wait.
+boost::asio::awaitable<ErrorCode> SharePartition::rewind_to_log(ShareState& kept) {
+  ShareCoordinator& coordinator = context_.coordinator;
+  StateCall stored{StateOperation::kRead, key_};
+  stored.state.leader_epoch = -1;
+  co_await coordinator.submit(stored, coordinator.deadline());
+  if (stored.error != ErrorCode::kNone || stored.state.start_offset < 0) co_return stored.error;
+  StateCall summary{StateOperation::kSummarize, key_};
+  summary.state.leader_epoch = leader_epoch_.value;
+  co_await coordinator.submit(summary, coordinator.deadline());
+  if (summary.error != ErrorCode::kNone || has_ended()) co_return summary.error;
+
+  const std::int32_t epoch = summary.state.leader_epoch;
+  if (epoch > leader_epoch_.value && source_->topic().replicated) co_return ErrorCode::kFencedLeaderEpoch;
+  const std::int64_t valid_end =
+      find_epoch_end(source_->view(), leader_epoch_.value, std::min(epoch, leader_epoch_.value)).end_offset;
+  ShareState& state = stored.state;
+  const std::int64_t old_start = state.start_offset;
+  if (old_start <= valid_end && (state.batches.empty() || state.batches.back().last < valid_end))
+    co_return ErrorCode::kNone;
+
+  std::erase_if(state.batches, [valid_end](const StateBatch& batch) { return batch.first >= valid_end; });
+  if (!state.batches.empty()) state.batches.back().last = std::min(state.batches.back().last, valid_end - 1);
+  state.start_offset = std::min(old_start, valid_end);
+  if (old_start > valid_end && epoch >= leader_epoch_.value) {  // nothing tells where the log diverged
+    const std::optional<std::int64_t> start = co_await choose_start_offset();
+    if (!start) co_return ErrorCode::kOffsetNotAvailable;
+    state.start_offset = *start;
+  }
+  kept = state;
+  StateCall reset{StateOperation::kInitialize, key_};
+  reset.state.state_epoch = state.state_epoch;
+  reset.state.start_offset = state.start_offset;
+  co_await coordinator.submit(reset, coordinator.deadline());
+  if (reset.error != ErrorCode::kNone) co_return reset.error;
+  log(LogLevel::kWarning, "share", "a share group had passed offsets that are not in the log; moved it back",
+      {{"group", excerpt(key_.group)},
+       {"topic_id", to_text(key_.topic)},
+       {"partition", std::to_string(key_.partition)},
+       {"old_start_offset", std::to_string(old_start)},
+       {"start_offset", std::to_string(state.start_offset)},
+       {"valid_end_offset", std::to_string(valid_end)}});
+  co_return ErrorCode::kNone;
+}
+
+/// Nothing if that is not possible yet.
+boost::asio::awaitable<std::optional<std::int64_t>> SharePartition::choose_start_offset() {
+  const std::string strategy = settings_.get().offset_reset;
+  if (strategy == "earliest") co_return source_->view().start.value;
+  if (!source_->status().high_watermark_is_known) co_return std::nullopt;
+  const std::int64_t latest = source_->high_watermark().value;
+  const std::optional<std::int64_t> duration_ms = reset_duration_ms(strategy);
+  if (!duration_ms) co_return latest;
+  const std::int64_t since = std::max<std::int64_t>(0, lane().clock().wall_now().milliseconds - *duration_ms);
+  const auto found =
+      co_await find_time(context_.registry, context_.workers, source_->topic().id, key_.partition, since);
+  if (found.has_error()) co_return std::nullopt;
+  co_return *found ? (*found)->offset.value : latest;
+}
+
+// -- writing
+
+void SharePartition::revalidate() {
+  if (is_ready()) request_write();
+}
+
+void SharePartition::request_write() {
+  ++requested_write_;
+  if (!std::exchange(is_writing_, true))
+    boost::asio::co_spawn(lane().loop(), write_changes(shared_from_this()), boost::asio::detached);
+}
+
+boost::asio::awaitable<void> SharePartition::write_changes(Self self) {
+  // The other changes of this turn join the write, and the caller may be a listener that must not append.
+  co_await boost::asio::post(self->lane().loop(), boost::asio::use_awaitable);
+  while (self->committed_write_ < self->requested_write_ && !self->has_ended()) {
+    const std::uint64_t write = self->requested_write_;
+    StateCall call{StateOperation::kWrite, self->key_, self->records_->take_changes()};
+    call.state.state_epoch = self->state_epoch_;
+    call.state.leader_epoch = self->leader_epoch_.value;
+    ++self->context_.counters.state_writes;
+    co_await self->context_.coordinator.submit(call, self->context_.coordinator.deadline());
+    if (call.error != ErrorCode::kNone) {
+      self->is_stalled_ = true;
+      self->records_->mark_all_changed();
+      self->call_failed(call);
+      if (!self->has_ended()) co_await self->pause();
+      if (self.use_count() == 1) break;
+      continue;
+    }
+    self->committed_write_ = write;
+    self->release_write_waiters();
+    if (std::exchange(self->is_stalled_, false)) self->offer();
+    if (self->records_->has_dead_ranges() && !std::exchange(self->is_dead_lettering_, true))
+      boost::asio::co_spawn(self->lane().loop(), write_dead_letters(self), boost::asio::detached);
+  }
+  self->is_writing_ = false;
+}
+
+void SharePartition::release_write_waiters() {
+  for (WriteWaiter* const waiter : write_waiters_)
+    if (waiter->write <= committed_write_ || has_ended()) waiter->wake.now();
+}
+
+boost::asio::awaitable<ErrorCode> SharePartition::committed_by(protocol::Instant deadline) {
+  const std::uint64_t write = requested_write_;
+  if (committed_write_ < write && !has_ended()) {
+    WriteWaiter waiter(lane().loop(), write);
+    write_waiters_.push_back(&waiter);
+    lane().deadlines().add(waiter, deadline);
+    co_await waiter.wake.wait();
+    std::erase(write_waiters_, &waiter);
+  }
+  if (committed_write_ >= write) co_return ErrorCode::kNone;
+  co_return has_ended() ? end_reason_ : ErrorCode::kRequestTimedOut;
+}
+
+/// It keeps the partition alive, also without sessions, until the dead-letter topic has taken all records.
+boost::asio::awaitable<void> SharePartition::write_dead_letters(Self self) {
+  while (!self->has_ended() && self->records_->has_dead_ranges() && !self->lane().failed()) {
+    const ShareSettings& settings = self->settings_.get();
+    const DeadLetters letters{self->key_, settings.dead_letter_topic, settings.copies_dead_records,
+                              self->records_->dead_ranges(kDeadLettersPerWriteMax)};
+    // A record that could still be delivered again after a failover must not be in the topic.
+    const ErrorCode error = co_await self->committed_by(self->context_.coordinator.deadline());
+    if (error != ErrorCode::kNone) continue;
+    const std::optional<std::int64_t> done = co_await self->context_.dead_letters.write(letters);
+    if (!done) {
+      co_await self->pause();
+    } else if (!self->has_ended()) {
+      self->records_->archive(letters.ranges, *done);
+      self->records_changed();
+    }
+  }
+  self->is_dead_lettering_ = false;
+}
+
+}  // namespace braid::broker

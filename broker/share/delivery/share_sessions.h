@@ -1,0 +1,99 @@
+#pragma once
+
+#include <boost/intrusive/set.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/coordinator/consumer/partition_set.h"
+#include "broker/share/delivery/share_partition.h"
+
+namespace braid::broker {
+
+/// What one member fetches from this broker. It holds the member's locks, and ends with the connection that opened it.
+struct ShareSession {
+  struct Entry {
+    std::shared_ptr<SharePartition> partition = {};  // null while this broker cannot serve it
+    ShareWatcher watcher = {};
+    bool is_fetched = true;     // false: the client has removed it, and it stays only for its locks
+    bool is_unreported = true;  // the next response lists it, even without records
+  };
+
+  ShareSession(boost::asio::io_context& loop, const MetadataEnvironment& environment, std::string_view group,
+               LockHolder id)
+      : group_id(group), holder(id), settings(environment, group_id), signal(loop) {}
+
+  /// Checks the epoch of a request that continues the session, and expects the next one.
+  bool accept_epoch(std::int32_t epoch);
+  /// Ends the fetch that is under way, if there is one.
+  void cancel_fetch();
+
+  const std::string group_id;
+  const LockHolder holder;
+  CachedShareSettings settings;
+  FetchSignal signal;
+  std::map<ConsumedPartition, Entry> partitions;
+  std::weak_ptr<void> connection;
+  std::shared_ptr<bool> fetch_cancelled;  // of the latest fetch
+  std::int32_t next_epoch = 1;
+  std::size_t fetch_count = 0;  // each fetch begins with another partition
+};
+
+/// The share sessions of this broker, and the share partitions that they use. Lane only, unless noted.
+class ShareSessions {
+ public:
+  using Session = std::shared_ptr<ShareSession>;
+
+  ShareSessions(DeliveryContext context, std::size_t size_max);
+  ShareSessions(const ShareSessions&) = delete;
+  ShareSessions& operator=(const ShareSessions&) = delete;
+
+  /// Any thread. A token for a connection to keep. The sessions that were opened with it close when it is destroyed.
+  std::shared_ptr<void> new_connection_token() const;
+
+  /// Null if there is none.
+  Session find(std::string_view group_id, std::string_view member_id) const;
+  /// Opens a session without partitions. A member that had one keeps its locks. Null if there are too many sessions.
+  Session open(std::string_view group_id, std::string_view member_id, std::weak_ptr<void> connection);
+  /// Releases the session's records, and returns the partitions that had any.
+  std::vector<std::shared_ptr<SharePartition>> close(std::string_view group_id, std::string_view member_id);
+
+  /// Null if no session uses it.
+  std::shared_ptr<SharePartition> find_partition(const ShareKey& key);
+  /// Points the entry at its share partition, which is loaded if necessary. This broker must lead `source`.
+  void attach(ShareSession& session, const ConsumedPartition& id, ShareSession::Entry& entry, Partition& source);
+
+  /// From here on no fetch waits. For shutdown.
+  void end_waiting();
+  bool may_wait() const { return may_wait_; }
+
+  const DeliveryContext& context() const { return context_; }
+  std::size_t size() const { return sessions_.size(); }
+  std::size_t partition_count() const { return partitions_.size(); }
+
+ private:
+  struct KeyOf {
+    using type = ShareKey;  // NOLINT(readability-identifier-naming): Boost's name
+    const ShareKey& operator()(const SharePartition& partition) const { return partition.key(); }
+  };
+  using SessionKey = std::pair<std::string, std::string>;  // group and member
+
+  void close_disconnected();
+
+  DeliveryContext context_;
+  const std::size_t size_max_;
+  const std::shared_ptr<ShareSessions*> self_;  // for tokens, which may outlive this object
+  boost::intrusive::set<SharePartition, boost::intrusive::key_of_value<KeyOf>,
+                        boost::intrusive::constant_time_size<false>>
+      partitions_;
+  std::map<SessionKey, Session> sessions_;
+  LockHolder last_holder_ = 0;
+  bool may_wait_ = true;
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,57 @@
+#include "broker/share/delivery/share_settings.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+
+#include "broker/config/value.h"
+#include "broker/coordinator/groups/metadata_environment.h"
+#include "broker/metadata/features.h"
+
+namespace braid::broker {
+
+const ShareSettings& CachedShareSettings::get() {
+  constexpr std::int16_t kDeadLettersFromLevel = 2;
+  const auto image = environment_.image();
+  if (const std::int64_t version = environment_.version(); version != version_) {
+    version_ = version;
+    const OwnConfigs* const own = image->own_configs(ConfigResource::kGroup, group_id_);
+    const auto text = [&](const std::string& key) {
+      return own != nullptr && own->contains(key) ? trimmed(own->at(key)) : std::string_view();
+    };
+    const auto number = [&](std::string_view key) { return environment_.setting(group_id_, key); };
+    settings_.rules.delivery_limit = static_cast<std::int16_t>(number("share.delivery.count.limit"));
+    settings_.rules.locks_max = number("share.partition.max.record.locks");
+    settings_.lock_duration = std::chrono::milliseconds(number("share.record.lock.duration.ms"));
+    settings_.reads_committed = text("share.isolation.level") == "read_committed";
+    settings_.allows_renewal = parse_boolean(text("share.renew.acknowledge.enable")).value_or(true);
+    settings_.offset_reset = text("share.auto.offset.reset");
+    settings_.dead_letter_topic = text("errors.deadletterqueue.topic.name");
+    settings_.copies_dead_records = parse_boolean(text("errors.deadletterqueue.copy.record.enable")).value_or(false);
+  }
+  settings_.rules.has_dead_letter_queue =
+      !settings_.dead_letter_topic.empty() && finalized_level(*image, KafkaFeature::kShare) >= kDeadLettersFromLevel;
+  return settings_;
+}
+
+std::optional<std::int64_t> reset_duration_ms(std::string_view strategy) {
+  constexpr std::string_view kPrefix = "by_duration:";
+  constexpr std::string_view kUnits = "SMHD";
+  constexpr std::array kUnitMs = {1e3, 6e4, 3.6e6, 8.64e7};
+  constexpr double kMsMax = 1e15;  // far longer than the age of any record
+  if (!strategy.starts_with(kPrefix)) return std::nullopt;
+  double total_ms = 0;
+  std::string number;
+  for (const char each : strategy.substr(kPrefix.size())) {
+    const auto letter = static_cast<char>(std::toupper(static_cast<unsigned char>(each)));
+    if (const std::size_t unit = kUnits.find(letter); unit != std::string_view::npos) {
+      total_ms += kUnitMs[unit] * parse_number(number).value_or(0);
+      number.clear();
+    } else if (letter != 'P' && letter != 'T') {
+      number += letter == ',' ? '.' : letter;
+    }
+  }
+  return static_cast<std::int64_t>(std::min(total_ms, kMsMax));
+}
+
+}  // namespace braid::broker

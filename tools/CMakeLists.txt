@@ -1,0 +1,12 @@
+# The program braid and the benchmarks. Nothing in the product includes this folder.
+find_package(CLI11 REQUIRED)
+find_package(fmt REQUIRED)
+
+add_subdirectory(bench)
+
+braid_library(braid_cli FOLDERS cli cli/client DEPS braid_broker braid_bench CLI11::CLI11)
+braid_program(braid SOURCES main.cc DEPS braid_cli)
+
+set(braid_pch braid_pch_standard)  # these benchmarks do not link Asio
+add_subdirectory(bench/storage)
+braid_benchmarks(FOLDERS bench/codec DEPS braid_records braid_messages)

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/bench/compare/trial.h"
+
+namespace braid::bench {
+
+/// One experiment of the comparison. To add one, list it in cases.cc and its metrics in report/metrics.cc.
+struct Case {
+  using Counts = std::array<std::int32_t, 4>;  // of partitions; unused elements are 0
+
+  std::string_view name;
+  Outcome<> (*prepare)(Trial&) = nullptr;  // optional; runs once before the rounds
+  Outcome<Samples> (*measure)(Trial&) =
+      nullptr;                    // runs one round, and reports it to Trial::require() if it is too small
+  std::string_view minimum = {};  // from minimum_size.h; empty if every size is meaningful
+  Counts full = {};               // where a run without --partitions has this case
+  Counts quick = {};              // the same with --quick
+  Stage::Kind stage = Stage::Kind::kThroughput;
+  bool repeats = true;
+  bool is_timed = true;  // false: it measures sizes, which other programs cannot disturb
+  bool writes_each_round = false;
+  bool reads_log = false;  // the one that the read cases share
+  bool stops_broker = false;
+};
+
+inline constexpr std::string_view kCustomCase = "custom";
+/// The cases of --like, and only they, begin with this.
+inline constexpr std::string_view kSampleCasePrefix = "like-";
+
+std::vector<std::string> case_names();
+/// The selected cases of a stage, in the order in which they must run.
+std::vector<Case> cases_of(const CompareOptions& options, const Stage& stage);
+/// The stages that have cases. Those that need a warm JVM are adjacent, and a time limit cuts off the slowest of them.
+std::vector<Stage> stages_of(const CompareOptions& options);
+int rounds_of(const CompareOptions& options, const Case& experiment, const Stage& stage);
+
+}  // namespace braid::bench

@@ -1,0 +1,69 @@
+#include "tools/bench/compare/cases.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <set>
+
+#include "tools/bench/compare/jvm_warm_up.h"
+#include "tools/bench/compare/minimum_size.h"
+#include "tools/bench/report/metrics.h"
+
+namespace braid::bench::cases_test {
+
+std::set<std::pair<std::string_view, std::int32_t>> cells_of(const CompareOptions& options) {
+  std::set<std::pair<std::string_view, std::int32_t>> cells;
+  for (const Stage& stage : stages_of(options))
+    for (const Case& each : cases_of(options, stage)) cells.emplace(each.name, stage.partitions);
+  return cells;
+}
+
+TEST(Cases, AQuickRunHasFewerOfTheFullRunsCells) {
+  const auto full = cells_of({});
+  const auto quick = cells_of({.quick = true});
+  EXPECT_LT(2 * quick.size(), full.size());
+  EXPECT_TRUE(std::ranges::includes(full, quick));
+}
+
+TEST(Cases, TheDefaultLogIsLargeEnoughWhereverItIsRead) {
+  const CompareOptions options;
+  for (const Stage& stage : stages_of(options)) {
+    if (std::ranges::none_of(cases_of(options, stage), &Case::reads_log)) continue;
+    const std::uint64_t bytes = options.log_bytes_at(stage.partitions);
+    EXPECT_GE(bytes, kLogMibMin * kMiB);
+    EXPECT_GE(bytes / kBulkWorkload.produce.batch.batch_bytes,
+              kReadBatchesMin * static_cast<std::uint64_t>(stage.partitions));
+  }
+}
+
+TEST(Cases, TheStagesThatNeedAWarmJvmAreAdjacent) {
+  std::string order;
+  for (const Stage& stage : stages_of({})) order += stage.needs_warm_jvm() ? 'w' : 'c';
+  EXPECT_EQ(order, "cwwwwwcc");
+}
+
+TEST(Cases, EveryResultHasACauseFromItsOwnCaseAndEveryCauseAResult) {
+  std::set<std::string_view> shown;
+  for (const Metric& metric : all_metrics()) {
+    EXPECT_EQ(std::ranges::count(case_names(), metric.case_name), 1) << metric.id;
+    EXPECT_EQ(metric.causes.front().empty(), metric.kind == Metric::Kind::kCause) << metric.id;
+    for (const std::string_view id : metric.causes) {
+      if (id.empty()) continue;
+      EXPECT_EQ(metric_of(id).case_name, metric.case_name) << id;
+      shown.insert(id);
+    }
+  }
+  EXPECT_EQ(std::ssize(shown), std::ranges::count(all_metrics(), Metric::Kind::kCause, &Metric::kind));
+}
+
+TEST(JvmWarmUp, EndsOnlyAfterTheRateHasStoppedRising) {
+  std::vector<double> rates{10, 20, 30, 40, 50, 60, 70, 80, 90, 100};
+  EXPECT_FALSE(has_stopped_rising(rates));
+  rates.push_back(85);
+  EXPECT_FALSE(has_stopped_rising(rates)) << "one slow turn is noise";
+  rates.insert(rates.end(), {104, 98, 101, 99, 103, 97, 102, 100});
+  EXPECT_TRUE(has_stopped_rising(rates));
+  EXPECT_FALSE(has_stopped_rising(std::vector<double>(9, 100))) << "too few turns to tell";
+}
+
+}  // namespace braid::bench::cases_test

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "storage/env/disk_model.h"
+#include "tools/bench/sample/source_sampler.h"
+#include "tools/bench/workload/workload.h"
+
+namespace braid::bench {
+
+/// The options of `braid compare`. `braid compare --help` describes them.
+struct CompareOptions {
+  std::string program = {};  // the absolute path of braid
+  std::string version = {};
+  std::string out = "braid-compare";
+  std::string data = {};        // empty: the same as `out`
+  std::string kafka_home = {};  // empty: no Kafka column
+  std::uint16_t port = 0;       // 0: free ports
+
+  bool quick = false;
+  std::vector<std::string> cases = {};        // empty: the standard ones
+  std::vector<std::int32_t> partitions = {};  // empty: each case has its own counts
+  std::vector<std::int32_t> lifecycle_partitions = {48};
+  int rounds = 3;
+  Quota quota = {.seconds = 1.5, .bytes = 256 * kMiB};
+  bool has_given_seconds = false;
+  std::uint64_t log_bytes = 0;  // 0: it depends on the partition count
+  double jvm_warm_up_seconds = 90;
+  double cell_seconds = 15;
+  double timeout_seconds = 300;
+  double time_limit_seconds = kNever;
+
+  Workload workload = {};  // of the case "custom"
+  Settings topic_configs = {};
+  Settings overrides = {};
+  Settings kafka_overrides = {};
+  const storage::DiskModel* simulated_disk = nullptr;
+  SourceOptions like = {};
+  std::shared_ptr<const TrafficSample> sample = {};  // of `like`, once it has been read
+
+  const std::string& data_parent() const { return data.empty() ? out : data; }
+
+  /// For the cases whose minimum size is a volume. A slow broker gets more time, unless the user has limited it.
+  Quota volume_quota() const { return {.seconds = has_given_seconds ? quota.seconds : 15, .bytes = quota.bytes}; }
+
+  /// The size of the log that the read cases share.
+  std::uint64_t log_bytes_at(std::int32_t count) const {
+    constexpr std::uint64_t kBytesPerPartition =
+        1792 * kKiB;  // a ConsumeQueue is written out from 103 batches of 16 KiB
+    if (log_bytes != 0) return log_bytes;
+    return std::clamp(static_cast<std::uint64_t>(count) * kBytesPerPartition, 1024 * kMiB, 2048 * kMiB);
+  }
+};
+
+/// A part of the comparison with one partition count. Braid begins it on an empty directory. So does Kafka, unless this
+/// stage and the one before it both need a warm JVM.
+struct Stage {
+  enum class Kind {
+    kThroughput,
+    kLifecycle,     // small CommitLog files and frequent retention checks, so that cleaning happens within seconds
+    kTransactions,  // internal topics that the other cases should not pay for
+    kStop,          // its case stops the broker, which discards the JVM's compiled code
+  };
+
+  Kind kind = Kind::kThroughput;
+  std::int32_t partitions = 1;
+
+  bool needs_warm_jvm() const { return kind == Kind::kThroughput || kind == Kind::kTransactions; }
+  /// Deleting the topics of such a stage takes minutes.
+  bool is_huge() const { return partitions >= 5000; }
+};
+
+}  // namespace braid::bench

@@ -1,0 +1,143 @@
+#include "tools/bench/compare/read_cases.h"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+
+#include "tools/bench/compare/disk_usage.h"
+#include "tools/bench/compare/minimum_size.h"
+
+namespace braid::bench {
+namespace {
+
+constexpr double kQueuesInFilesPercentMin = 50;
+
+double batches_per_partition(Trial& trial) {
+  return ratio(trial.data_set->ledger().records(), kBulkRecordsPerBatch * static_cast<std::uint64_t>(trial.partitions));
+}
+
+void require_large_log(Trial& trial) {
+  trial.require(batches_per_partition(trial), kReadBatchesMin, "batches per partition");
+  trial.require(to_mib(trial.data_set->ledger().bytes()), kLogMibMin, "MiB of log");
+  trial.require(trial.queues_in_files_percent, kQueuesInFilesPercentMin, "% of the ConsumeQueues in files");
+}
+
+/// Braid writes its ConsumeQueues in rounds, after about 1.7 million records of any topic. In a log of a realistic age
+/// that has long happened, so this provokes a round and waits for it.
+Outcome<> move_queues_to_files(Trial& trial) {
+  constexpr ProduceShape kTinyRecords{.batch = {.record_bytes = 1, .batch_bytes = 1000}, .acks = 1};
+  constexpr std::uint64_t kTinyBatches = 1800;
+  constexpr std::uint64_t kQueueBytesPerRecord = 20;
+  constexpr double kWriteOutSecondsMax = 10;
+  TRY(const Topic other, trial.broker.create_topic("filler", 1, false, {}, trial.deadline));
+  TRY(Traffic filler, Traffic::begin(trial.broker.admin(), other, trial.deadline));
+  TRY_DO(filler.produce(kTinyRecords, {.bytes = 0, .batches_min = kTinyBatches}, trial.deadline));
+  const std::string folder = "/consumequeue/" + trial.data_set->topic().name + "/";
+  const double end = seconds_now() + kWriteOutSecondsMax;
+  return trial.deadline.poll("the ConsumeQueues to be written", [&] {
+    const std::uint64_t bytes = sum_over_files(trial, [&](const FileUsage& file) {
+      const bool has_entries = file.path.find(folder) != std::string::npos && !file.path.ends_with(".times");
+      return has_entries ? std::min(file.size_bytes, file.allocated_bytes) : 0;
+    });
+    trial.queues_in_files_percent = 100 * ratio(bytes, kQueueBytesPerRecord * trial.data_set->ledger().records());
+    return trial.queues_in_files_percent >= 90 || seconds_now() > end;
+  });
+}
+
+/// The producers get a thread of their own, or checking a large Fetch response would count as their latency.
+Outcome<Transfer> consume_beside(Trial& trial, Producers& producers) {
+  Load load;
+  TRY_DO(producers.connect(load, trial.deadline));
+  std::atomic<bool> consumed{false};
+  const auto done = [&] {
+    if (consumed && producers.transfer().requests > 0) producers.stop();
+    return producers.finished();
+  };
+  producers.start({});
+  std::future<Outcome<>> writing = std::async(std::launch::async, [&] { return load.run_until(done, trial.deadline); });
+  Outcome<Transfer> read = trial.data_set->consume({}, trial.deadline);
+  consumed = true;
+  TRY_DO(writing.get());
+  return read;
+}
+
+}  // namespace
+
+Outcome<> use_shared_log(Trial& trial) {
+  if (trial.data_set) return {};
+  TRY_DO(trial.create_data_set(trial.options.log_bytes_at(trial.partitions)));
+  require_large_log(trial);
+  if (trial.broker.column() != kCommitLogColumn || !trial.shortfall.empty()) return {};
+  return move_queues_to_files(trial);
+}
+
+Outcome<> prepare_warm(Trial& trial) {
+  TRY_DO(use_shared_log(trial));
+  TRY_DO(trial.data_set->consume({}, trial.deadline));
+  return {};
+}
+
+Outcome<> prepare_replay(Trial& trial) {
+  TRY_DO(use_shared_log(trial));
+  return trial.use_topic(true);
+}
+
+Outcome<Samples> measure_lagging(Trial& trial) {
+  require_large_log(trial);
+  const std::uint64_t before = trial.broker.process().statistics().read_bytes;
+  TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
+  const std::uint64_t from_disk = trial.broker.process().statistics().read_bytes - before;
+  return Samples{{"lagging_rate", read.mib_per_second()}, {"lagging_disk_reads", ratio(from_disk, read.bytes)}};
+}
+
+Outcome<Samples> measure_warm(Trial& trial) {
+  require_large_log(trial);
+  const double before = trial.broker.process().cpu_seconds();
+  TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
+  return Samples{{"warm_rate", read.mib_per_second()},
+                 {"warm_cpu", cpu_per_gb(trial.broker.process().cpu_seconds() - before, read)}};
+}
+
+Outcome<Samples> measure_cold_one(Trial& trial) {
+  require_large_log(trial);
+  TRY(const ColdRead read, trial.read_single_partitions());
+  Samples samples{{"cold_one_rate", read.transfer.mib_per_second()},
+                  {"cold_one_read_amplification", read.amplification}};
+  if (read.disk_reads_per_mib) samples.emplace_back("cold_one_disk_reads", *read.disk_reads_per_mib);
+  return samples;
+}
+
+Outcome<Samples> measure_cold_all(Trial& trial) {
+  require_large_log(trial);
+  const auto consume = [&] { return trial.data_set->consume({}, trial.deadline); };
+  TRY(const ColdRead read, trial.read_cold(trial.data_set->ledger().bytes(), consume));
+  Samples samples{{"cold_all_rate", read.transfer.mib_per_second()},
+                  {"cold_all_read_amplification", read.amplification},
+                  {"cold_all_cached", read.cached_percent_max}};
+  if (read.disk_reads_per_mib) samples.emplace_back("cold_all_disk_reads", *read.disk_reads_per_mib);
+  return samples;
+}
+
+Outcome<Samples> measure_replay(Trial& trial) {
+  constexpr ProduceShape kLiveWrites{
+      .batch = kDurableWorkload.produce.batch, .batches_per_request = 1, .connections = 64, .records_per_second = 1000};
+  require_large_log(trial);
+  TRY(Traffic live, trial.begin_traffic());
+  Producers producers(live.topic(), kLiveWrites, live.ledger());
+  TRY(const auto fsyncs_before, trial.broker.fsync_count(trial.deadline));
+  const auto consume = [&] { return consume_beside(trial, producers); };
+  TRY(const ColdRead read, trial.read_cold(trial.data_set->ledger().bytes(), consume));
+  TRY(const auto fsyncs_after, trial.broker.fsync_count(trial.deadline));
+  TRY_DO(live.consume({}, trial.deadline));
+  const Transfer& written = producers.transfer();
+  trial.require(static_cast<double>(written.requests), kReplayWritesMin, "writes during the replay");
+  Samples samples{{"replay_rate", read.transfer.mib_per_second()},
+                  {"replay_p99", written.latencies.percentile_ms(99)},
+                  {"replay_read_amplification", read.amplification},
+                  {"replay_cached", read.cached_percent_max}};
+  if (read.disk_reads_per_mib) samples.emplace_back("replay_disk_reads", *read.disk_reads_per_mib);
+  if (fsyncs_before) samples.emplace_back("replay_fsyncs", ratio(*fsyncs_after - *fsyncs_before, written.requests));
+  return samples;
+}
+
+}  // namespace braid::bench

@@ -1,0 +1,127 @@
+#include "tools/bench/compare/trial.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "tools/bench/compare/minimum_size.h"
+#include "tools/bench/host/machine_load.h"
+#include "tools/bench/host/page_cache_limit.h"
+#include "tools/bench/report/verdict.h"
+
+namespace braid::bench {
+
+void Trial::require(double actual, double minimum, std::string_view unit) {
+  if (actual < minimum && shortfall.empty())
+    shortfall = fmt::format("{} {}, and the minimum is {}", number_text(actual), unit, number_text(minimum));
+}
+
+void Trial::require_time_or_volume(const Transfer& transfer) {
+  if (to_mib(transfer.bytes) >= kVolumeMibMin) return;
+  require(transfer.seconds, kRoundSecondsMin, "s per round");
+  require(static_cast<double>(transfer.requests), kRoundRequestsMin, "requests");
+}
+
+Outcome<Topic> Trial::new_topic(const std::string& prefix, bool durable, Settings configs) {
+  configs.insert(options.topic_configs.begin(), options.topic_configs.end());
+  Outcome<Topic> created = broker.create_topic(prefix, partitions, durable, std::move(configs), deadline);
+  creation_failed = created.has_error();
+  return created;
+}
+
+Outcome<> Trial::create_topic() {
+  constexpr ProduceShape kFirstRecords{.batch = kSingleRecord.batch, .connections = 8, .in_flight = 1};
+  TRY(topic, new_topic("load", true));
+  topic_is_durable = true;
+  TRY(Traffic traffic, begin_traffic());
+  TRY_DO(traffic.produce(kFirstRecords, {.bytes = 0, .batches_min = static_cast<std::uint64_t>(partitions)}, deadline));
+  return {};
+}
+
+Outcome<> Trial::use_topic(bool durable) {
+  if (!topic) {
+    TRY_DO(create_topic());
+  }
+  if (topic_is_durable == durable) return {};
+  TRY_DO(broker.set_durable({&*topic, 1}, durable, deadline));
+  topic_is_durable = durable;
+  return {};
+}
+
+Outcome<Traffic> Trial::begin_traffic() { return Traffic::begin(broker.admin(), *topic, deadline); }
+
+Outcome<Traffic> Trial::fill(const Topic& target, std::uint64_t bytes) {
+  TRY(Traffic traffic, Traffic::begin(broker.admin(), target, deadline));
+  const std::uint64_t batches =
+      std::max(bytes / kBulkWorkload.produce.batch.batch_bytes, static_cast<std::uint64_t>(partitions));
+  TRY_DO(traffic.produce(kBulkWorkload.produce, {.bytes = 0, .batches_min = batches}, deadline));
+  return traffic;
+}
+
+Outcome<> Trial::displace_tail() {
+  // Braid serves its newest records from memory, whatever is in the page cache.
+  constexpr ProduceShape kFiller{.batch = {.record_bytes = 64 * kKiB, .batch_bytes = 256 * kKiB}, .acks = 1};
+  TRY(const Topic other, broker.create_topic("filler", 1, false, {}, deadline));
+  TRY(Traffic filler, Traffic::begin(broker.admin(), other, deadline));
+  TRY_DO(filler.produce(kFiller, {.bytes = tail_displacement_bytes(options)}, deadline));
+  return {};
+}
+
+Outcome<> Trial::create_data_set(std::uint64_t bytes) {
+  TRY(const Topic target, new_topic("log", false));
+  TRY(Traffic filled, fill(target, bytes));
+  TRY_DO(displace_tail());
+  data_set = std::move(filled);
+  return {};
+}
+
+Outcome<ColdRead> Trial::read_cold(std::uint64_t log_bytes, const std::function<Outcome<Transfer>()>& read) {
+  const std::string directory = broker.data_directory();
+  TRY_DO(broker.wait_until_unmapped(deadline));
+  TRY_DO(evict_from_page_cache(directory));
+  PageCacheLimit limit(broker.process().id(), directory, log_bytes / 2);
+  const std::uint64_t bytes_before = broker.process().statistics().read_bytes;
+  const std::optional<std::uint64_t> reads_before = device_read_count(directory);
+  ColdRead cold;
+  TRY(cold.transfer, read());
+  if (const auto reads = device_read_count(directory); reads && reads_before)
+    cold.disk_reads_per_mib = ratio(*reads - *reads_before, cold.transfer.bytes) * kMiB;
+  cold.amplification = ratio(broker.process().statistics().read_bytes - bytes_before, cold.transfer.bytes);
+  cold.cached_percent_max = 100 * ratio(limit.stop(), log_bytes);
+  return cold;
+}
+
+Outcome<ColdRead> Trial::read_single_partitions() {
+  // One small partition takes too little time to measure. Close neighbours would share pages of the CommitLog.
+  constexpr std::uint64_t kWantedBytes = 4 * kSingleReadsMibMin * kMiB;
+  constexpr std::uint64_t kDistanceMin = 8;
+  const auto all = static_cast<std::uint64_t>(partitions);
+  const std::uint64_t log_bytes = data_set->ledger().bytes();
+  const std::uint64_t count = std::max<std::uint64_t>(1, std::min(kWantedBytes * all / log_bytes, all / kDistanceMin));
+  return read_cold(log_bytes, [&]() -> Outcome<Transfer> {
+    Transfer total;
+    for (std::uint64_t i = 0; i < count; ++i) {
+      const auto partition = static_cast<std::int32_t>((2 * i + 1) * all / (2 * count));
+      TRY(const Transfer one, data_set->consume({.only_partition = partition}, deadline));
+      add_transfer(total, one);
+      require(ratio(one.records, kBulkRecordsPerBatch), kReadBatchesMin, "batches per partition");
+    }
+    require(to_mib(total.bytes), kSingleReadsMibMin, "MiB read");
+    return total;
+  });
+}
+
+double cpu_per_gb(double cpu_seconds, const Transfer& transfer) {
+  return cpu_seconds * ratio(1'000'000'000, transfer.bytes);
+}
+
+double cpu_microseconds_each(double cpu_seconds, std::uint64_t count) { return cpu_seconds * ratio(1'000'000, count); }
+
+void add_transfer(Transfer& total, const Transfer& part) {
+  total.seconds += part.seconds;
+  total.requests += part.requests;
+  total.records += part.records;
+  total.bytes += part.bytes;
+}
+
+}  // namespace braid::bench

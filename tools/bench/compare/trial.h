@@ -1,0 +1,83 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "tools/bench/compare/local_broker.h"
+
+namespace braid::bench {
+
+inline constexpr Workload kDurableWorkload{
+    .produce = {.batch = {.batch_bytes = 1024}, .batches_per_request = 1, .connections = 64, .in_flight = 1},
+    .durable = true};
+inline constexpr Workload kBulkWorkload{.produce = {.acks = 1}};
+inline constexpr Workload kTailWorkload{.mode = Mode::kTail, .produce = kBulkWorkload.produce};
+inline constexpr std::uint64_t kBulkRecordsPerBatch =
+    kBulkWorkload.produce.batch.batch_bytes / kBulkWorkload.produce.batch.record_bytes;
+
+/// The values of one round, by metric id.
+using Samples = std::vector<std::pair<std::string_view, double>>;
+
+/// A read from the disk, and what it cost.
+struct ColdRead {
+  Transfer transfer = {};
+  double amplification = 0;
+  std::optional<double> disk_reads_per_mib = {};
+  double cached_percent_max = 0;  // of the log
+};
+
+/// One broker's way through a stage. The cases share one topic for writes and one log for reads, which are slow to
+/// create.
+struct Trial {
+  const CompareOptions& options;
+  const std::int32_t partitions;
+  LocalBroker& broker;
+  Deadline deadline{0};  // of the current step
+  std::optional<Topic> topic = {};
+  bool topic_is_durable = true;
+  bool creation_failed = false;          // later cases would only repeat it
+  std::optional<Traffic> data_set = {};  // a topic of its own, whose records have left the broker's memory
+  double queues_in_files_percent = 100;  // of the data set
+  std::vector<Traffic> replayed = {};    // with --like, one for each sampled topic
+  std::string shortfall = {};            // how a round of the current case fell below its minimum size
+  std::vector<WarmUp> warm_ups = {};     // that the results do not have yet
+
+  /// Notes a shortfall if `actual` is below `minimum`. `unit` follows both numbers in the message.
+  void require(double actual, double minimum, std::string_view unit);
+  /// The round moved enough bytes, or else had enough time and requests.
+  void require_time_or_volume(const Transfer& transfer);
+
+  /// Creates a topic with the stage's partition count and the user's configs.
+  Outcome<Topic> new_topic(const std::string& prefix, bool durable, Settings configs = {});
+  /// Creates `topic`, and writes one durable record to each partition.
+  Outcome<> create_topic();
+  /// Creates `topic` if necessary, and sets its durability.
+  Outcome<> use_topic(bool durable);
+  /// Begins new writes to `topic`.
+  Outcome<Traffic> begin_traffic();
+  /// Writes this volume in bulk, however long that takes.
+  Outcome<Traffic> fill(const Topic& target, std::uint64_t bytes);
+  /// Writes to another topic until all earlier records have left the broker's memory.
+  Outcome<> displace_tail();
+  /// Creates `data_set` with this volume.
+  Outcome<> create_data_set(std::uint64_t bytes);
+
+  /// Evicts the broker's files from the page cache, and calls `read` while the cache is limited to half of `log_bytes`.
+  Outcome<ColdRead> read_cold(std::uint64_t log_bytes, const std::function<Outcome<Transfer>()>& read);
+  /// Reads a few partitions of `data_set` from the disk, one after the other.
+  Outcome<ColdRead> read_single_partitions();
+};
+
+/// CPU seconds per GB.
+double cpu_per_gb(double cpu_seconds, const Transfer& transfer);
+/// CPU microseconds for each of `count` operations.
+double cpu_microseconds_each(double cpu_seconds, std::uint64_t count);
+/// Adds a transfer that ran after those in `total`, without its latencies.
+void add_transfer(Transfer& total, const Transfer& part);
+
+}  // namespace braid::bench

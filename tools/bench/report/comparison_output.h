@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string>
+
+#include "tools/bench/report/results.h"
+
+namespace braid::bench {
+
+/// For a terminal: the recommendation, the verdicts, and tables of medians.
+std::string comparison_text(const Results& results);
+/// The content of results.json. docs/comparing.md describes its fields.
+std::string comparison_json(const Results& results);
+/// The content of report.html: one file that holds the results, the scripts and the styles.
+std::string comparison_html(const Results& results);
+
+}  // namespace braid::bench

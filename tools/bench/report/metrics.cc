@@ -1,0 +1,250 @@
+#include "tools/bench/report/metrics.h"
+
+#include <algorithm>
+
+#include "protocol/base/check.h"
+
+namespace braid::bench {
+namespace {
+
+constexpr auto kResult = Metric::Kind::kResult;
+constexpr auto kCause = Metric::Kind::kCause;
+constexpr auto kHigher = Metric::Better::kHigher;
+constexpr auto kLower = Metric::Better::kLower;
+
+// clang-format off
+constexpr Metric kMetrics[] = {
+    {"durable_rate", "durable", kResult, "Durable writes", "acks/s", kHigher,
+     "64 connections each send one 1 KiB record and wait for its acknowledgement. Every record is fsynced before it "
+     "is acknowledged.",
+     {"fsyncs_per_ack", "durable_write_amplification", "durable_cpu"}},
+    {"durable_p99", "durable", kResult, "Durable write latency, p99", "ms", kLower,
+     "The time from request to acknowledgement in the durable write case. One request in a hundred takes longer.",
+     {"fsyncs_per_ack"}},
+    {"transaction_rate", "transactions", kResult, "Durable transactions", "commits/s", kHigher,
+     "16 producers each write one 1 KiB record to each of 16 partitions and commit. Records, markers and the "
+     "transaction log are all fsynced.",
+     {"fsyncs_per_commit", "transaction_cpu"}},
+    {"transaction_p99", "transactions", kResult, "Durable transaction latency, p99", "ms", kLower,
+     "The time from a transaction's first request to the acknowledgement of its commit. It includes any wait for the "
+     "markers of the previous transaction.",
+     {"fsyncs_per_commit"}},
+    {"bulk_rate", "bulk", kResult, "Bulk writes", "MiB/s", kHigher,
+     "Four connections pipeline 16 KiB batches with acks=1. Acknowledgements do not wait for an fsync.",
+     {"cpu_per_gb", "bulk_write_amplification", "memory", "files", "descriptors"}},
+    {"tail_rate", "tail", kResult, "Tail reads", "MiB/s", kHigher,
+     "One consumer follows all partitions during bulk writes. This is the rate at which records reach it.",
+     {"tail_cpu"}},
+    {"lagging_rate", "lagging", kResult, "Lagging reads", "MiB/s", kHigher,
+     "One consumer is the first to read recent records of all partitions, after they have left the broker's memory. "
+     "The page cache is as the writes left it.",
+     {"lagging_disk_reads"}},
+    {"warm_rate", "warm", kResult, "Warm reads", "MiB/s", kHigher,
+     "One consumer reads older records of all partitions. An earlier read has brought the files into the page cache.",
+     {"warm_cpu"}},
+    {"cold_one_rate", "cold-one", kResult, "Cold read of one partition", "MiB/s", kHigher,
+     "Single partitions are read after the files were evicted from the page cache. If they are small, several that "
+     "lie far apart are read one after the other.",
+     {"cold_one_disk_reads", "cold_one_read_amplification"}},
+    {"cold_all_rate", "cold-all", kResult, "Cold read of all partitions", "MiB/s", kHigher,
+     "One consumer catches up on the whole topic. The files were evicted from the page cache, which is then limited "
+     "to half of the log.",
+     {"cold_all_disk_reads", "cold_all_read_amplification", "cold_all_cached"}},
+    {"replay_rate", "replay", kResult, "Replay beside producers", "MiB/s", kHigher,
+     "One consumer reads the whole topic from the disk, with the page cache limited to half of the log. Meanwhile "
+     "producers write 1,000 durable records per second to another topic.",
+     {"replay_disk_reads", "replay_read_amplification", "replay_cached"}},
+    {"replay_p99", "replay", kResult, "Write latency during a replay, p99", "ms", kLower,
+     "The latency of those producers, counted from when each record was due.",
+     {"replay_fsyncs", "replay_disk_reads"}},
+    {"restart_time", "restart", kResult, "Restart after kill -9", "ms", kLower,
+     "The broker is killed immediately after a bulk write. The time runs until every partition is served again.",
+     {"restart_cpu", "restart_files"}},
+    {"create_time", "create", kResult, "Topic creation", "ms", kLower,
+     "The time until every partition of a new topic has acknowledged one durable record. It includes work that a "
+     "broker defers until the first write.",
+     {"create_files"}},
+    {"relocated_rate", "relocated", kResult, "Cold read after relocation", "MiB/s", kHigher,
+     "The cold read of one partition, after commitlog.relocate.after.ms has moved the records into segments. The "
+     "other brokers store segments from the start.",
+     {"relocated_disk_reads", "relocated_read_amplification"}},
+    {"retention_space", "retention", kResult, "Disk space with mixed retention", "MiB", kLower,
+     "95 % of the written bytes expire, interleaved with 5 % that are kept. This is the whole data directory "
+     "afterwards, including preallocated space.",
+     {"retention_shared_space", "retention_write_amplification"}},
+    {"index_size", "index", kResult, "Index size, 1 KiB records", "% of data", kLower,
+     "A ConsumeQueue takes 20 bytes per record, which makes an offset lookup one array access. The indexes of a "
+     "segment take at most 20 bytes per 4 KiB of log.",
+     {"index_per_record"}},
+    {"tiny_index_size", "index", kResult, "Index size, tiny compressed records", "% of data", kLower,
+     "These are 2-byte values in zstd batches of 1,000. The ConsumeQueue still takes 20 bytes per record, so it "
+     "outgrows the log itself.",
+     {"tiny_index_per_record", "compact_index_size"}},
+    {"custom_rate", "custom", kResult, "Custom workload", "records/s", kHigher,
+     "The workload from the command line. It counts consumed records, or produced records in produce mode.",
+     {"custom_cpu", "custom_fsyncs"}},
+    {"custom_p99", "custom", kResult, "Custom workload latency, p99", "ms", kLower,
+     "End-to-end latency in latency mode, and Fetch latency in consume mode. In the other modes it is Produce "
+     "latency.",
+     {"custom_cpu", "custom_fsyncs"}},
+    {"like_rate", "like-durable", kResult, "Your traffic, durable writes", "MiB/s", kHigher,
+     "64 connections each send one sampled batch and wait for its acknowledgement, which follows an fsync. Each "
+     "partition gets its share of the source's traffic.",
+     {"like_fsyncs", "like_cpu"}},
+    {"like_p99", "like-durable", kResult, "Your traffic, durable latency, p99", "ms", kLower,
+     "The time from request to acknowledgement in that case.",
+     {"like_fsyncs"}},
+    {"like_async_rate", "like-async", kResult, "Your traffic, writes without fsync", "MiB/s", kHigher,
+     "The same requests, when acknowledgements do not wait for an fsync. That is Kafka's default.",
+     {"like_async_cpu"}},
+    {"like_read_rate", "like-read", kResult, "Your traffic, replay from the disk", "MiB/s", kHigher,
+     "One consumer reads one topic after the other. The files were evicted from the page cache, which is then "
+     "limited to half of the log.",
+     {"like_disk_reads", "like_read_amplification", "like_cached"}},
+    {"like_disk", "like-disk", kResult, "Your traffic, disk space", "MiB", kLower,
+     "An estimate for one replica of what the source retains. The sampled batches are written in the proportions of "
+     "the stored data, and the measured space per byte is scaled to the source's size.",
+     {"like_index_size", "like_header_size", "like_fixed_space"}},
+    {"like_retention_space", "like-retention", kResult, "Your traffic, space after expiry", "MiB", kLower,
+     "The traffic is written, and then all topics expire except those with the longest retention. This is the whole "
+     "data directory afterwards.",
+     {"like_retention_shared_space", "like_retention_write_amplification"}},
+
+    {"fsyncs_per_ack", "durable", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
+     "One fsync of the shared log covers every waiting write, whatever its partition. Separate logs need one fsync "
+     "for each partition with a waiting write."},
+    {"durable_write_amplification", "durable", kCause, "Bytes written per byte", "bytes/byte", kLower,
+     "An fsync writes whole pages, so a small record that is alone in its file costs at least one page. The shared "
+     "log packs the records of all partitions into the same pages."},
+    {"durable_cpu", "durable", kCause, "CPU per acknowledgement", "µs", kLower,
+     "The broker's user and system time. Each write and each fsync is a system call, and often a hand-over between "
+     "threads."},
+    {"fsyncs_per_commit", "transactions", kCause, "fsyncs per transaction", "fsyncs", kLower,
+     "On the shared log, the records of a transaction share one fsync, and so do its markers. Separate logs fsync "
+     "every partition for both."},
+    {"transaction_cpu", "transactions", kCause, "CPU per transaction", "µs", kLower,
+     "The broker's user and system time, including the coordinator's."},
+    {"cpu_per_gb", "bulk", kCause, "CPU per GB written", "s/GB", kLower,
+     "The shared log combines the batches of many partitions into one system call, where separate logs need one "
+     "each. Writeback by kernel threads is not included."},
+    {"bulk_write_amplification", "bulk", kCause, "Bytes written per byte", "bytes/byte", kLower,
+     "Large batches fill whole pages in both layouts. The shared log also writes its ConsumeQueues, and zeroes new "
+     "blocks in advance to keep fsyncs cheap."},
+    {"memory", "bulk", kCause, "Memory", "MiB", kLower,
+     "The anonymous resident memory of the broker at the end of the bulk writes, which grows with buffers and "
+     "per-partition state. It excludes the page cache."},
+    {"files", "bulk", kCause, "Files", "files", kLower,
+     "Separate logs have a segment, two indexes and metadata for each partition, all of which must be created and "
+     "recovered. The shared log has ConsumeQueue files for each partition, but writes them lazily, so this count can "
+     "lack those of partitions with few records."},
+    {"descriptors", "bulk", kCause, "Open descriptors", "descriptors", kLower,
+     "Separate logs need an open file for each active partition, or must reopen files through a cache. The shared "
+     "log appends to one file."},
+    {"tail_cpu", "tail", kCause, "CPU per GB written and read", "s/GB", kLower,
+     "The broker's user and system time. Records that a consumer reads at once come from memory in both layouts."},
+    {"lagging_disk_reads", "lagging", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "Writes that do not wait for an fsync stay in the page cache while memory lasts. Only the shared log's durable "
+     "writes bypass it, so that the first consumer that falls behind reads them from the disk."},
+    {"warm_cpu", "warm", kCause, "CPU per GB read", "s/GB", kLower,
+     "A segment is sent as one range. The shared log gathers a partition's batches one by one. Braid also checks "
+     "each batch before it sends it, which Kafka does not."},
+    {"cold_one_disk_reads", "cold-one", kCause, "Disk reads per MiB", "reads/MiB", kLower,
+     "Read requests that the block device completed. The shared log needs about one for each batch that lies between "
+     "those of other partitions, whereas a segment is read in large pieces."},
+    {"cold_one_read_amplification", "cold-one", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "A partition is scattered over the shared log, so reading it takes many small reads that include parts of its "
+     "neighbours. A segment is contiguous, though read-ahead may fetch more than is needed."},
+    {"cold_all_disk_reads", "cold-all", kCause, "Disk reads per MiB", "reads/MiB", kLower,
+     "Read requests that the block device completed. The shared log is read in large pieces only if one Fetch "
+     "response covers most of the partitions that are interleaved in it."},
+    {"cold_all_read_amplification", "cold-all", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "When all partitions are read, the neighbours in the shared log are needed too. Anything above 1 is indexes, "
+     "headers and read-ahead."},
+    {"cold_all_cached", "cold-all", kCause, "Page cache used", "% of log", kLower,
+     "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
+    {"replay_disk_reads", "replay", kCause, "Disk reads per MiB", "reads/MiB", kLower,
+     "Read requests that the block device completed. The shared log is read in large pieces only if one Fetch "
+     "response covers most of the partitions that are interleaved in it."},
+    {"replay_read_amplification", "replay", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "When all partitions are read, the neighbours in the shared log are needed too. Anything above 1 is indexes, "
+     "headers and read-ahead."},
+    {"replay_cached", "replay", kCause, "Page cache used", "% of log", kLower,
+     "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
+    {"replay_fsyncs", "replay", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
+     "Each fsync competes with the replay's reads for the disk. The shared log lets the writes that wait meanwhile "
+     "share the next one."},
+    {"restart_cpu", "restart", kCause, "CPU until serving", "ms", kLower,
+     "The shared log scans its entries since the last checkpoint. Separate logs check the segments that were being "
+     "written, and Kafka also starts a JVM."},
+    {"restart_files", "restart", kCause, "Files", "files", kLower,
+     "The files in the data directory. Separate logs must open those of every partition."},
+    {"create_files", "create", kCause, "Files created", "files", kLower,
+     "Separate logs create and fsync a directory, a segment and two indexes for each partition. The shared log "
+     "appends one entry."},
+    {"relocated_disk_reads", "relocated", kCause, "Disk reads per MiB", "reads/MiB", kLower,
+     "Read requests that the block device completed. Relocated records are contiguous, like those of any segment."},
+    {"relocated_read_amplification", "relocated", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "Anything above 1 is indexes and read-ahead."},
+    {"retention_shared_space", "retention", kCause, "Space outside segments", "MiB", kLower,
+     "CommitLog files, including those that are preallocated or kept for reuse, as well as indexes and metadata. "
+     "Most of it does not grow with the data."},
+    {"retention_write_amplification", "retention", kCause, "Bytes written per byte", "bytes/byte", kLower,
+     "Separate logs expire records by deleting files. The shared log must first copy the surviving records out of a "
+     "file."},
+    {"index_per_record", "index", kCause, "Index bytes per record", "bytes", kLower,
+     "A ConsumeQueue has an entry for each record, and a segment index one for each 4 KiB of log or for each larger "
+     "batch."},
+    {"tiny_index_per_record", "index", kCause, "Index bytes per record", "bytes", kLower,
+     "A ConsumeQueue has an entry for each record, and a segment index one for each 4 KiB of log or for each larger "
+     "batch."},
+    {"compact_index_size", "index", kCause, "With a compact queue", "% of data", kLower,
+     "The same records with consumequeue.format=compact, which takes 32 bytes per batch. The other columns have no "
+     "ConsumeQueue and repeat the previous result."},
+    {"custom_cpu", "custom", kCause, "CPU per record", "µs", kLower,
+     "The broker's user and system time for writing the records and reading them once."},
+    {"custom_fsyncs", "custom", kCause, "fsyncs per 1,000 records", "fsyncs", kLower,
+     "One fsync of the shared log covers every waiting write, whatever its partition. Separate logs need one fsync "
+     "for each partition with a waiting write."},
+    {"like_fsyncs", "like-durable", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
+     "One fsync of the shared log covers every waiting write, whatever its partition. Separate logs need one fsync "
+     "for each partition with a waiting write."},
+    {"like_cpu", "like-durable", kCause, "CPU per acknowledgement", "µs", kLower,
+     "The broker's user and system time. Each write and each fsync is a system call, and often a hand-over between "
+     "threads."},
+    {"like_async_cpu", "like-async", kCause, "CPU per acknowledgement", "µs", kLower,
+     "The broker's user and system time, including its background writes."},
+    {"like_disk_reads", "like-read", kCause, "Disk reads per MiB", "reads/MiB", kLower,
+     "Read requests that the block device completed. The shared log is read in large pieces only if one Fetch "
+     "response covers most of the partitions that are interleaved in it."},
+    {"like_read_amplification", "like-read", kCause, "Bytes read per byte", "bytes/byte", kLower,
+     "A topic's batches share pages of the shared log with those of other topics, which are read too. Segments add "
+     "only indexes and read-ahead."},
+    {"like_cached", "like-read", kCause, "Page cache used", "% of log", kLower,
+     "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
+    {"like_index_size", "like-disk", kCause, "Index", "% of data", kLower,
+     "A ConsumeQueue takes 20 bytes per record, which makes an offset lookup one array access. The indexes of a "
+     "segment take at most 20 bytes per 4 KiB of log."},
+    {"like_header_size", "like-disk", kCause, "Entry headers", "% of data", kLower,
+     "The shared log stores a header with each batch. Segments store the batches alone."},
+    {"like_fixed_space", "like-disk", kCause, "Fixed space", "MiB", kLower,
+     "Preallocated space, metadata and partly filled blocks, which do not grow with the data."},
+    {"like_retention_shared_space", "like-retention", kCause, "Space outside segments", "MiB", kLower,
+     "CommitLog files, including those that are preallocated or kept for reuse, as well as indexes and metadata. "
+     "Most of it does not grow with the data."},
+    {"like_retention_write_amplification", "like-retention", kCause, "Bytes written per byte", "bytes/byte", kLower,
+     "Separate logs expire records by deleting files. The shared log must first copy the surviving records out of a "
+     "file."},
+};
+// clang-format on
+
+}  // namespace
+
+std::span<const Metric> all_metrics() { return kMetrics; }
+
+const Metric& metric_of(std::string_view id) {
+  const Metric* const found = std::ranges::find(kMetrics, id, &Metric::id);
+  protocol::check(found != std::end(kMetrics), "the metric exists");
+  return *found;
+}
+
+}  // namespace braid::bench

@@ -1,0 +1,78 @@
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/env/disk_model.h"
+#include "tools/bench/host/machine.h"
+#include "tools/bench/sample/traffic_summary.h"
+
+namespace braid::bench {
+
+/// The columns of a comparison. Kafka is optional.
+inline constexpr std::size_t kCommitLogColumn = 0;
+inline constexpr std::size_t kPartitionColumn = 1;
+inline constexpr std::size_t kKafkaColumn = 2;
+inline constexpr std::array<std::string_view, 3> kColumnNames = {"commitlog", "partition", "kafka"};
+
+// Why a measured cell gets no winner.
+inline constexpr std::string_view kTooSmall = "too small";
+inline constexpr std::string_view kBusyMachine = "busy machine";
+inline constexpr std::string_view kColdJvm = "cold JVM";
+
+/// One metric of one broker at one partition count. With neither samples nor an error, it is not measurable there.
+struct Cell {
+  std::vector<double> samples = {};  // one per round
+  std::string error = {};
+  std::string_view mark = {};  // one of the three above, or empty
+  std::string mark_reason = {};
+
+  bool measured() const { return !samples.empty() && error.empty(); }
+  // These three need at least one sample.
+  double median() const;
+  double minimum() const;
+  double maximum() const;
+};
+
+using Cells = std::array<Cell, kColumnNames.size()>;
+/// The cells of one metric by partition count.
+using Series = std::map<std::int32_t, Cells>;
+
+struct BrokerDescription {
+  std::string version = {};
+  std::map<std::string, std::string> settings = {};
+};
+
+/// Load that Kafka got before it was measured.
+struct WarmUp {
+  std::string load = {};  // "records" or "transactions"
+  double seconds = 0;
+  bool steady = false;             // false: the time was up first
+  std::vector<double> rates = {};  // per second, in each turn
+};
+
+/// Everything that a comparison reports.
+struct Results {
+  std::string started_at = {};
+  double seconds = 0;
+  bool complete = false;     // false while further cases are to come
+  std::string command = {};  // reproduces the run
+  Machine machine = {};
+  std::vector<BrokerDescription> brokers = {};     // by column
+  std::map<std::string_view, Series> series = {};  // by metric id
+  std::vector<std::string> warnings = {};
+  std::vector<std::string> failures = {};
+  std::vector<std::string> marks = {};
+  std::map<std::string_view, std::string_view> minimum_sizes = {};  // by case
+  std::vector<WarmUp> warm_ups = {};
+  const storage::DiskModel* simulated_disk = nullptr;
+  std::optional<TrafficSummary> traffic = {};  // with --like
+};
+
+}  // namespace braid::bench

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/bench/report/metrics.h"
+#include "tools/bench/report/results.h"
+
+namespace braid::bench {
+
+inline constexpr std::string_view kTieRule =
+    "A difference is a tie if the ranges overlap or the medians are within 10 % (within 50 % with fewer than three "
+    "rounds, except for index sizes and the disk estimate). A marked cell gets no winner.";
+inline constexpr std::string_view kTie = "tie";
+
+/// Two columns to compare.
+struct Pairing {
+  std::size_t ours;
+  std::size_t rival;
+};
+inline constexpr Pairing kLayouts{kCommitLogColumn, kPartitionColumn};      // the same code
+inline constexpr Pairing kImplementations{kPartitionColumn, kKafkaColumn};  // the same layout
+
+/// How the columns of a pairing compare in one row.
+struct Verdict {
+  std::string_view winner;            // a column name, "tie", or empty if a cell is missing or marked
+  std::optional<double> factor = {};  // the larger median divided by the smaller, unless that is 0
+  std::string_view mark = {};
+
+  /// For example "commitlog 3.2×".
+  std::string text() const;
+};
+
+Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing);
+
+/// Says who wins where, for example "commitlog wins by 2.0× to 9.1× at 16 and 128 partitions; tie at 1 partition".
+std::string summarise(const Metric& metric, const Series& series, Pairing pairing);
+
+/// Formats a number with thousands separators, or with three significant digits if it is below 100.
+std::string number_text(double value);
+/// "1 partition", "1,024 partitions".
+std::string partitions_text(std::int32_t count);
+/// "1, 48 and 1,024 partitions". There must be a count.
+std::string counts_text(const std::vector<std::int32_t>& counts);
+/// "2.0×" or "2.0× to 9.1×"; empty without factors.
+std::string factors_text(const std::vector<double>& factors);
+/// "a, b and c".
+std::string list_text(const std::vector<std::string>& parts);
+
+}  // namespace braid::bench

@@ -1,0 +1,95 @@
+#include "tools/bench/workload/benchmark.h"
+
+#include <fmt/core.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <utility>
+#include <vector>
+
+namespace braid::bench {
+namespace {
+
+constexpr double kPauseSecondsMax = 3600;
+
+/// Returns after a line or the end of standard input.
+Outcome<> pause_for_input(const Notify& notify) {
+  notify("paused: press Enter to continue");
+  const Deadline deadline(kPauseSecondsMax);
+  for (char typed = 0; typed != '\n';) {
+    TRY_DO(deadline.check("a line on standard input"));
+    if (wait_for_events(STDIN_FILENO, POLLIN, kWaitSliceSeconds) && ::read(STDIN_FILENO, &typed, 1) != 1) break;
+  }
+  return {};
+}
+
+Outcome<WorkloadResult> write_and_reread(Traffic& traffic, const BenchOptions& options, const Notify& notify) {
+  const double step_seconds = options.quota.seconds + options.timeout_seconds;
+  TRY_DO(traffic.produce(options.workload.produce, options.quota, Deadline(step_seconds)));
+  WorkloadResult result;
+  for (int done = 0;; ++done) {
+    if (options.pause) {
+      TRY_DO(pause_for_input(notify));
+    }
+    if (done == options.reads) break;
+    TRY(Transfer read, traffic.consume(options.workload.consume, Deadline(step_seconds)));
+    (done == 0 ? result.consumed.emplace() : result.rereads.emplace_back()) = std::move(read);
+  }
+  result.reconnects = traffic.reconnects();
+  return result;
+}
+
+Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, const BenchOptions& options,
+                                       const Notify& notify) {
+  TRY(const Topic topic, admin.create_topic(wanted, Deadline(options.timeout_seconds)));
+  notify(fmt::format("created topic {} with {} partition(s) on {} broker(s)", topic.name, topic.partition_count,
+                     topic.leaders.size()));
+  double reported_at = seconds_now();
+  const auto progress = [&](std::string_view activity, const Transfer& transfer) {
+    if (seconds_now() < reported_at + 1) return;
+    reported_at = seconds_now();
+    notify(fmt::format("{} {} records, {:.1f} MiB", activity, transfer.records, to_mib(transfer.bytes)));
+  };
+  const auto run = [&](const Workload& workload, const Quota& quota) -> Outcome<WorkloadResult> {
+    const Deadline deadline(2 * quota.seconds + options.timeout_seconds);  // time to write, and time to read back
+    TRY(Traffic traffic, Traffic::begin(admin, topic, deadline, progress));
+    return traffic.run(workload, quota, deadline);
+  };
+  if (options.warm_up_seconds > 0) {
+    notify("warming up");
+    Workload warm_up = options.workload;
+    if (warm_up.produce.acks == 0) warm_up.produce.acks = 1;  // or its last records could arrive during the measurement
+    TRY_DO(run(warm_up, {.seconds = options.warm_up_seconds, .bytes = options.quota.bytes / 4}));
+  }
+  notify("measuring");
+  if (options.reads == 1 && !options.pause) return run(options.workload, options.quota);
+  TRY(Traffic traffic, Traffic::begin(admin, topic, Deadline(options.timeout_seconds), progress));
+  return write_and_reread(traffic, options, notify);
+}
+
+}  // namespace
+
+Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config) {
+  broker::OrProblem<broker::ClientSecurity> security;
+  if (!command_config.empty()) security = broker::load_client_security(command_config);
+  if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().text)};
+  for (Address& address : servers) address.security = *security;
+  return servers;
+}
+
+Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify) {
+  Admin admin;
+  TRY(const std::vector<Address> servers, with_security(options.bootstrap_servers, options.command_config));
+  TRY_DO(admin.connect_to_any(servers, Deadline(options.timeout_seconds)));
+  NewTopic wanted = options.topic;
+  wanted.name = fmt::format("braid-bench-{}-{}", wall_time_ms(), ::getpid());
+  if (options.workload.durable) wanted.configs["flush.messages"] = std::string("1");
+  Outcome<WorkloadResult> result = create_and_run(admin, wanted, options, notify);
+  const Outcome<> deleted = admin.delete_own_topic(wanted.name, Deadline(options.timeout_seconds).uninterruptible());
+  if (deleted.has_error())
+    notify(fmt::format("warning: topic {} is left behind and must be deleted manually: {}", wanted.name,
+                       deleted.error().message));
+  return result;
+}
+
+}  // namespace braid::bench

@@ -1,0 +1,311 @@
+#include "tools/cli/bench_options.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <charconv>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "broker/config/java_regex.h"
+#include "tools/bench/compare/cases.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr const char* kWorkloadGroup = "Workload";
+constexpr double kBenchPartitionsMax = 100'000;
+constexpr double kBenchSecondsMax = 7 * 24 * 3600;
+
+/// Unlike CLI::Range it rejects NaN, and prints its bounds briefly.
+CLI::Validator number_between(double least, double most) {
+  return {[least, most](const std::string& text) {
+            double value = 0;
+            const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+            const bool valid =
+                error == std::errc() && end == text.data() + text.size() && value >= least && value <= most;
+            return valid ? std::string() : fmt::format("{} is not a number from {} to {}", text, least, most);
+          },
+          ""};
+}
+
+template <class Number>
+CLI::Option* add_number(CLI::App& command, const std::string& name, Number& value, double least, double most,
+                        const std::string& help) {
+  return command.add_option(name, value, help)
+      ->type_name("N")
+      ->check(number_between(least, most))
+      ->capture_default_str();
+}
+
+CLI::Option* add_byte_size(CLI::App& command, const std::string& name, std::uint64_t& value, std::uint64_t most,
+                           const std::string& help) {
+  CLI::Option* const option = add_number(command, name, value, 1, static_cast<double>(most), help)
+                                  ->type_name("SIZE")
+                                  ->transform(CLI::AsSizeValue(false).description(""));
+  if (value % bench::kMiB == 0) option->default_str(fmt::format("{}MiB", value / bench::kMiB));
+  return option;
+}
+
+/// `take` receives the index of the chosen word. The first word is the default.
+void add_choice(CLI::App& command, const std::string& name, const std::vector<std::string>& words,
+                const std::string& help, const std::function<void(int)>& take) {
+  const auto choose = [words, take](const std::string& word) {
+    take(static_cast<int>(std::ranges::find(words, word) - words.begin()));
+  };
+  command.add_option_function<std::string>(name, choose, help)->check(CLI::IsMember(words))->default_str(words.front());
+}
+
+CLI::Option* add_settings(CLI::App& command, const std::string& name, bench::Settings& settings,
+                          const std::string& help) {
+  return command.add_option(name)
+      ->description(help + "; may be repeated")
+      ->type_name("KEY=VALUE")
+      ->take_all()
+      ->check([&settings](const std::string& text) -> std::string {
+        const std::size_t equals = text.find('=');
+        if (equals == 0 || equals == std::string::npos || text.find_first_of("\r\n") != std::string::npos)
+          return "expected KEY=VALUE";
+        settings[text.substr(0, equals)] = text.substr(equals + 1);
+        return {};
+      });
+}
+
+void add_run_options(CLI::App& command, bench::Quota& quota, double& timeout_seconds, bool& json) {
+  add_number(command, "--seconds", quota.seconds, 0.001, kBenchSecondsMax,
+             "a measurement stops writing after this time");
+  add_byte_size(command, "--bytes", quota.bytes, 1024 * bench::kMiB * bench::kMiB,
+                "a measurement also stops writing after this much data");
+  add_number(command, "--timeout", timeout_seconds, 0.001, kBenchSecondsMax,
+             "seconds that a step may overrun before it fails");
+  add_choice(command, "-o,--format", {"text", "json"}, "output format", [&json](int index) { json = index == 1; });
+}
+
+void add_workload_options(CLI::App& command, bench::Workload& workload) {
+  constexpr std::uint64_t kBatchBytesMax = 8 * bench::kMiB;
+  bench::ProduceShape& shape = workload.produce;
+  command.option_defaults()->group(kWorkloadGroup);
+  add_choice(command, "--mode", {bench::kModeNames.begin(), bench::kModeNames.end()}, "what to measure",
+             [&workload](int index) { workload.mode = static_cast<bench::Mode>(index); });
+  add_byte_size(command, "--record-bytes", shape.batch.record_bytes, kBatchBytesMax, "size of a record's value");
+  add_byte_size(command, "--batch-bytes", shape.batch.batch_bytes, kBatchBytesMax,
+                "total size of the values in a batch; at least one record");
+  add_number(command, "--batches-per-request", shape.batches_per_request, 1, 1024,
+             "maximum batches in a Produce request, one per partition");
+  add_choice(command, "--compression", {"none", "gzip", "snappy", "lz4", "zstd"},
+             "codec; half of each value is compressible",
+             [&shape](int index) { shape.batch.codec = static_cast<protocol::Codec>(index); });
+  add_choice(command, "--acks", {"all", "-1", "0", "1"}, "as in a Kafka producer",
+             [&shape](int index) { shape.acks = static_cast<std::int16_t>(std::max(index - 2, -1)); });
+  command.add_flag("--durable", workload.durable, "the topic fsyncs each write before acknowledging it");
+  add_number(command, "--connections", shape.connections, 1, 10'000, "producer connections per broker");
+  add_number(command, "--in-flight", shape.in_flight, 1, 1024, "requests in flight per connection");
+  add_number(command, "--consumers", workload.consume.connections, 1, 256,
+             "consumer connections per broker, which share the partitions");
+  add_number(command, "--rate", shape.records_per_second, 0.1, 1e9,
+             "records per second on a fixed schedule (open loop)")
+      ->default_str("");
+}
+
+/// Shrinks the default request so that it holds at most 10 ms of the schedule, or one record.
+void fit_requests_to_rate(const CLI::App& command, bench::ProduceShape& shape) {
+  constexpr double kRequestsPerSecondMin = 100;
+  const auto records =
+      std::max<std::size_t>(1, static_cast<std::size_t>(shape.records_per_second / kRequestsPerSecondMin));
+  const std::size_t bytes = records * shape.batch.record_bytes;
+  if (command.count("--batch-bytes") == 0) shape.batch.batch_bytes = std::min(shape.batch.batch_bytes, bytes);
+  const std::size_t batches = bytes / std::max(shape.batch.batch_bytes, shape.batch.record_bytes);
+  if (command.count("--batches-per-request") == 0)
+    shape.batches_per_request = std::clamp<std::size_t>(batches, 1, shape.batches_per_request);
+}
+
+/// Applies the defaults of --rate and of latency mode. Returns a usage error or nothing.
+std::string finish_workload(const CLI::App& command, bench::Workload& workload) {
+  if (command.count("--rate") > 0) fit_requests_to_rate(command, workload.produce);
+  if (workload.mode != bench::Mode::kLatency) return {};
+  const bench::ProduceShape& defaults = bench::kLatencyWorkload.produce;
+  bench::ProduceShape& shape = workload.produce;
+  if (command.count("--batch-bytes") == 0) shape.batch.batch_bytes = defaults.batch.batch_bytes;
+  if (command.count("--batches-per-request") == 0) shape.batches_per_request = defaults.batches_per_request;
+  if (command.count("--connections") == 0) shape.connections = defaults.connections;
+  if (command.count("--rate") == 0) shape.records_per_second = defaults.records_per_second;
+  return shape.acks == 0 ? "--mode latency needs --acks 1 or all, because it identifies records by their offsets" : "";
+}
+
+/// Returns a usage error or nothing.
+std::string finish_bench(const CLI::App& command, bench::BenchOptions& options) {
+  if ((options.reads > 1 || options.pause) && options.workload.mode != bench::Mode::kConsume)
+    return "--reads and --pause need --mode consume";
+  return finish_workload(command, options.workload);
+}
+
+/// Returns a usage error or nothing.
+std::string check_sample_cases(const bench::CompareOptions& options) {
+  const bool samples = !options.like.bootstrap_servers.empty();
+  for (const std::string& name : options.cases) {
+    if (name.starts_with(bench::kSampleCasePrefix) == samples) continue;
+    if (!samples) return "--cases " + name + " needs --like";
+    return name == bench::kCustomCase ? "--like replays the sampled batches, so it takes no workload option"
+                                      : "--like runs only the cases like-*, not " + name;
+  }
+  return {};
+}
+
+/// Returns a usage error or nothing.
+std::string finish_compare(const CLI::App& command, bench::CompareOptions& options) {
+  constexpr double kSlowDiskSeconds = 4;  // enough for the minimum number of requests at 150 IOPS
+  options.has_given_seconds = command.count("--seconds") > 0;
+  if (!options.has_given_seconds && options.simulated_disk != nullptr) options.quota.seconds = kSlowDiskSeconds;
+  if (command.count("--log-bytes") == 0 && command.count("--bytes") > 0) options.log_bytes = options.quota.bytes;
+  const auto is_given_workload = [](const CLI::Option* option) {
+    return option->get_group() == kWorkloadGroup && option->count() > 0;
+  };
+  if (!command.get_options(is_given_workload).empty() && std::ranges::count(options.cases, bench::kCustomCase) == 0)
+    options.cases.emplace_back(bench::kCustomCase);
+  for (const auto& [key, value] : options.topic_configs)
+    if (key.starts_with("flush.")) return "--topic-config " + key + " would make durability unequal; use --durable";
+  if (std::string problem = check_sample_cases(options); !problem.empty()) return problem;
+  return finish_workload(command, options.workload);
+}
+
+CLI::Option* add_servers(CLI::App& command, const std::string& name, std::vector<bench::Address>& servers,
+                         const std::string& help) {
+  return command.add_option(name)
+      ->description(help)
+      ->type_name("HOST:PORT")
+      ->delimiter(',')
+      ->take_all()
+      ->check([&servers](const std::string& text) -> std::string {
+        const auto address = client::parse_address(text);
+        if (address.has_error()) return address.error().message;
+        servers.push_back(*address);
+        return {};
+      });
+}
+
+CLI::Option* add_command_config(CLI::App& command, std::string& path) {
+  return command.add_option("--command-config", path, "client properties with security.protocol, ssl.* and sasl.*")
+      ->type_name("FILE");
+}
+
+void add_source_options(CLI::App& command, bench::SourceOptions& source) {
+  command.option_defaults()->group("Your traffic");
+  CLI::Option* const like =
+      add_servers(command, "--like", source.bootstrap_servers, "replay a sample of this cluster, which is only read")
+          ->excludes("--partitions")
+          ->excludes("--lifecycle-partitions");
+  command.add_option("--topics", source.topics, "sample the topics whose whole name matches")
+      ->type_name("REGEX")
+      ->capture_default_str()
+      ->check([](const std::string& text) { return JavaRegex(text).problem(); })
+      ->needs(like);
+  add_command_config(command, source.command_config)->needs(like);
+  add_byte_size(command, "--sample-bytes", source.sample_bytes_max, 4096 * bench::kMiB,
+                "the most that the sample holds")
+      ->needs(like);
+}
+
+CLI::Option* add_simulated_disk(CLI::App& command, const storage::DiskModel*& model) {
+  std::vector<std::string> names;
+  std::string help = "slow both layouts down";
+  for (const storage::DiskModel& each : storage::kDiskModels) {
+    names.emplace_back(each.name);
+    help.append("; ").append(each.description());
+  }
+  const auto choose = [&model](const std::string& name) { model = storage::find_disk_model(name); };
+  return command.add_option_function<std::string>("--simulate-disk", choose, help)->check(CLI::IsMember(names));
+}
+
+}  // namespace
+
+CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
+  bench::BenchOptions& options = command.options;
+  CLI::App& parser = *app.add_subcommand("bench", "measure any Kafka-compatible broker");
+  add_servers(parser, "-b,--bootstrap-server", options.bootstrap_servers, "listeners, separated by commas")->required();
+  add_command_config(parser, options.command_config);
+  add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "partitions of the topic");
+  add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "replicas per partition");
+  add_settings(parser, "--topic-config", options.topic.configs, "set a key of the topic");
+  add_number(parser, "--warm-up", options.warm_up_seconds, 0, kBenchSecondsMax,
+             "seconds of load before the measurement");
+  parser.add_flag_callback(
+      "--no-verify", [&options] { options.workload.consume.verify = false; },
+      "do not compare the records read with those written");
+  add_number(parser, "--reads", options.reads, 1, 1000, "in consume mode, how often to read the records");
+  parser.add_flag("--pause", options.pause, "in consume mode, wait for Enter before and after each read");
+  add_run_options(parser, options.quota, options.timeout_seconds, command.json);
+  add_workload_options(parser, options.workload);
+  parser.callback([&parser, &command] { command.usage_error = finish_bench(parser, command.options); });
+  parser.footer(
+      "Creates one topic named braid-bench-*, touches no other, and deletes it at the end.\n"
+      "Latency mode defaults to 2,000 single records per second on one connection.\n"
+      "\nExamples:\n"
+      "  braid bench -b localhost:9092 --partitions 128 --compression zstd\n"
+      "  braid bench -b localhost:9092 --mode latency --rate 5000 --format json\n"
+      "\nExit codes: 0 success, 1 failure, 2 bad usage, 130 interrupted.");
+  return &parser;
+}
+
+CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
+  bench::CompareOptions& options = command.options;
+  CLI::App& parser = *app.add_subcommand("compare", "compare the two storage layouts on this machine");
+  const auto add_directory = [&parser](const std::string& name, std::string& path, const std::string& help) {
+    return parser.add_option(name, path, help)
+        ->type_name("DIR")
+        ->capture_default_str()
+        ->check([](const std::string& text) -> std::string { return text.empty() ? "the path is empty" : ""; });
+  };
+  parser.add_flag("--quick", options.quick, "fewer cases and partition counts, at full size: about a minute");
+  add_directory("--out", options.out, "where to write report.html and results.json");
+  add_directory("--data", options.data, "a directory on the disk to measure; default: --out");
+  add_number(parser, "--partitions", options.partitions, 1, kBenchPartitionsMax,
+             "partition counts, separated by commas; default: from 1 to 10,000, depending on the case")
+      ->default_str("")
+      ->delimiter(',');
+  add_number(parser, "--lifecycle-partitions", options.lifecycle_partitions, 1, kBenchPartitionsMax,
+             "partition counts for the cases retention, relocated and index")
+      ->delimiter(',');
+  parser.add_option("--cases", options.cases, "run only these, separated by commas")
+      ->delimiter(',')
+      ->check(CLI::IsMember(bench::case_names()));
+  add_number(parser, "--rounds", options.rounds, 1, 100, "measurements per case and broker");
+  add_run_options(parser, options.quota, options.timeout_seconds, command.json);
+  add_byte_size(parser, "--log-bytes", options.log_bytes, 1024 * bench::kMiB * bench::kMiB,
+                "size of the log of the read cases; default: --bytes if given, otherwise 1 to 2 GiB")
+      ->default_str("");
+  add_number(parser, "--cell-seconds", options.cell_seconds, 0, kBenchSecondsMax,
+             "no further round once a broker has spent this long on a case");
+  add_number(parser, "--time-limit", options.time_limit_seconds, 0.001, kBenchSecondsMax,
+             "seconds after which the remaining cases are skipped")
+      ->default_str("");
+  add_number(parser, "--port", options.port, 1, 65'530,
+             "the first of two loopback ports per broker; default: free ports")
+      ->default_str("");
+  add_settings(parser, "--override", options.overrides, "set a key of both Braid brokers");
+  add_settings(parser, "--topic-config", options.topic_configs, "set a key of the measured topics");
+  CLI::Option* const simulated = add_simulated_disk(parser, options.simulated_disk);
+  add_source_options(parser, options.like);
+  parser.option_defaults()->group("Apache Kafka");
+  CLI::Option* const kafka =
+      add_directory("--kafka-home", options.kafka_home, "add this installation as a third column")->excludes(simulated);
+  add_settings(parser, "--kafka-override", options.kafka_overrides, "set a key of the Kafka broker")->needs(kafka);
+  add_number(parser, "--jvm-warm-up", options.jvm_warm_up_seconds, 0, kBenchSecondsMax,
+             "the most seconds of load until Kafka's rate has stopped rising")
+      ->needs(kafka);
+  add_workload_options(parser, options.workload);
+  parser.callback([&parser, &command] { command.usage_error = finish_compare(parser, command.options); });
+  parser.footer(
+      "Starts one broker per layout, gives both the same workloads, and verifies what they return.\n"
+      "Any workload option selects the case 'custom' instead of the standard cases.\n"
+      "\nExamples:\n"
+      "  braid compare --quick\n"
+      "  braid compare --data /mnt/nvme --kafka-home /opt/kafka\n"
+      "  braid compare --like kafka1:9092 --topics 'orders.*' --simulate-disk cloud\n"
+      "  braid compare --partitions 12,600 --record-bytes 200 --compression lz4 --durable\n"
+      "\nExit codes: 0 success, 1 failure or missing results, 2 bad usage, 130 interrupted.");
+  return &parser;
+}
+
+}  // namespace braid::broker

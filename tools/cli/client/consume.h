@@ -1,0 +1,31 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/client/offsets.h"
+#include "tools/cli/client/record_text.h"
+#include "tools/cli/client/session.h"
+
+namespace braid::broker {
+
+struct ConsumeOptions {
+  std::string topic;
+  std::optional<std::int32_t> partition;
+  bool follow = false;
+  std::int64_t records_max = INT64_MAX;
+  bool read_committed = true;
+  std::vector<RecordField> fields{RecordField::kValue};
+
+  // Where to start: at the offset that `group` has committed, else at `offset`, else at `timestamp`.
+  std::optional<std::string> group;
+  std::optional<std::int64_t> offset;
+  std::int64_t timestamp = client::kEarliest;
+};
+
+/// `braid topic consume`. An offset is committed only after its record was written to standard output.
+client::Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& options);
+
+}  // namespace braid::broker

@@ -1,0 +1,163 @@
+#include "tools/cli/client/topic_commands.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <boost/json/object.hpp>
+#include <utility>
+
+#include "broker/client/offsets.h"
+#include "broker/config/resource_key.h"
+#include "broker/config/suggestion.h"
+#include "protocol/base/printable.h"
+#include "tools/cli/client/text_table.h"
+
+namespace braid::broker {
+
+using client::Failure;
+using client::Outcome;
+using protocol::ErrorCode;
+
+namespace {
+
+namespace json = boost::json;
+
+/// The broker decides which keys exist. Braid's own table only helps to explain a refusal.
+Failure with_key_suggestion(Failure failure, const client::Settings& configs, std::vector<std::string> keys = {}) {
+  if (failure.code != ErrorCode::kInvalidConfig) return failure;
+  std::vector<std::string_view> known;
+  for (const ResourceKey& key : topic_keys()) known.push_back(key.key.name);
+  for (const auto& [key, value] : configs) keys.push_back(key);
+  for (const std::string& key : keys) failure.message += did_you_mean(key, known);
+  return failure;
+}
+
+/// Brokers accept the deletion of any key, so a misspelled one would seem to have been reset.
+Outcome<> require_known_keys(ClientSession& session, const std::string& topic, const std::vector<std::string>& keys) {
+  for (const std::string& key : keys) {
+    if (std::ranges::any_of(topic_keys(), [&key](const ResourceKey& known) { return known.key.name == key; })) continue;
+    TRY(const auto configs, client::describe_topic_configs(session.cluster, topic, session.deadline()));
+    if (!configs.contains(key))
+      return Failure{fmt::format("topic {} has no key {}", topic, key), false, ErrorCode::kInvalidConfig};
+  }
+  return {};
+}
+
+/// Waits until the next command will find the partitions. None for a user who may change the topic but not describe it.
+Outcome<std::optional<client::TopicMetadata>> await_change(ClientSession& session, const std::string& name,
+                                                           std::int32_t partitions) {
+  auto topic = client::await_topic(session.cluster, name, partitions, session.deadline());
+  if (topic.has_value()) return *std::move(topic);
+  if (topic.error().code == ErrorCode::kTopicAuthorizationFailed) return std::nullopt;
+  return Failure{"the change was applied, but the topic is not available: " + topic.error().message};
+}
+
+json::object topic_summary(const client::TopicMetadata& topic) {
+  return {{"topic", topic.name},
+          {"topic_id", topic.id.unset() ? json::value() : json::value(to_text(topic.id))},
+          {"internal", topic.internal},
+          {"partition_count", topic.partition_count()},
+          {"replication_factor", topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size()}};
+}
+
+Outcome<json::array> partition_rows(ClientSession& session, const client::TopicMetadata& topic) {
+  const auto list = [&](std::int64_t timestamp) {
+    return client::list_offsets(session.cluster, topic.name, topic.all_partitions(),
+                                {.timestamp = timestamp, .skip_offline = true}, session.deadline());
+  };
+  TRY(const client::PartitionOffsets starts, list(client::kEarliest));
+  TRY(const client::PartitionOffsets ends, list(client::kLatest));
+  json::array rows;
+  for (const std::int32_t index : topic.all_partitions()) {
+    const client::PartitionMetadata& partition = topic.partitions[static_cast<std::size_t>(index)];
+    rows.push_back(
+        json::object{{"partition", index},
+                     {"leader", partition.leader == client::kNoLeader ? json::value() : json::value(partition.leader)},
+                     {"replicas", json::array(partition.replicas.begin(), partition.replicas.end())},
+                     {"isr", json::array(partition.isr.begin(), partition.isr.end())},
+                     {"start_offset", starts.contains(index) ? json::value(starts.at(index)) : json::value()},
+                     {"end_offset", ends.contains(index) ? json::value(ends.at(index)) : json::value()}});
+  }
+  return rows;
+}
+
+}  // namespace
+
+Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options) {
+  const std::string& name = options.topic.name;
+  const Outcome<> created = client::create_topic(session.cluster, options.topic, session.deadline());
+  if (created.has_error() && created.error().code == ErrorCode::kTopicAlreadyExists && options.if_not_exists)
+    return session.report(fmt::format("Topic {} already exists.\n", name),
+                          json::object{{"topic", name}, {"created", false}});
+  if (created.has_error()) return with_key_suggestion(created.error(), options.topic.configs);
+  TRY(const auto topic, await_change(session, name, 1));
+  json::object result = topic ? topic_summary(*topic) : json::object{{"topic", name}};
+  result["created"] = true;
+  return session.report(fmt::format("Created topic {}.\n", name), result);
+}
+
+Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options) {
+  const client::Deadline deadline = session.deadline();
+  TRY(const auto topics, session.cluster.retry(deadline, [&] { return session.cluster.all_topics(deadline); }));
+  std::string text;
+  json::array rows;
+  for (const client::TopicMetadata& topic : topics) {
+    if (topic.internal && !options.internal) continue;
+    text.append(protocol::printable(topic.name)).append("\n");
+    rows.push_back(topic_summary(topic));
+  }
+  return session.report(text, rows);
+}
+
+Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options) {
+  TRY(const client::TopicMetadata topic, session.find_topic(options.topic));
+  TRY(const auto configs, client::describe_topic_configs(session.cluster, topic.name, session.deadline()));
+  TRY(const json::array partitions, partition_rows(session, topic));
+  json::object result = topic_summary(topic);
+  std::string text = text_table(json::array(1, result), {"topic", "topic_id", "partition_count", "replication_factor"});
+  json::object shown;
+  for (const auto& [key, config] : configs) {
+    if (!config.set_on_topic && !options.all_configs) continue;
+    text += fmt::format("{}{}={}\n", shown.empty() ? "\n" : "", protocol::printable(key),
+                        protocol::printable(config.value.value_or("")));
+    shown[key] = config.value ? json::value(*config.value) : json::value();
+  }
+  text.append("\n").append(
+      text_table(partitions, {"partition", "leader", "replicas", "isr", "start_offset", "end_offset"}));
+  result["configs"] = shown;
+  result["partitions"] = partitions;
+  return session.report(text, result);
+}
+
+Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& options) {
+  const client::TopicChange& change = options.change;
+  Outcome<> altered = require_known_keys(session, options.topic, change.remove);
+  if (altered.has_value()) altered = client::alter_topic(session.cluster, options.topic, change, session.deadline());
+  if (altered.has_error()) return with_key_suggestion(altered.error(), change.set, change.remove);
+  if (change.partitions) {
+    TRY_DO(await_change(session, options.topic, *change.partitions));
+  }
+  return session.report(fmt::format("Altered topic {}.\n", options.topic),
+                        json::object{{"topic", options.topic}, {"altered", true}});
+}
+
+Outcome<> run_topic_delete(ClientSession& session, const DeleteTopicsOptions& options) {
+  TRY(const auto results, client::delete_topics(session.cluster, options.topics, session.deadline()));
+  std::string text;
+  std::string failures;
+  json::array rows;
+  for (std::size_t i = 0; i < results.size(); ++i) {
+    const Outcome<>& result = results[i];
+    rows.push_back(json::object{{"topic", options.topics[i]}, {"deleted", result.has_value()}});
+    if (result.has_value()) {
+      text += fmt::format("Deleted topic {}.\n", options.topics[i]);
+    } else if (!options.if_exists || result.error().code != ErrorCode::kUnknownTopicOrPartition) {
+      failures.append(failures.empty() ? "" : "; ").append(result.error().message);
+    }
+  }
+  TRY_DO(session.report(text, rows));
+  if (!failures.empty()) return Failure{failures};
+  return {};
+}
+
+}  // namespace braid::broker

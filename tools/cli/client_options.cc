@@ -1,0 +1,378 @@
+#include "tools/cli/client_options.h"
+
+#include <fmt/core.h>
+
+#include <CLI/CLI.hpp>
+#include <limits>
+#include <memory>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+#include "tools/cli/client/consume.h"
+#include "tools/cli/client/group_commands.h"
+#include "tools/cli/client/mirror_commands.h"
+#include "tools/cli/client/produce.h"
+#include "tools/cli/client/reset_offsets.h"
+#include "tools/cli/client/topic_commands.h"
+#include "tools/cli/time_argument.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr double kClientTimeoutSecondsMax = 7 * 24 * 3600;
+
+/// Stores the text of an option. Returns why it is invalid, or nothing.
+using TakeText = std::function<std::string(const std::string&)>;
+
+CLI::Option* add_parsed(CLI::App& command, const std::string& name, const std::string& type, const std::string& help,
+                        const TakeText& take) {
+  return command.add_option(name)->description(help)->type_name(type)->check(take);
+}
+
+template <class Target>
+TakeText take_string(Target& target) {
+  return [&target](const std::string& text) -> std::string {
+    if (text.empty()) return "the text is empty; is a shell variable unset?";
+    if (text.size() > client::kStringBytesMax) return fmt::format("longer than {} bytes", client::kStringBytesMax);
+    if constexpr (std::is_same_v<Target, std::vector<std::string>>) {
+      target.push_back(text);
+    } else {
+      target = text;
+    }
+    return {};
+  };
+}
+
+template <class Integer, class Target>
+TakeText take_integer(Target& target, std::int64_t least) {
+  return [&target, least](const std::string& text) -> std::string {
+    constexpr std::int64_t kMost = std::numeric_limits<Integer>::max();
+    const auto value = parse_integer(text);
+    if (!value || *value < least || *value > kMost)
+      return fmt::format("{} is not a whole number from {} to {}", excerpt(text), least, kMost);
+    target = static_cast<Integer>(*value);
+    return {};
+  };
+}
+
+TakeText take_time(std::int64_t& target) {
+  return [&target](const std::string& text) -> std::string {
+    target = parse_time_argument(text).value_or(-1);
+    if (target >= 0) return {};
+    return "malformed time '" + excerpt(text) + "'; use 2025-03-01T12:30:00Z or milliseconds since 1970";
+  };
+}
+
+/// Parses "1,2,3" with any separator. None unless all are ids or partition numbers.
+std::optional<std::vector<std::int32_t>> parse_id_list(std::string_view text, char separator) {
+  std::vector<std::int32_t> ids;
+  while (true) {
+    const std::size_t end = text.find(separator);
+    const std::int64_t id = parse_integer(text.substr(0, end)).value_or(-1);
+    if (id < 0 || id > INT32_MAX) return std::nullopt;
+    ids.push_back(static_cast<std::int32_t>(id));
+    if (end == std::string_view::npos) return ids;
+    text.remove_prefix(end + 1);
+  }
+}
+
+void add_pairs(CLI::App& command, const std::string& name, const std::string& help,
+               const std::function<void(std::string, std::string)>& take) {
+  add_parsed(command, name, "KEY=VALUE", help + "; may be repeated", [take](const std::string& text) -> std::string {
+    const std::size_t equals = text.find('=');
+    if (equals == 0 || equals == std::string::npos) return "expected KEY=VALUE";
+    if (text.size() > client::kStringBytesMax) return fmt::format("longer than {} bytes", client::kStringBytesMax);
+    take(text.substr(0, equals), text.substr(equals + 1));
+    return {};
+  })->take_all();
+}
+
+void add_topic_configs(CLI::App& command, client::Settings& configs) {
+  add_pairs(command, "--config", "set a key of the topic",
+            [&configs](std::string key, std::string value) { configs[std::move(key)] = std::move(value); });
+}
+
+void add_session_options(CLI::App& command, SessionOptions& options) {
+  command.option_defaults()->group("Common options");
+  add_parsed(command, "-b,--bootstrap-server", "HOST:PORT", "brokers, separated by commas; default: 127.0.0.1:9092",
+             [&options](const std::string& text) -> std::string {
+               const auto servers = parse_servers(text);
+               if (servers.has_error()) return servers.error().message;
+               options.servers.insert(options.servers.end(), servers->begin(), servers->end());
+               return {};
+             })
+      ->take_all();
+  add_parsed(command, "--command-config", "FILE",
+             "client properties: security.protocol, ssl.*, sasl.*, bootstrap.servers, client.id",
+             take_string(options.command_config));
+  add_parsed(command, "--timeout", "SECONDS", "how long to retry an operation; default: 60",
+             [&options](const std::string& text) -> std::string {
+               options.timeout_seconds = parse_number(text).value_or(0);
+               if (options.timeout_seconds > 0 && options.timeout_seconds <= kClientTimeoutSecondsMax) return {};
+               return fmt::format("{} is not a number above 0 and up to {}", excerpt(text), kClientTimeoutSecondsMax);
+             });
+  command
+      .add_option_function<std::string>(
+          "-o,--format", [&options](const std::string& format) { options.json = format == "json"; }, "output format")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->default_str("text");
+}
+
+/// The subcommands of `braid topic` or `braid group`.
+class ClientSubcommands {
+ public:
+  ClientSubcommands(CLI::App& parent, ClientCommand& chosen) : parent_(parent), chosen_(chosen) {
+    parent_.require_subcommand(1);
+  }
+
+  /// `describe` adds the options and the footer, and `run` gets what they parsed.
+  template <class Options>
+  void add(const std::string& name, const std::string& help, void (*describe)(CLI::App&, Options&),
+           client::Outcome<> (*run)(ClientSession&, const Options&)) {
+    const auto parsed = std::make_shared<std::pair<SessionOptions, Options>>();
+    parsed->first.command = fmt::format("braid {} {}", parent_.get_name(), name);
+    CLI::App& command = *parent_.add_subcommand(name, help);
+    describe(command, parsed->second);
+    add_session_options(command, parsed->first);
+    command.callback([&chosen = chosen_, parsed, run] {
+      chosen = [parsed, run] {
+        return run_session(parsed->first, [&](ClientSession& session) { return run(session, parsed->second); });
+      };
+    });
+  }
+
+ private:
+  CLI::App& parent_;
+  ClientCommand& chosen_;
+};
+
+/// Options of which some number is required.
+CLI::App& add_choice_group(CLI::App& command, const std::string& title) {
+  CLI::App& group = *command.add_option_group(title);
+  group.set_help_flag();
+  return group;
+}
+
+void add_name(CLI::App& command, const std::string& what, std::string& name) {
+  add_parsed(command, upper_case(what), "", "the name of the " + what, take_string(name))->required();
+}
+
+void describe_topic_create(CLI::App& command, CreateTopicOptions& options) {
+  client::NewTopic& topic = options.topic;
+  add_name(command, "topic", topic.name);
+  auto* const partitions = add_parsed(command, "--partitions", "N", "default: the broker's num.partitions",
+                                      take_integer<std::int32_t>(topic.partitions, 1));
+  auto* const factor = add_parsed(command, "--replication-factor", "N", "default: default.replication.factor",
+                                  take_integer<std::int16_t>(topic.replication_factor, 1));
+  add_parsed(command, "--replica-assignment", "IDS", "the brokers of each partition, as in 1:2:3,2:3:1",
+             [&topic](const std::string& text) -> std::string {
+               for (const std::string_view replicas : split_list(text)) {
+                 auto ids = parse_id_list(replicas, ':');
+                 if (!ids) return "expected broker ids, as in 1:2:3,2:3:1";
+                 topic.assignment.push_back(*std::move(ids));
+               }
+               return topic.assignment.empty() ? "the list is empty" : "";
+             })
+      ->excludes(partitions, factor);
+  add_topic_configs(command, topic.configs);
+  command.add_flag("--if-not-exists", options.if_not_exists, "succeed without a change if the topic exists");
+  command.footer(
+      "Examples:\n"
+      "  braid topic create orders --partitions 6 --config tag.header=status\n"
+      "  braid topic create paid --config view.source=orders --config view.tags=paid");
+}
+
+void describe_topic_list(CLI::App& command, ListTopicsOptions& options) {
+  command.add_flag("--internal", options.internal, "include internal topics such as __consumer_offsets");
+}
+
+void describe_topic_describe(CLI::App& command, DescribeTopicOptions& options) {
+  add_name(command, "topic", options.topic);
+  command.add_flag("--all", options.all_configs, "include the keys that are not set on the topic");
+}
+
+void describe_topic_alter(CLI::App& command, AlterTopicOptions& options) {
+  client::TopicChange& change = options.change;
+  add_name(command, "topic", options.topic);
+  CLI::App& changes = *add_choice_group(command, "Changes").require_option();
+  add_parsed(changes, "--partitions", "N", "raise the number of partitions to N",
+             take_integer<std::int32_t>(change.partitions, 1));
+  add_topic_configs(changes, change.set);
+  add_parsed(changes, "--delete-config", "KEY", "return a key to its default; may be repeated",
+             take_string(change.remove))
+      ->take_all();
+  command.footer("Example:\n  braid topic alter orders --partitions 12 --config retention.ms=86400000");
+}
+
+void describe_topic_delete(CLI::App& command, DeleteTopicsOptions& options) {
+  command.add_option("TOPIC", options.topics, "the names of the topics")
+      ->type_name("")
+      ->required()
+      ->check([](const std::string& text) {
+        std::string valid;
+        return take_string(valid)(text);
+      });
+  command.add_flag("--if-exists", options.if_exists, "ignore topics that do not exist");
+}
+
+void describe_topic_produce(CLI::App& command, ProduceOptions& options) {
+  client::ProducerOptions& producer = options.producer;
+  add_name(command, "topic", producer.topic);
+  auto* const key = add_parsed(command, "-k,--key", "TEXT", "the key of every record", take_string(options.key));
+  add_parsed(command, "-K,--key-separator", "TEXT", "each line is a key, this text and a value",
+             take_string(options.key_separator))
+      ->excludes(key);
+  add_pairs(command, "-H,--header", "a header of every record", [&producer](std::string name, std::string value) {
+    producer.headers.emplace_back(std::move(name), std::move(value));
+  });
+  add_parsed(command, "--null-marker", "TEXT", "a key or value equal to this is null; a null value is a tombstone",
+             take_string(options.null_marker));
+  add_parsed(command, "-p,--partition", "N", "default: by key, as in Kafka's Java producer",
+             take_integer<std::int32_t>(producer.partition, 0));
+  add_parsed(command, "--compression", "CODEC", "none (default), gzip, snappy, lz4 or zstd",
+             [&producer](const std::string& text) -> std::string {
+               for (std::uint8_t codec = 0; codec <= protocol::kCodecLast; ++codec) {
+                 producer.codec = static_cast<protocol::Codec>(codec);
+                 if (protocol::codec_name(producer.codec) == text) return {};
+               }
+               return "expected none, gzip, snappy, lz4 or zstd";
+             });
+  command.footer("Example:\n  echo 'order-1:book' | braid topic produce orders --key-separator : --header status=paid");
+}
+
+void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
+  add_name(command, "topic", options.topic);
+  command.add_flag("-f,--follow", options.follow, "wait for new records instead of stopping at the end");
+  add_parsed(command, "-n,--max-messages", "N", "stop after N records",
+             take_integer<std::int64_t>(options.records_max, 1));
+  add_parsed(command, "-p,--partition", "N", "read only this partition",
+             take_integer<std::int32_t>(options.partition, 0));
+  auto* const offset =
+      add_parsed(command, "--offset", "OFFSET", "where to start: earliest (default), latest or a number",
+                 [&options](const std::string& text) -> std::string {
+                   if (text == "latest") options.timestamp = client::kLatest;
+                   if (text == "latest" || text == "earliest") return {};
+                   return take_integer<std::int64_t>(options.offset, 0)(text);
+                 });
+  auto* const since = add_parsed(command, "--since", "TIME", "start at this time: ISO 8601 or milliseconds",
+                                 take_time(options.timestamp));
+  since->excludes(offset);
+  command.add_flag("--from-beginning")->description("the same as --offset earliest")->excludes(offset, since);
+  add_parsed(command, "-g,--group", "GROUP", "resume from the offsets of an inactive group, and commit new ones",
+             take_string(options.group));
+  add_parsed(command, "--isolation-level", "LEVEL", "read_committed (default) or read_uncommitted",
+             [&options](const std::string& text) -> std::string {
+               options.read_committed = text == "read_committed";
+               if (options.read_committed || text == "read_uncommitted") return {};
+               return "expected read_committed or read_uncommitted";
+             });
+  add_parsed(command, "--fields", "LIST", "any of partition,offset,timestamp,key,headers,value; default: value",
+             [&options](const std::string& text) -> std::string {
+               options.fields = parse_record_fields(text);
+               return options.fields.empty() ? "expected some of partition,offset,timestamp,key,headers,value" : "";
+             });
+  command.footer(
+      "Examples:\n"
+      "  braid topic consume paid --fields offset,key,value\n"
+      "  braid topic consume orders --offset latest --follow --format json");
+}
+
+void describe_group_list(CLI::App& /*command*/, ListGroupsOptions& /*options*/) {}
+
+void describe_one_group(CLI::App& command, std::string& group) { add_name(command, "group", group); }
+
+void add_reset_scope(CLI::App& command, ResetOffsetsOptions& options) {
+  CLI::App& scope = *add_choice_group(command, "Partitions").require_option(1);
+  add_parsed(scope, "--topic", "TOPIC[:0,1]", "a topic, or some of its partitions; may be repeated",
+             [&options](const std::string& text) -> std::string {
+               const std::size_t colon = text.find(':');
+               ResetOffsetsOptions::Topic& topic = options.topics.emplace_back();
+               if (colon != std::string::npos) {
+                 topic.partitions = parse_id_list(std::string_view(text).substr(colon + 1), ',');
+                 if (!topic.partitions) return "expected TOPIC or TOPIC:0,1,2";
+               }
+               return take_string(topic.name)(text.substr(0, colon));
+             })
+      ->take_all();
+  scope.add_flag("--all-topics")->description("every partition for which the group has an offset");
+}
+
+void describe_group_reset(CLI::App& command, ResetOffsetsOptions& options) {
+  add_name(command, "group", options.group);
+  auto* const execute = command.add_flag("--execute", options.execute, "commit the new offsets");
+  command.add_flag("--dry-run")->description("only show the new offsets (default)")->excludes(execute);
+  add_reset_scope(command, options);
+  CLI::App& target = *add_choice_group(command, "New offsets").require_option(1);
+  target.add_flag_callback(
+      "--to-earliest", [&options] { options.timestamp = client::kEarliest; }, "the start of each partition");
+  target.add_flag("--to-latest")->description("the end of each partition");
+  add_parsed(target, "--to-offset", "N", "this offset", take_integer<std::int64_t>(options.offset, 0));
+  add_parsed(target, "--to-datetime", "TIME", "the first record at or after this time: ISO 8601 or milliseconds",
+             take_time(options.timestamp));
+  add_parsed(target, "--shift-by", "N", "the committed offset plus N, which may be negative",
+             take_integer<std::int64_t>(options.shift, -INT64_MAX));
+  command.footer("Example:\n  braid group reset-offsets billing --topic orders --to-earliest --execute");
+}
+
+void describe_mirror_status(CLI::App& command, MirrorOptions& options) {
+  command.add_option("TOPIC", options.topics, "the names of the topics; default: all")
+      ->type_name("")
+      ->check([](const std::string& text) {
+        std::string valid;
+        return take_string(valid)(text);
+      });
+}
+
+void describe_mirror_promote(CLI::App& command, MirrorOptions& options) {
+  command.add_flag("--force", options.force,
+                   "do not wait for the source: lose what was not copied, and abort open transactions");
+  CLI::App& topics = *add_choice_group(command, "Topics").require_option(1);
+  describe_mirror_status(topics, options);
+  topics.get_option("TOPIC")->description("the names of the topics");
+  topics.add_flag("--all")->description("all mirrored topics");
+  command.footer("Example:\n  braid mirror promote --bootstrap-server braid:9092 orders payments");
+}
+
+constexpr const char* kClientFooter =
+    "Works with any Kafka-compatible cluster. Options follow the subcommand.\n"
+    "Exit codes: 0 success, 1 failure, 2 invalid usage, 130 interrupted.";
+
+}  // namespace
+
+void add_topic_command(CLI::App& app, ClientCommand& chosen) {
+  CLI::App& topic = *app.add_subcommand("topic", "manage topics and views, produce and consume");
+  ClientSubcommands commands(topic, chosen);
+  commands.add("create", "create a topic or a view", describe_topic_create, run_topic_create);
+  commands.add("list", "list the topics", describe_topic_list, run_topic_list);
+  commands.add("describe", "show a topic's configuration, replicas and offsets", describe_topic_describe,
+               run_topic_describe);
+  commands.add("alter", "change a topic's configuration, or add partitions", describe_topic_alter, run_topic_alter);
+  commands.add("delete", "delete topics and their records", describe_topic_delete, run_topic_delete);
+  commands.add("produce", "write each line of standard input as a record", describe_topic_produce, run_topic_produce);
+  commands.add("consume", "print the records of a topic or a view", describe_topic_consume, run_topic_consume);
+  topic.footer(kClientFooter);
+}
+
+void add_group_command(CLI::App& app, ClientCommand& chosen) {
+  CLI::App& group = *app.add_subcommand("group", "manage consumer groups and their offsets");
+  ClientSubcommands commands(group, chosen);
+  commands.add("list", "list the groups", describe_group_list, run_group_list);
+  commands.add("describe", "show a group's members, offsets and lag", describe_one_group, run_group_describe);
+  commands.add("reset-offsets", "move the offsets of an inactive group", describe_group_reset, run_group_reset_offsets);
+  commands.add("delete", "delete an inactive group and its offsets", describe_one_group, run_group_delete);
+  group.footer(kClientFooter);
+}
+
+void add_mirror_command(CLI::App& app, ClientCommand& chosen) {
+  CLI::App& mirror = *app.add_subcommand("mirror", "show and promote topics that are mirrored from another cluster");
+  ClientSubcommands commands(mirror, chosen);
+  commands.add("status", "show the state, lag and error of each topic", describe_mirror_status, run_mirror_status);
+  commands.add("promote", "wait until topics have caught up, and make them writable", describe_mirror_promote,
+               run_mirror_promote);
+  mirror.footer(
+      "Connect to the Braid that mirrors, not to its source. Options follow the subcommand.\n"
+      "Exit codes: 0 success, 1 failure or refusal, 2 invalid usage, 130 interrupted.");
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,46 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/logging/log.h"
+#include "tools/cli/bench_commands.h"
+#include "tools/cli/client_options.h"
+#include "tools/cli/convert.h"
+#include "tools/cli/health.h"
+#include "tools/cli/inspect_options.h"
+
+namespace braid::broker {
+
+/// `braid serve` as it was typed.
+struct ServeOptions {
+  std::string config_path;             // empty: none
+  std::vector<std::string> overrides;  // KEY=VALUE
+  bool dev = false;                    // for development: forgets everything at its end
+  bool restore_metadata = false;       // `braid restore-metadata`, which takes the same configuration
+  std::string simulated_disk = {};     // the name of a storage::DiskModel; empty: the real disk
+  bool check_config = false;
+  bool print_config = false;
+  bool print_json = false;
+  LogFormat log_format = LogFormat::kText;
+  LogLevel log_level = LogLevel::kInfo;
+};
+
+/// What is to be done: serve, inspect, or leave at once with an exit code after everything was said.
+struct CommandLine {
+  std::optional<ServeOptions> serve = std::nullopt;
+  std::optional<InspectOptions> inspect = std::nullopt;
+  std::optional<HealthOptions> health = std::nullopt;
+  std::optional<ConvertOptions> convert = std::nullopt;
+  std::optional<BenchCommand> benchmark = std::nullopt;
+  std::optional<CompareCommand> compare = std::nullopt;
+  ClientCommand client = {};
+  int exit_code = 0;
+};
+
+/// Prints help, version and faults of usage itself: results to standard output, faults to standard error. Exit code 2
+/// for a fault.
+CommandLine parse_command_line(int argument_count, const char* const* arguments);
+
+}  // namespace braid::broker
