@@ -10,6 +10,7 @@
 #include "broker/directories/directory_set.h"
 #include "broker/logging/log.h"
 #include "broker/replication/service/replication_service.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
 
@@ -78,14 +79,12 @@ std::string Broker::Wiring::join_cluster() {
 
 void Broker::Wiring::hand_over_and_drain() {
   if (cluster == nullptr || cluster->epoch() == 0 || !config.boolean("controlled.shutdown.enable")) return drain();
-  asio::co_spawn(loops.front()->context(), cluster->hand_over(settings.drain_max),
-                 [this](const std::exception_ptr& /*none is thrown*/) { drain(); });
+  spawn(loops.front()->context(), cluster->hand_over(settings.drain_max), [this] { drain(); });
 }
 
 void Broker::Wiring::leave_and_finish() {
   if (cluster == nullptr) return finish();
-  asio::co_spawn(loops.front()->context(), cluster->leave(),
-                 [this](const std::exception_ptr& /*none is thrown*/) { finish(); });
+  spawn(loops.front()->context(), cluster->leave(), [this] { finish(); });
 }
 
 void Broker::Wiring::mark_clean_shutdown() const {

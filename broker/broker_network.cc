@@ -1,6 +1,4 @@
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/post.hpp>
 #include <exception>
 #include <utility>
 
@@ -15,6 +13,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/process_figures.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
 
@@ -40,8 +39,8 @@ void Broker::Wiring::open_sets() {
   asio::io_context& first = loops.front()->context();
   for (const auto& loop : loops) {
     ConnectionSet::Events events{
-        .closed = [this, &first](const Peer& peer) { asio::post(first, [this, peer] { connection_closed(peer); }); },
-        .drained = [this, &first] { asio::post(first, [this] { set_drained(); }); }};
+        .closed = [this, &first](const Peer& peer) { post_to(first, [this, peer] { connection_closed(peer); }); },
+        .drained = [this, &first] { post_to(first, [this] { set_drained(); }); }};
     sets.push_back(std::make_unique<ConnectionSet>(loop->context(), settings.connection, served_apis(), facts,
                                                    parts->node, clock, handshake_workers.get(), std::move(events)));
   }
@@ -61,7 +60,7 @@ std::string Broker::Wiring::open_listeners() {
       .hand_over =
           [this](asio::io_context& loop, asio::ip::tcp::socket socket, Peer peer) {
             if (!serving) return connection_closed(peer);
-            asio::post(loop, [&set = set_of(loop), moved = std::move(socket), from = std::move(peer)]() mutable {
+            post_to(loop, [&set = set_of(loop), moved = std::move(socket), from = std::move(peer)]() mutable {
               set.add(std::move(moved), std::move(from));
             });
           },
@@ -132,20 +131,18 @@ void Broker::Wiring::gather(MetricsDetail detail, Done done) {
   if (config.given("mirror.bootstrap.servers"))
     snapshot->mirror = std::make_shared<const MirrorReport>(parts->mirror.local_report({}));
   snapshot->growing.at = clock.now();
-  asio::co_spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
-                 [this, snapshot, told = std::move(done)](const std::exception_ptr& /*none is thrown*/) {
-                   gather_from_loop(0, snapshot, told);
-                 });
+  spawn(loops.front()->context(), add_store_figures(parts->node, snapshot),
+        [this, snapshot, told = std::move(done)] { gather_from_loop(0, snapshot, told); });
 }
 
 /// Each loop adds its own and hands on: nobody touches what is another's.
 void Broker::Wiring::gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot,
                                       const Done& done) {
-  asio::post(loops[index]->context(), [this, index, snapshot, done] {
+  post_to(loops[index]->context(), [this, index, snapshot, done] {
     sets[index]->add_to(snapshot->requests, snapshot->loops.emplace_back());
     snapshot->growing.loops_ran += thread_ran();
     if (index + 1 < loops.size()) return gather_from_loop(index + 1, snapshot, done);
-    asio::post(loops.front()->context(), [snapshot, done] { done(snapshot); });
+    post_to(loops.front()->context(), [snapshot, done] { done(snapshot); });
   });
 }
 
@@ -158,7 +155,7 @@ ConnectionSet& Broker::Wiring::set_of(const asio::io_context& loop) {
 void Broker::Wiring::set_serving(bool serves) {
   serving = serves;
   if (serves) return;
-  for (std::size_t i = 0; i < sets.size(); ++i) asio::post(loops[i]->context(), [&set = *sets[i]] { set.abort(); });
+  for (std::size_t i = 0; i < sets.size(); ++i) post_to(loops[i]->context(), [&set = *sets[i]] { set.abort(); });
 }
 
 void Broker::Wiring::connection_closed(const Peer& peer) {

@@ -1,4 +1,3 @@
-#include <boost/asio/post.hpp>
 #include <chrono>
 
 #include "broker/broker_wiring.h"
@@ -8,6 +7,7 @@
 #include "broker/partition/store_set.h"
 #include "broker/replication/service/replication_service.h"
 #include "broker/runtime/service_state.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -29,11 +29,9 @@ void Broker::Wiring::drain() {
   parts->share_sessions.end_waiting();
   for (const auto& listener : listeners) listener->close();
   sets_to_drain = sets.size();
-  for (std::size_t i = 0; i < sets.size(); ++i) asio::post(loops[i]->context(), [&set = *sets[i]] { set.drain(); });
+  for (std::size_t i = 0; i < sets.size(); ++i) post_to(loops[i]->context(), [&set = *sets[i]] { set.drain(); });
   drain_timer.expires_after(settings.drain_max);
-  drain_timer.async_wait([this](const boost::system::error_code& error) {
-    if (!error) give_up_what_is_left();
-  });
+  drain_timer.on_expiry([this] { give_up_what_is_left(); });
 }
 
 /// Connections without a reply under way close within one turn of their loop, however early the timer was. The first
@@ -44,8 +42,8 @@ void Broker::Wiring::give_up_what_is_left() {
   loops_to_answer = loops.size();
   for (const auto& each : loops) {
     asio::io_context& loop = each->context();
-    const auto answer = [this, &first] { asio::post(first, [this] { loop_answered(); }); };
-    asio::post(loop, [&loop, answer] { asio::post(loop, answer); });
+    const auto answer = [this, &first] { post_to(first, [this] { loop_answered(); }); };
+    post_to(loop, [&loop, answer] { post_to(loop, answer); });
   }
 }
 
@@ -70,12 +68,10 @@ void Broker::Wiring::give_up(const char* why) {
 /// What waited has its answer already; it leaves, and then the process ends.
 void Broker::Wiring::storage_failed() {
   exit_code = 1;
-  asio::post(loops.front()->context(), [this] {
+  post_to(loops.front()->context(), [this] {
     for (const auto& listener : listeners) listener->close();
     drain_timer.expires_after(std::chrono::milliseconds(kFailureDrainMs));
-    drain_timer.async_wait([this](const boost::system::error_code& error) {
-      if (!error) finish();
-    });
+    drain_timer.on_expiry([this] { finish(); });
   });
 }
 

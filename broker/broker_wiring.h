@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -22,6 +21,7 @@
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/loop.h"
 #include "broker/runtime/stop_signals.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -116,7 +116,7 @@ struct Broker::Wiring final : StatusSource {
   bool stopping = false;
   std::size_t sets_to_drain = 0;
   std::size_t loops_to_answer = 0;
-  boost::asio::steady_timer drain_timer;
+  Timer drain_timer;
   StopSignals signals;
   int exit_code = 0;
 };

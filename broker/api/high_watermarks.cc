@@ -1,7 +1,5 @@
 #include "broker/api/high_watermarks.h"
 
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <iterator>
 #include <string_view>
 #include <utility>
@@ -11,6 +9,7 @@
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/logging/log.h"
 #include "broker/peer/peers.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/together.h"
 #include "broker/share/state/share_coordinator.h"
 #include "protocol/messages/02_list_offsets.h"
@@ -63,7 +62,7 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
     if (!group_log->is_loaded()) continue;
     for (const auto& group : group_log->machine().durable().groups())
       for (const auto& topic : group.second.offsets) names.insert(topic.first);
-    co_await boost::asio::post(node_.lane.loop(), boost::asio::use_awaitable);
+    co_await yield_to(node_.lane.loop());
   }
   const auto image = node_.metadata.image();
   for (const auto& state_log : node_.share_coordinator.runtime().logs()) {

@@ -1,13 +1,12 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <memory>
 #include <utility>
 
 #include "broker/api/node.h"
 #include "broker/api/request.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -20,7 +19,7 @@ protocol::Result<Answer> answer_later(RequestContext& context,
                                       boost::asio::awaitable<void> (*serve)(Node&,
                                                                             std::unique_ptr<KeptRequest<Message>>)) {
   TRY(std::unique_ptr<KeptRequest<Message>> kept, keep<Message>(context));
-  boost::asio::co_spawn(context.node.lane.loop(), serve(context.node, std::move(kept)), boost::asio::detached);
+  spawn(context.node.lane.loop(), serve(context.node, std::move(kept)));
   return Answer(Later{});
 }
 

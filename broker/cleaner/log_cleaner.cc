@@ -3,7 +3,6 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <cerrno>
 #include <chrono>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -44,7 +44,7 @@ Partition* LogCleaner::find(const storage::PartitionKey& key) const {
 }
 
 protocol::Result<void> LogCleaner::on_lane(const std::function<void()>& job) {
-  boost::asio::post(lane_.loop(), [this, &job, signals = signals_] {
+  post_to(lane_.loop(), [this, &job, signals = signals_] {
     const std::lock_guard lock(signals->mutex);
     if (signals->stopping) return;
     job();

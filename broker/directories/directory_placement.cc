@@ -1,8 +1,6 @@
 #include "broker/directories/directory_placement.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -17,7 +15,8 @@
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/errors.h"
 #include "storage/relocation/relocating_store.h"
 
@@ -147,7 +146,7 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   if (const std::size_t count = registry_.offline()->size(); count > 0)
     log(LogLevel::kError, "storage", "partitions are offline, because their directory is offline or lacks them",
         {{"partitions", std::to_string(count)}});
-  asio::co_spawn(registry_.lane().loop(), work(), asio::detached);
+  spawn(registry_.lane().loop(), work());
   co_return done;
 }
 

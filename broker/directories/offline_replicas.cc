@@ -1,13 +1,11 @@
 #include "broker/directories/offline_replicas.h"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/directories/limits.h"
 #include "broker/metadata/limits.h"
 #include "broker/metadata/partition_changes.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 namespace {
@@ -22,9 +20,7 @@ LeadershipDecision decide_presence(const MetadataImage& image, const OfflineRepl
 
 }  // namespace
 
-void OfflineReplicas::start_reporting() {
-  boost::asio::co_spawn(registry_.lane().loop(), report(), boost::asio::detached);
-}
+void OfflineReplicas::start_reporting() { spawn(registry_.lane().loop(), report()); }
 
 std::vector<OfflineReplicas::Key> OfflineReplicas::keys() const {
   std::vector<Key> all;

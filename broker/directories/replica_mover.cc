@@ -1,8 +1,6 @@
 #include "broker/directories/replica_mover.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <cerrno>
 #include <chrono>
 #include <string>
@@ -11,7 +9,8 @@
 #include "broker/directories/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -41,7 +40,7 @@ void ReplicaMover::resume() {
 
 void ReplicaMover::start(const Key& key, HostedStore& target) {
   wanted_[key] = &target;
-  if (!std::exchange(running_, true)) asio::co_spawn(registry_.lane().loop(), run(), asio::detached);
+  if (!std::exchange(running_, true)) spawn(registry_.lane().loop(), run());
 }
 
 std::optional<ReplicaPlacement::FutureReplica> ReplicaMover::future_replica(const Partition& partition) const {

@@ -3,16 +3,15 @@
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <cerrno>
 #include <filesystem>
 #include <utility>
 
 #include "broker/directories/limits.h"
 #include "broker/logging/log.h"
-#include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/layout/conversion.h"
 #include "storage/resource_shortage.h"
@@ -49,7 +48,7 @@ std::string format_directory(const std::string& path, const storage::DirectoryRe
 
 SecondaryDirectory::SecondaryDirectory(const Context& context, std::size_t index)
     : context_(context), index_(index), path_(entry().path), failed_(context.registry.lane().loop()) {
-  asio::co_spawn(context.registry.lane().loop(), run(), asio::detached);
+  spawn(context.registry.lane().loop(), run());
 }
 
 asio::awaitable<void> SecondaryDirectory::run() {

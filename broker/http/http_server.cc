@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
@@ -22,6 +19,7 @@
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/workers.h"
 #include "broker/transport/stream.h"
 
@@ -146,7 +144,7 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
 
   asio::awaitable<error_code> read_header(Parser& parser) {
     std::array<std::byte, kHttpHeaderBytesMax> buffer{};
-    co_await asio::post(environment_.loop, asio::use_awaitable);  // pipelined requests must not hold the loop
+    co_await yield_to(environment_.loop);  // pipelined requests must not hold the loop
     while (true) {
       error_code error = http::error::need_more;
       if (!input_.empty()) input_.erase(0, parser.put(asio::const_buffer(input_.data(), input_.size()), error));
@@ -219,7 +217,7 @@ HttpServer::HttpServer(tcp::acceptor acceptor, const Environment& environment, H
       room_(environment.loop),
       pause_(environment.loop) {}
 
-void HttpServer::start() { asio::co_spawn(acceptor_.get_executor(), accept_all(), asio::detached); }
+void HttpServer::start() { spawn(acceptor_.get_executor(), accept_all()); }
 
 asio::awaitable<void> HttpServer::accept_all() {
   while (acceptor_.is_open()) {
@@ -228,7 +226,7 @@ asio::awaitable<void> HttpServer::accept_all() {
       co_await make_room();
       auto client = std::make_shared<Client>(std::move(socket), environment_);
       const auto place = clients_.insert(clients_.end(), client.get());
-      asio::co_spawn(acceptor_.get_executor(), serve(place, std::move(client)), asio::detached);
+      spawn(acceptor_.get_executor(), serve(place, std::move(client)));
     } else if (acceptor_.is_open()) {
       pause_.expires_after(std::chrono::milliseconds(kAcceptPauseMs));
       static_cast<void>(co_await pause_.async_wait(kAsTuple));  // cancelled only by a stop

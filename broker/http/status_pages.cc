@@ -1,15 +1,13 @@
 #include "broker/http/status_pages.h"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <utility>
 
 #include "broker/http/metrics_page.h"
 #include "broker/limits.h"
 #include "broker/runtime/process_figures.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 namespace {
@@ -22,9 +20,9 @@ constexpr std::string_view kMetricsText = "text/plain; version=0.0.4; charset=ut
 
 /// A page on its way through the threads.
 struct Page {
-  explicit Page(asio::io_context& loop) : made(loop, asio::steady_timer::time_point::max()) {}
+  explicit Page(asio::io_context& loop) : made(loop) {}
   std::string text;
-  asio::steady_timer made;  // never expires; cancelled when the text is there
+  Timer made;  // never expires; cancelled when the text is there
 };
 
 bool asks_for_partitions(std::string_view query) {
@@ -78,10 +76,10 @@ asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail) {
     const GrowingFigures before = growth_.before(gathered->growing);
     workers_.run([page = page, &loop = loop_, before, snapshot = std::move(gathered)]() mutable {
       page->text = metrics_page(*snapshot, before, process_figures());
-      asio::post(loop, [back = std::move(page)] { back->made.cancel(); });
+      post_to(loop, [back = std::move(page)] { back->made.cancel(); });
     });
   });
-  static_cast<void>(co_await page->made.async_wait(asio::as_tuple(asio::use_awaitable)));
+  co_await page->made.wait();
   co_return HttpReply{.content_type = kMetricsText, .body = std::move(page->text), .ticket = std::move(ticket)};
 }
 

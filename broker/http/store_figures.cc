@@ -1,8 +1,6 @@
 #include "broker/http/store_figures.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <optional>
 #include <string>
 
@@ -17,6 +15,7 @@
 #include "broker/partition/log_figures.h"
 #include "broker/partition/read/fetch_session.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -65,7 +64,7 @@ asio::awaitable<void> add_topics(const Node& node, std::shared_ptr<MetricsSnapsh
     if (topic->settings->view) continue;
     bool is_new = true;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
-      if (turn.is_over(1)) co_await asio::post(registry.lane().loop(), asio::use_awaitable);
+      if (turn.is_over(1)) co_await yield_to(registry.lane().loop());
       const PartitionHealth health = partition_health(*image, *topic, index);
       snapshot->replication.cluster.add(health);
       if (health.leader == image->node_id) snapshot->replication.led.add(health);
@@ -111,9 +110,9 @@ asio::awaitable<void> add_groups(const Node& node, const HighWatermarks& waterma
       if (topic == of->offsets.end()) break;
       last_topic = topic->first;
       add_group_topic(node, watermarks, last_topic, topic->second, *snapshot);
-      if (turn.is_over(topic->second.size())) co_await asio::post(node.lane.loop(), asio::use_awaitable);
+      if (turn.is_over(topic->second.size())) co_await yield_to(node.lane.loop());
     }
-    if (turn.is_over(1)) co_await asio::post(node.lane.loop(), asio::use_awaitable);
+    if (turn.is_over(1)) co_await yield_to(node.lane.loop());
     group = groups.groups().upper_bound(name);
   }
 }
@@ -130,7 +129,7 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
     const DurableGroups& groups = log->machine().durable();
     for (const ListedGroup& group : log->machine().groups().list())
       ++snapshot->groups_by_state[{group.type, group.state}];
-    if (turn.is_over(groups.groups().size())) co_await asio::post(node.lane.loop(), asio::use_awaitable);
+    if (turn.is_over(groups.groups().size())) co_await yield_to(node.lane.loop());
     snapshot->group_count += groups.groups().size();
     snapshot->committed_offsets += groups.offset_count();
     if (snapshot->detail != MetricsDetail::kBroker) co_await add_groups(node, watermarks, log->machine(), snapshot);

@@ -1,6 +1,5 @@
 #include "broker/indexing/indexer.h"
 
-#include <boost/asio/post.hpp>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -9,6 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/runtime/spawn.h"
 #include "storage/errors.h"
 #include "storage/index/key_lookup.h"
 
@@ -77,15 +77,13 @@ void Indexer::step() {
   if (task_ == nullptr) {
     const bool is_busy = !awaited_sync_.empty() || lane_.clock().now() - worked_at_ < kIndexIdlePause;
     timer_.expires_after(is_busy ? kIndexBusyPause : kIndexIdlePause);
-    timer_.async_wait([this](const boost::system::error_code& cancelled) {
-      if (!cancelled) step();
-    });
+    timer_.on_expiry([this] { step(); });
     return;
   }
   if (!thread_) thread_.emplace(1);
   thread_->run([this] {
     outcome_ = task_->run();
-    boost::asio::post(lane_.loop(), [this] {
+    post_to(lane_.loop(), [this] {
       finish_task();
       step();
     });

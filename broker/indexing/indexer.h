@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "broker/indexing/index_tasks.h"
 #include "broker/logging/log_rate.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/workers.h"
 
 namespace braid::broker {
@@ -59,7 +59,7 @@ class Indexer {
   LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   Workers& workers_;
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   storage::FileSystem* files_ = nullptr;
   std::shared_ptr<const MetadataImage> image_;
   std::optional<IndexCatalog> catalog_;

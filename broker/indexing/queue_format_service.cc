@@ -72,9 +72,7 @@ void QueueFormatService::tick() {
   log_progress(now);
   check_sizes(now);
   timer_.expires_after(kQueueFormatTick);
-  timer_.async_wait([this](const boost::system::error_code& cancelled) {
-    if (!cancelled) tick();
-  });
+  timer_.on_expiry([this] { tick(); });
 }
 
 void QueueFormatService::configure() {

@@ -1,12 +1,12 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <memory>
 #include <set>
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/partition/store_set.h"
+#include "broker/runtime/timer.h"
 #include "protocol/base/clock.h"
 #include "storage/types.h"
 
@@ -30,7 +30,7 @@ class QueueFormatService {
 
   StoreSet& stores_;
   MetadataLog& metadata_;
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   std::shared_ptr<const MetadataImage> image_;
   std::size_t configured_stores_ = 0;
   bool is_converting_ = false;

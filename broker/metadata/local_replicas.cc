@@ -1,8 +1,6 @@
 #include "broker/metadata/local_replicas.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <filesystem>
 #include <vector>
 
@@ -13,7 +11,8 @@
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/store_set.h"
 #include "broker/partition/stored_partitions.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -92,7 +91,7 @@ void LocalReplicas::update(const MetadataChange& change) {
   std::set<protocol::Uuid> announced_by_caller;
   if (reconcile_pending(announced_by_caller).has_value()) return;
   retrying_ = true;
-  asio::co_spawn(lane_.loop(), retry(), asio::detached);
+  spawn(lane_.loop(), retry());
 }
 
 void LocalReplicas::enqueue(const MetadataImage& image, const Key& key) {

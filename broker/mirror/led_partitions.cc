@@ -3,13 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
 #include "broker/mirror/source_position.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -54,12 +53,12 @@ void LedPartitions::fail(LedPartition& led, const MirrorError& error) {
   pause(led);
   led.error = {error.cause, fmt::format("partition {}: {}", led.index, error.message)};
   if (is_final(error) && stopping_.insert(led.topic_id).second)
-    boost::asio::co_spawn(context_.loop(), stop_topic(led.topic_id, led.error), boost::asio::detached);
+    spawn(context_.loop(), stop_topic(led.topic_id, led.error));
   on_error_();
 }
 
 boost::asio::awaitable<void> LedPartitions::stop_topic(protocol::Uuid id, MirrorError error) {
-  co_await boost::asio::post(context_.loop(), boost::asio::use_awaitable);  // the caller may be iterating
+  co_await yield_to(context_.loop());  // the caller may be iterating
   const std::set<protocol::Uuid> topics{id};
   const ChangeMirror stop = [&error](const TopicImage& /*topic*/, MirrorState& change) {
     if (!change.follows_source()) return false;

@@ -3,12 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include "broker/client/offsets.h"
 #include "broker/mirror/causes.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/messages/18_api_versions.h"
 
 namespace braid::broker {
@@ -60,12 +59,10 @@ MirrorFetcher::MirrorFetcher(const Shared& shared, std::int32_t broker, client::
       written_(shared.context.loop()),
       link_(shared.context.loop(), shared.context.config, shared.settings) {}
 
-void MirrorFetcher::start() {
-  boost::asio::co_spawn(shared_.context.loop(), run(shared_from_this()), boost::asio::detached);
-}
+void MirrorFetcher::start() { spawn(shared_.context.loop(), run(shared_from_this())); }
 
 boost::asio::awaitable<void> MirrorFetcher::run(std::shared_ptr<MirrorFetcher> self) {
-  co_await boost::asio::post(self->shared_.context.loop(), boost::asio::use_awaitable);  // until all are resumed
+  co_await yield_to(self->shared_.context.loop());  // until all are resumed
   for (self->update_members(); !self->members_.empty(); self->update_members()) co_await self->fetch_once();
   self->ended_ = true;
 }
@@ -128,14 +125,14 @@ boost::asio::awaitable<void> MirrorFetcher::fetch_once() {
   const auto throttle = std::min(std::chrono::milliseconds(response->throttle_ms), kMirrorThrottleMax);
   if (!response->writes.empty()) {
     writing_ = true;
-    boost::asio::co_spawn(context.loop(), write(shared_from_this(), std::move(response)), boost::asio::detached);
+    spawn(context.loop(), write(shared_from_this(), std::move(response)));
   }
   if (throttle.count() > 0) co_await delay(throttle);
 }
 
 boost::asio::awaitable<void> MirrorFetcher::write(std::shared_ptr<MirrorFetcher> self,
                                                   std::unique_ptr<Response> response) {
-  co_await boost::asio::post(self->shared_.context.loop(), boost::asio::use_awaitable);  // behind the next request
+  co_await yield_to(self->shared_.context.loop());  // behind the next request
   co_await self->writer_.write(response->writes);
   self->spare_frame_ = std::move(response->frame);
   self->writing_ = false;

@@ -1,14 +1,13 @@
 #include "broker/mirror/mirror_writer.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <climits>
 
 #include "broker/metadata/metadata_errc.h"
 #include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
 
@@ -91,7 +90,7 @@ boost::asio::awaitable<void> MirrorWriter::append(const MirrorWrite& write) {
       turn_bytes_ += *appended;
       if (turn_bytes_ < kMirrorAppendBytesPerTurn) continue;
       turn_bytes_ = 0;
-      co_await boost::asio::post(context_.loop(), boost::asio::use_awaitable);
+      co_await yield_to(context_.loop());
     } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
       const protocol::Instant deadline = context_.now() + kMirrorRetryPause;
       static_cast<void>(co_await context_.registry.lane().moved_by(deadline));

@@ -1,14 +1,13 @@
 #include "broker/mirror/promoter.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
 #include "broker/mirror/limits.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/records/control_batch.h"
 
 namespace braid::broker {
@@ -59,11 +58,11 @@ asio::awaitable<MirrorResponse> Promoter::begin(std::vector<std::string> names) 
 }
 
 void Promoter::proceed() {
-  if (!std::exchange(running_, true)) asio::co_spawn(context_.loop(), run(), asio::detached);
+  if (!std::exchange(running_, true)) spawn(context_.loop(), run());
 }
 
 asio::awaitable<void> Promoter::run() {
-  co_await asio::post(context_.loop(), asio::use_awaitable);  // out of the metadata listener
+  co_await yield_to(context_.loop());  // out of the metadata listener
   while (true) {
     std::vector<MetadataImage::TopicPointer> topics;
     const auto image = context_.metadata.image();

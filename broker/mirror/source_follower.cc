@@ -1,12 +1,11 @@
 #include "broker/mirror/source_follower.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/logging/log.h"
 #include "broker/mirror/causes.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -22,8 +21,8 @@ void SourceFollower::start() {
   log(LogLevel::kInfo, "mirror", "mirroring another cluster",
       {{"source", std::string(context_.config.text("mirror.bootstrap.servers"))}});
   context_.registry.add_listener(*this);
-  boost::asio::co_spawn(context_.loop(), run(), boost::asio::detached);
-  boost::asio::co_spawn(context_.loop(), offsets_.run(), boost::asio::detached);
+  spawn(context_.loop(), run());
+  spawn(context_.loop(), offsets_.run());
 }
 
 void SourceFollower::stop() {

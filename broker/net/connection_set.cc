@@ -1,8 +1,6 @@
 #include "broker/net/connection_set.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/api/node.h"
@@ -10,6 +8,7 @@
 #include "broker/limits.h"
 #include "broker/logging/log.h"
 #include "broker/net/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
@@ -73,7 +72,7 @@ void ConnectionSet::start(std::shared_ptr<Connection> connection) {
     co_await served->run();
     set.finished(served);
   };
-  asio::co_spawn(loop_, serve(*this, std::move(connection)), asio::detached);
+  spawn(loop_, serve(*this, std::move(connection)));
 }
 
 void ConnectionSet::finished(const std::shared_ptr<Connection>& connection) {

@@ -1,8 +1,6 @@
 #include "broker/net/listener.h"
 
 #include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -15,6 +13,7 @@
 #include "broker/logging/log.h"
 #include "broker/net/addresses.h"
 #include "broker/net/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/security/quota/client_quotas.h"
 
 namespace braid::broker {
@@ -100,7 +99,7 @@ Listener::Listener(std::string name, tcp::acceptor acceptor, Admission& admissio
       room_(acceptor_.get_executor(), asio::steady_timer::time_point::max()),
       pause_(acceptor_.get_executor()) {}
 
-void Listener::start() { asio::co_spawn(acceptor_.get_executor(), accept_all(), asio::detached); }
+void Listener::start() { spawn(acceptor_.get_executor(), accept_all()); }
 
 asio::awaitable<void> Listener::accept_all() {
   while (acceptor_.is_open()) {

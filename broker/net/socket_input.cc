@@ -10,13 +10,13 @@
 #include <boost/asio/detail/reactor.hpp>
 #include <boost/asio/detail/reactor_op.hpp>
 #include <boost/asio/error.hpp>
-#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cerrno>
 #include <cstring>
 #include <memory>
 #include <utility>
 
+#include "broker/runtime/spawn.h"
 #include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
@@ -79,7 +79,7 @@ SocketInput::SocketInput(Stream& stream) : stream_(stream) {
 asio::awaitable<error_code> SocketInput::wait(asio::io_context& loop, bool must_be_sure) {
   const Left left = std::exchange(left_, Left::kUnknown);
   if (left == Left::kMore || stream_.channel().has_buffered_input()) {
-    co_await asio::post(loop, asio::use_awaitable);
+    co_await yield_to(loop);
     co_return error_code();
   }
   auto token = asio::as_tuple(asio::use_awaitable);

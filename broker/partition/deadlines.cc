@@ -27,9 +27,7 @@ void Deadlines::stop() {
 void Deadlines::run_until(protocol::Instant due) {
   runs_until_ = due;
   timer_.expires_after(std::max<protocol::Instant::duration>(due - clock_.now(), kBetweenLooks));
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) look();
-  });
+  timer_.on_expiry([this] { look(); });
 }
 
 void Deadlines::look() {

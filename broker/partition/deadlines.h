@@ -1,10 +1,10 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/intrusive/list.hpp>
 #include <optional>
 
+#include "broker/runtime/timer.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -46,7 +46,7 @@ class Deadlines {
   void look();
 
   const protocol::Clock& clock_;
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   List list_;
   std::optional<protocol::Instant> runs_until_;
   bool stopped_ = false;

@@ -1,14 +1,13 @@
 #include "broker/partition/disk_monitor.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <string>
 
 #include "broker/logging/log.h"
 #include "broker/partition/disk_limits.h"
 #include "broker/partition/log_figures.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/background_work.h"
 #include "storage/errors.h"
 
@@ -17,7 +16,7 @@ namespace braid::broker {
 DiskMonitor::DiskMonitor(StoreSet& stores, HostedStore& store, const storage::DiskActivity* activity,
                          std::chrono::milliseconds stall_timeout)
     : stores_(stores), store_(store), activity_(activity), health_(stall_timeout) {
-  boost::asio::co_spawn(lane_.loop(), run(), boost::asio::detached);
+  spawn(lane_.loop(), run());
 }
 
 boost::asio::awaitable<void> DiskMonitor::run() {

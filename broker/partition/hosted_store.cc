@@ -1,7 +1,6 @@
 #include "broker/partition/hosted_store.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 
 #include "broker/logging/log.h"
 #include "broker/partition/lane_services.h"
@@ -10,6 +9,7 @@
 #include "broker/partition/replication_hooks.h"
 #include "broker/partition/suspended_ack.h"
 #include "broker/runtime/large_block_pool.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -67,7 +67,7 @@ HostedStore::~HostedStore() = default;
 
 void HostedStore::start() {
   threads_ = std::make_unique<storage::StoreThreads>(log(), lane_.clock(),
-                                                     [this] { asio::post(lane_.loop(), [this] { turn(); }); });
+                                                     [this] { post_to(lane_.loop(), [this] { turn(); }); });
   tell_writer_soon();
 }
 
@@ -254,7 +254,7 @@ asio::awaitable<Result<void>> HostedStore::committed(Partition& partition, stora
 void HostedStore::tell_writer_soon() {
   if (writer_told_soon_ || threads_ == nullptr) return;
   writer_told_soon_ = true;
-  asio::post(lane_.loop(), [this] {
+  post_to(lane_.loop(), [this] {
     writer_told_soon_ = false;
     if (threads_ != nullptr) threads_->appended();
   });

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 #include "broker/peer/limits.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "broker/security/sasl/authentication.h"
 #include "broker/security/sasl/sasl_client.h"
 #include "broker/transport/request_frame.h"
@@ -70,11 +69,11 @@ asio::awaitable<bool> Peers::take_slot(Pool& pool, Instant deadline) {
     ++pool.in_use;
     co_return true;
   }
-  asio::steady_timer timer(loop_, time_until(deadline));
+  Timer timer(loop_, time_until(deadline));
   pool.waiting.push_back(&timer);
-  const auto [cancelled] = co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
+  const bool expired = co_await timer.wait();
   // release_slot() takes the request to which it passes a slot off the list, perhaps just after the timer expired.
-  co_return cancelled || pool.waiting.remove(&timer) == 0;
+  co_return !expired || pool.waiting.remove(&timer) == 0;
 }
 
 void Peers::release_slot(Pool& pool) {
@@ -137,7 +136,7 @@ asio::awaitable<Result<Stream>> Peers::open_stream(HostPort address, millisecond
 
 Result<void> Peers::hand_over(Stream stream) {
   TRY_DO(stream.move_to(loop_));
-  asio::post(loop_, [this, moved = std::move(stream)]() mutable { stream_handler_(std::move(moved)); });
+  post_to(loop_, [this, moved = std::move(stream)]() mutable { stream_handler_(std::move(moved)); });
   return protocol::ok();
 }
 

@@ -2,7 +2,6 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -13,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/runtime/timer.h"
 #include "broker/transport/dial.h"
 #include "protocol/base/arena.h"
 #include "protocol/base/bytes.h"
@@ -79,7 +79,7 @@ class Peers {
   struct Pool {
     std::vector<Link> idle = {};
     std::size_t in_use = 0;
-    std::list<boost::asio::steady_timer*> waiting = {};  // oldest first; cancelling one wakes its request
+    std::list<Timer*> waiting = {};  // oldest first; cancelling one wakes its request
   };
 
   template <class Response>

@@ -1,8 +1,8 @@
 #include "broker/runtime/byte_budget.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 
+#include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -60,7 +60,7 @@ void ByteBudget::grant() {
   const std::lock_guard lock(mutex_);
   while (!line_.empty() && take_if_it_fits(line_.front().bytes, held_in_line_bytes_)) {
     held_in_line_bytes_ -= line_.front().held_bytes;
-    boost::asio::post(*line_.front().loop, std::move(line_.front().granted));
+    post_to(*line_.front().loop, std::move(line_.front().granted));
     line_.pop_front();
     waiting_count_.fetch_sub(1);
   }

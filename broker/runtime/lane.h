@@ -1,8 +1,8 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
 #include <utility>
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -17,12 +17,12 @@ class Lane {
   bool here() const { return loop_.get_executor().running_in_this_thread(); }
 
   /// At once from its own loop, in order of arrival from others.
-  template <class Job>
-  void run(Job&& job) {
+  template <class Function>
+  void run(Function&& job) {
     if (here()) {
       job();
     } else {
-      boost::asio::post(loop_, std::forward<Job>(job));
+      post_to(loop_, std::forward<Function>(job));
     }
   }
 

@@ -1,7 +1,7 @@
 #include "broker/runtime/mailbox.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -26,7 +26,7 @@ void Mailbox::run_loop(boost::asio::io_context& loop) {
   sender = {};
 }
 
-void Mailbox::add(std::unique_ptr<Job> job) {
+void Mailbox::post(Job job) {
   {
     const std::lock_guard lock(mutex_);
     jobs_.push_back(std::move(job));
@@ -34,7 +34,7 @@ void Mailbox::add(std::unique_ptr<Job> job) {
   MailSender& sender = mail_sender();
   if (sender.loop == nullptr || sender.loop == &get_io_context()) return wake();
   if (sender.unwoken.empty()) {
-    boost::asio::post(*sender.loop, [] {
+    post_to(*sender.loop, [] {
       std::vector<Mailbox*>& unwoken = mail_sender().unwoken;
       for (Mailbox* const mailbox : unwoken) mailbox->wake();
       unwoken.clear();
@@ -48,7 +48,7 @@ void Mailbox::wake() {
     const std::lock_guard lock(mutex_);
     if (jobs_.empty() || std::exchange(woken_, true)) return;
   }
-  boost::asio::post(get_io_context(), [this] { run_jobs(); });
+  post_to(get_io_context(), [this] { run_jobs(); });
 }
 
 void Mailbox::run_jobs() {
@@ -57,15 +57,15 @@ void Mailbox::run_jobs() {
     running_.swap(jobs_);
     woken_ = false;
   }
-  for (std::unique_ptr<Job>& job : running_) {
-    job->run();
-    job.reset();
+  for (Job& queued : running_) {
+    Job job = std::move(queued);  // releases its captures before the next job runs
+    job();
   }
   running_.clear();
 }
 
 void Mailbox::shutdown() {
-  std::vector<std::unique_ptr<Job>> dropped;  // destroyed without the mutex
+  std::vector<Job> dropped;  // destroyed without the mutex
   const std::lock_guard lock(mutex_);
   dropped.swap(jobs_);
 }

@@ -1,11 +1,10 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
-#include <memory>
 #include <mutex>
-#include <type_traits>
-#include <utility>
 #include <vector>
+
+#include "broker/runtime/job.h"
 
 namespace braid::broker {
 
@@ -23,33 +22,17 @@ class Mailbox final : public boost::asio::io_context::service {
 
   explicit Mailbox(boost::asio::io_context& loop) : service(loop) {}
 
-  template <class Function>
-  void post(Function&& function) {
-    add(std::make_unique<JobOf<std::decay_t<Function>>>(std::forward<Function>(function)));
-  }
+  void post(Job job);
 
  private:
-  struct Job {
-    virtual ~Job() = default;
-    virtual void run() = 0;
-  };
-  template <class Function>
-  struct JobOf final : Job {
-    explicit JobOf(Function given) : function(std::move(given)) {}
-    void run() override { function(); }
-
-    Function function;
-  };
-
-  void add(std::unique_ptr<Job> job);
   void wake();
   void run_jobs();
   void shutdown() override;
 
-  std::vector<std::unique_ptr<Job>> running_;  // the loop's
+  std::vector<Job> running_;  // the loop's
   std::mutex mutex_;
   // Under the mutex.
-  std::vector<std::unique_ptr<Job>> jobs_;
+  std::vector<Job> jobs_;
   bool woken_ = false;
 };
 

@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <cstddef>
-#include <exception>
 
 #include "broker/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 
 namespace braid::broker {
@@ -21,7 +20,7 @@ boost::asio::awaitable<void> together(boost::asio::io_context& loop, std::size_t
     std::size_t left = end - begin;
     Wake all_done(loop);
     for (std::size_t i = begin; i < end; ++i) {
-      boost::asio::co_spawn(loop, each(i), [&](const std::exception_ptr& /*none is thrown*/) {
+      spawn(loop, each(i), [&] {
         if (--left == 0) all_done.now();
       });
     }

@@ -1,19 +1,17 @@
 #pragma once
 
-#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <utility>
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
 /// Tells one coroutine, any number of times, that there is work. One thread.
 class Trigger {
  public:
-  using Duration = boost::asio::steady_timer::duration;
+  using Duration = Timer::Duration;
 
   explicit Trigger(boost::asio::io_context& loop) : timer_(loop) {}
 
@@ -25,13 +23,13 @@ class Trigger {
   boost::asio::awaitable<bool> wait(Duration timeout = Duration::max()) {
     if (!fired_) {
       timer_.expires_after(timeout);
-      static_cast<void>(co_await timer_.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));
+      co_await timer_.wait();
     }
     co_return std::exchange(fired_, false);
   }
 
  private:
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   bool fired_ = false;
 };
 

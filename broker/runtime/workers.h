@@ -2,12 +2,14 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/thread_pool.hpp>
 #include <cstddef>
-#include <utility>
+#include <memory>
 
-#include "broker/runtime/wake.h"
+#include "broker/runtime/job.h"
+
+namespace boost::asio {
+class thread_pool;
+}  // namespace boost::asio
 
 namespace braid::broker {
 
@@ -15,31 +17,23 @@ namespace braid::broker {
 /// end nothing of it either: work that owns such a thing moves it back to its loop, and keeps no share.
 class Workers {
  public:
-  explicit Workers(std::size_t threads) : pool_(threads) {}
+  explicit Workers(std::size_t threads);
+  ~Workers();
 
   /// Any thread.
-  template <class Work>
-  void run(Work&& work) {
-    boost::asio::post(pool_, std::forward<Work>(work));
-  }
+  void run(Job work);
   /// Runs `work` while the calling coroutine of `loop` waits, whose frame holds what it uses.
   template <class Work>
   boost::asio::awaitable<void> finish(boost::asio::io_context& loop, Work& work) {
-    Wake wake(loop);
-    run([&work, &loop, &wake] {
-      work();
-      boost::asio::post(loop, [&wake] { wake.now(); });
-    });
-    co_await wake.wait();
+    return run_and_wait(loop, [&work] { work(); });
   }
   /// Waits for what runs, drops what is queued.
-  void stop() {
-    pool_.stop();
-    pool_.join();
-  }
+  void stop();
 
  private:
-  boost::asio::thread_pool pool_;
+  boost::asio::awaitable<void> run_and_wait(boost::asio::io_context& loop, Job work);
+
+  std::unique_ptr<boost::asio::thread_pool> pool_;
 };
 
 }  // namespace braid::broker

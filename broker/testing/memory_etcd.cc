@@ -4,7 +4,7 @@
 #include <boost/system/errc.hpp>
 #include <vector>
 
-#include "broker/runtime/delay.h"
+#include "broker/runtime/timer.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {

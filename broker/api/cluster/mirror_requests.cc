@@ -6,11 +6,9 @@
 // - The status is answered at once. A promotion is answered when it has durably begun.
 #include "broker/api/handlers.h"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-
 #include "broker/api/node.h"
 #include "broker/mirror/mirror.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -50,10 +48,9 @@ protocol::Result<Answer> answer_mirror(RequestContext& context) {
         context.head, {protocol::ErrorCode::kClusterAuthorizationFailed, "it needs " + right + " on the cluster"}));
   }
   const bool sees_all = is_local || permissions.allows(AclOperation::kAlter, kClusterResource);
-  boost::asio::co_spawn(context.node.lane.loop(),
-                        serve_mirror_request(context.node, std::move(request), sees_all ? Permissions() : permissions,
-                                             context.head, context.promise()),
-                        boost::asio::detached);
+  spawn(context.node.lane.loop(),
+        serve_mirror_request(context.node, std::move(request), sees_all ? Permissions() : permissions, context.head,
+                             context.promise()));
   return Answer(Later{});
 }
 

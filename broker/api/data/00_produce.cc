@@ -25,8 +25,6 @@
 #include "broker/api/handlers.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <memory>
 #include <utility>
 
@@ -34,6 +32,7 @@
 #include "broker/limits.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/mailbox.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -87,8 +86,7 @@ boost::asio::awaitable<void> enlist_and_append(StoreSet& stores, std::unique_ptr
 /// Any thread. It uses the mailbox like the connection's earlier requests, so it cannot overtake them.
 void continue_in_steps(StoreSet& stores, std::unique_ptr<ProduceRun> checked, EffectNotice effect) {
   Mailbox::of(stores.lane().loop()).post([&stores, run = std::move(checked), notice = std::move(effect)]() mutable {
-    boost::asio::co_spawn(stores.lane().loop(), enlist_and_append(stores, std::move(run), std::move(notice)),
-                          boost::asio::detached);
+    spawn(stores.lane().loop(), enlist_and_append(stores, std::move(run), std::move(notice)));
   });
 }
 

@@ -1,7 +1,6 @@
 #include "broker/api/data/fetch_run.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <chrono>
 #include <utility>
 
@@ -14,12 +13,12 @@
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/read/fetch_prefetch.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
 namespace {
 
-namespace asio = boost::asio;
 using protocol::ErrorCode;
 using protocol::FetchResponse;
 using protocol::RecycledVector;
@@ -286,8 +285,8 @@ void FetchRun::wait() {
 
 void FetchRun::wake_in_time() {
   timer_.expires_at(std::min(deadline(), node_.clock.now() + std::chrono::milliseconds(kFetchClientLookMs)));
-  timer_.async_wait([self = shared_from_this()](const boost::system::error_code& error) {
-    if (error || !self->waiting_) return;
+  timer_.on_expiry([self = shared_from_this()] {
+    if (!self->waiting_) return;
     if (self->node_.clock.now() >= self->deadline() || self->promise_.is_pointless()) return self->end_waiting();
     self->wake_in_time();
   });
@@ -313,7 +312,7 @@ void FetchRun::got_news(std::size_t bytes) {
   missing_bytes_ -= static_cast<std::int64_t>(bytes);
   if ((bytes > 0 && missing_bytes_ > 0) || looks_soon_) return;
   looks_soon_ = true;  // once for all that changes in this turn
-  asio::post(node_.lane.loop(), [self = shared_from_this()] {
+  post_to(node_.lane.loop(), [self = shared_from_this()] {
     self->looks_soon_ = false;
     if (!self->waiting_) return;
     self->stop_waiting();

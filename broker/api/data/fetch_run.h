@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "broker/api/throttling.h"
 #include "broker/partition/read/fetch_reader.h"
 #include "broker/partition/read/fetch_session.h"
+#include "broker/runtime/timer.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
 
@@ -135,7 +135,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   bool looks_soon_ = false;
   bool must_answer_ = false;
   bool answered_ = false;
-  boost::asio::steady_timer timer_;
+  Timer timer_;
 };
 
 }  // namespace braid::broker

@@ -9,9 +9,6 @@
 #include "broker/api/handlers.h"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <memory>
 #include <vector>
 
@@ -21,6 +18,7 @@
 #include "broker/api/replicas/limits.h"
 #include "broker/api/replicas/partition_operation.h"
 #include "broker/cluster/model/cluster_image.h"
+#include "broker/runtime/timer.h"
 #include "protocol/messages/43_elect_leaders.h"
 
 namespace braid::broker {
@@ -76,7 +74,7 @@ asio::awaitable<void> await_leaders(Node& node, const ElectLeadersRequest& reque
                                     std::span<PartitionOperation> operations) {
   const protocol::Instant deadline =
       node.clock.now() + std::min(std::chrono::milliseconds(request.timeout_ms), kElectionWaitMax);
-  asio::steady_timer timer(node.lane.loop());
+  Timer timer(node.lane.loop());
   for (PartitionOperation& operation : operations) {
     while (!conclude(*node.metadata.image(), request.election_type, operation)) {
       if (node.clock.now() >= deadline) {
@@ -84,7 +82,7 @@ asio::awaitable<void> await_leaders(Node& node, const ElectLeadersRequest& reque
         break;
       }
       timer.expires_after(kElectionPollInterval);
-      static_cast<void>(co_await timer.async_wait(asio::as_tuple(asio::use_awaitable)));
+      co_await timer.wait();
     }
   }
 }

@@ -12,8 +12,6 @@
 #include "broker/api/handlers.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <deque>
 #include <memory>
 #include <utility>
@@ -22,6 +20,7 @@
 #include "broker/api/data/routing.h"
 #include "broker/api/share/share_fetch_run.h"
 #include "broker/api/throttling.h"
+#include "broker/runtime/spawn.h"
 #include "broker/security/quota/quota_set.h"
 #include "broker/share/delivery/limits.h"
 #include "protocol/messages/78_share_fetch.h"
@@ -189,8 +188,7 @@ protocol::Result<Answer> answer_share_fetch(RequestContext& context) {
   if (token.use_count() == 0) token = context.node.share_sessions.new_connection_token();
   TRY(auto kept, keep<protocol::ShareFetchRequest>(context));
   kept->client.connection_token.reset();  // a fetch that waits must not keep its session open
-  boost::asio::co_spawn(context.node.lane.loop(), share_fetch_api::serve(context.node, std::move(kept), token),
-                        boost::asio::detached);
+  spawn(context.node.lane.loop(), share_fetch_api::serve(context.node, std::move(kept), token));
   return Answer(Later{});
 }
 

@@ -1,10 +1,9 @@
 #include "broker/api/share/share_fetch_run.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 
 #include "broker/api/error_map.h"
+#include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
 
 namespace braid::broker {
@@ -35,7 +34,7 @@ boost::asio::awaitable<void> ShareFetchRun::run() {
       if (lacks_memory_) {
         co_await session_->signal.wait(kShareMemoryRetry, false);
       } else {
-        co_await boost::asio::post(node_.lane.loop(), boost::asio::use_awaitable);
+        co_await yield_to(node_.lane.loop());
       }
     } else {
       candidates_.clear();

@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/cluster/service/limits.h"
@@ -12,8 +10,9 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/cluster_records.h"
-#include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -107,8 +106,8 @@ asio::awaitable<std::string> ClusterService::register_broker(std::vector<Endpoin
   own_.endpoints = std::move(endpoints);
   clean_shutdown_epoch_ = clean_shutdown_epoch;
   leases_.watch([this](std::int64_t /*revision*/) { leases_changed(); });
-  asio::co_spawn(lane_.loop(), run(), asio::detached);
-  asio::co_spawn(lane_.loop(), send_heartbeats(), asio::detached);
+  spawn(lane_.loop(), run());
+  spawn(lane_.loop(), send_heartbeats());
   static_cast<void>(co_await first_registration_.wait(settings_.startup_timeout));
   if (registered_) co_return std::string{};
   if (holders_.contains(own_.id) && !holds_lease()) co_return duplicate_node_id(own_.id);
@@ -227,8 +226,7 @@ void ClusterService::report_disk(DiskState disk) {
                   : "the disk works; rejoining the cluster");
     leases_changed();
   }
-  if (withdraws && !withdrawn_ && !std::exchange(giving_up_lease_, true))
-    asio::co_spawn(lane_.loop(), give_up_lease(), asio::detached);
+  if (withdraws && !withdrawn_ && !std::exchange(giving_up_lease_, true)) spawn(lane_.loop(), give_up_lease());
   const bool etcd_is_lost = backend_.error() == make_error_code(MetadataErrc::unavailable);
   if (!withdraws && ((holds_lease() && !holders_outdated_) || etcd_is_lost)) withdrawn_ = false;
   if (withdraws || own_.status.disk_full) caught_up_ = false;
@@ -273,7 +271,7 @@ void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
     return;
   log(LogLevel::kWarning, "cluster", "a broker refuses connections; ending its lease",
       {{"broker", std::to_string(broker)}});
-  asio::co_spawn(lane_.loop(), leases_.remove(holders_.at(broker)), asio::detached);  // or else it expires
+  spawn(lane_.loop(), leases_.remove(holders_.at(broker)));  // or else it expires
 }
 
 std::vector<std::string_view> ClusterService::unready_reasons(const std::function<bool(const ReplicaKey&)>& is_full) {

@@ -10,8 +10,8 @@
 #include "broker/metadata/etcd/etcd_history.h"
 #include "broker/metadata/etcd/history_start.h"
 #include "broker/metadata/metadata_errc.h"
-#include "broker/runtime/delay.h"
 #include "broker/runtime/random_uuid.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 namespace {

@@ -1,15 +1,12 @@
 #include "broker/coordinator/groups/group_coordinator.h"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <string>
 #include <utility>
 
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -99,7 +96,7 @@ void GroupCoordinator::start() {
   metadata_.listen([this](const MetadataChange& change) { environment_.update(metadata_.image(), change.topics); });
   topics_.follow(*this);
   runtime_.start();
-  asio::co_spawn(lane_.loop(), run_expiry(), asio::detached);
+  spawn(lane_.loop(), run_expiry());
 }
 
 void GroupCoordinator::end_waiting() {
@@ -126,8 +123,8 @@ asio::awaitable<bool> GroupCoordinator::forgotten() {
 asio::awaitable<void> GroupCoordinator::run_expiry() {
   while (true) {
     expiry_timer_.expires_after(expiry_interval_);
-    const auto [error] = co_await expiry_timer_.async_wait(asio::as_tuple(asio::use_awaitable));
-    if (error || lane_.failed()) co_return;
+    const bool expired = co_await expiry_timer_.wait();
+    if (!expired || lane_.failed()) co_return;
     const auto all = logs();
     for (const auto& log : all) co_await expire_offsets(*log);
   }

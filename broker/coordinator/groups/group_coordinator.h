@@ -1,7 +1,6 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -13,6 +12,7 @@
 #include "broker/coordinator/groups/group_log.h"
 #include "broker/coordinator/groups/metadata_environment.h"
 #include "broker/coordinator/runtime/coordinator_runtime.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -65,7 +65,7 @@ class GroupCoordinator final : private TopicFollower {
   GroupSettings settings_;
   MetadataEnvironment environment_;
   Runtime runtime_;
-  boost::asio::steady_timer expiry_timer_;
+  Timer expiry_timer_;
 };
 
 }  // namespace braid::broker

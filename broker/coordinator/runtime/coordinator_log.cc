@@ -1,13 +1,12 @@
 // Appending and waiting for commits. Loading and trimming have their own files.
 #include "broker/coordinator/runtime/coordinator_log.h"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -82,7 +81,7 @@ void CoordinatorLog::append(std::vector<CoordinatorRecord> records) {
   protocol::check(loaded_ && !has_resigned() && !decision_waits(), "a decision is made on an available log");
   waiting_ = std::move(records);
   if (append_waiting()) return context_.arm_timer(*this);
-  asio::co_spawn(lane().loop(), wait_for_space(shared_from_this()), asio::detached);
+  spawn(lane().loop(), wait_for_space(shared_from_this()));
 }
 
 bool CoordinatorLog::try_append(std::span<const CoordinatorRecord> records,

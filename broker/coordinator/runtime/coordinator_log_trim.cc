@@ -1,12 +1,11 @@
 // Coordinators write the same keys again and again, so the oldest records are mostly obsolete and the log start moves
 // over them. Live records that hold it back are rewritten at the end first. A crash in between leaves duplicates.
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/runtime/limits.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -46,8 +45,7 @@ RecordPlace CoordinatorLog::first_needed() const {
 void CoordinatorLog::trim() {
   if (!partition_->has_other_replicas()) return trim_to(first_needed());
   trim_wanted_ = true;
-  if (!std::exchange(trimming_, true))
-    boost::asio::co_spawn(lane().loop(), trim_when_committed(shared_from_this()), boost::asio::detached);
+  if (!std::exchange(trimming_, true)) spawn(lane().loop(), trim_when_committed(shared_from_this()));
 }
 
 boost::asio::awaitable<void> CoordinatorLog::trim_when_committed(std::shared_ptr<CoordinatorLog> self) {

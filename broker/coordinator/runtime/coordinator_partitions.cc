@@ -1,10 +1,6 @@
 #include "broker/coordinator/runtime/coordinator_partitions.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <cstdlib>
 #include <limits>
 #include <utility>
@@ -13,6 +9,7 @@
 #include "broker/limits.h"
 #include "broker/partition/store_set.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/runtime/spawn.h"
 #include "storage/consumequeue/tag_hash.h"
 
 namespace braid::broker {
@@ -92,7 +89,7 @@ void CoordinatorPartitions::leadership_gained(Partition& partition) {
   leadership_lost(partition);
   loading_.push_back(factory_(context_, partition));
   logs_[partition.place().index] = loading_.back();
-  if (loading_.size() == 1) boost::asio::co_spawn(lane_.loop(), load_all(), boost::asio::detached);
+  if (loading_.size() == 1) spawn(lane_.loop(), load_all());
 }
 
 void CoordinatorPartitions::leadership_lost(Partition& partition) {
@@ -103,7 +100,7 @@ void CoordinatorPartitions::leadership_lost(Partition& partition) {
 /// One partition loads at a time, which bounds the memory for reads.
 boost::asio::awaitable<void> CoordinatorPartitions::load_all() {
   // A loaded log may append, which must not happen in the middle of a change of leadership.
-  co_await boost::asio::post(lane_.loop(), boost::asio::use_awaitable);
+  co_await yield_to(lane_.loop());
   while (!loading_.empty()) {
     co_await loading_.front()->load();
     loading_.pop_front();
@@ -114,7 +111,7 @@ boost::asio::awaitable<void> CoordinatorPartitions::load_all() {
 
 void CoordinatorPartitions::renew() {
   renewal_wanted_ = true;
-  if (!std::exchange(renewing_, true)) boost::asio::co_spawn(lane_.loop(), renew_all(), boost::asio::detached);
+  if (!std::exchange(renewing_, true)) spawn(lane_.loop(), renew_all());
 }
 
 boost::asio::awaitable<void> CoordinatorPartitions::renew_all() {
@@ -143,9 +140,7 @@ void CoordinatorPartitions::arm(const CoordinatorLog& log) {
   const protocol::Instant now = lane_.clock().now();
   armed_for_ = std::max(due, now);
   timer_.expires_after(*armed_for_ - now);
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) tick();
-  });
+  timer_.on_expiry([this] { tick(); });
 }
 
 void CoordinatorPartitions::tick() {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -16,6 +15,7 @@
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/topics.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -74,7 +74,7 @@ class CoordinatorPartitions : private LeadershipListener {
   bool renewing_ = false;
   bool renewal_wanted_ = false;
 
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   std::optional<protocol::Instant> armed_for_;
   protocol::Instant grace_end_{};
   bool in_grace_ = false;

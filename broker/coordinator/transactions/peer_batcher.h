@@ -1,8 +1,6 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -12,6 +10,7 @@
 #include <vector>
 
 #include "broker/coordinator/transactions/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 #include "broker/transport/dial.h"
 
@@ -34,7 +33,7 @@ class PeerBatcher {
     queue.waiting.emplace_back(job, &done);
     if (queue.senders < kPeerBatchesMax) {
       ++queue.senders;
-      boost::asio::co_spawn(loop_, drain(std::move(address)), boost::asio::detached);
+      spawn(loop_, drain(std::move(address)));
     }
     co_await done.wait();
   }

@@ -1,9 +1,5 @@
 // The second phase of a commit or abort: from a prepared transaction, through its markers, to the complete state.
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <utility>
 
 #include "broker/config/excerpt.h"
@@ -12,6 +8,8 @@
 #include "broker/coordinator/transactions/transaction_rules.h"
 #include "broker/coordinator/transactions/transaction_stores.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/together.h"
 
 namespace braid::broker {
@@ -62,14 +60,14 @@ void TransactionLog::complete(std::string_view id, TransactionMetadata prepared)
     if (shared_.markers.try_append(markers)) return finish(id, std::move(prepared));
   }
   auto self = std::static_pointer_cast<TransactionLog>(shared_from_this());
-  asio::co_spawn(lane().loop(), complete_later(std::move(self), std::string(id), std::move(prepared)), asio::detached);
+  spawn(lane().loop(), complete_later(std::move(self), std::string(id), std::move(prepared)));
 }
 
 asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<TransactionLog> self, std::string id,
                                                      TransactionMetadata prepared) {
   std::vector<TransactionTarget> pending = targets_of(prepared);
   MarkerWrite markers = self->markers_of(prepared);
-  asio::steady_timer timer(self->lane().loop());
+  Timer timer(self->lane().loop());
   ErrorCode undecided = ErrorCode::kCoordinatorNotAvailable;
   for (auto backoff = kMarkerBackoffMin; !self->has_resigned() && !self->lane().failed();
        backoff = std::min(2 * backoff, kMarkerBackoffMax)) {
@@ -87,7 +85,7 @@ asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<Transaction
       if (!pending.empty() && backoff == kMarkerBackoffMax) self->report_retry(id, pending.front());
     }
     timer.expires_after(backoff);
-    co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
+    co_await timer.wait();
   }
 }
 
@@ -137,9 +135,9 @@ void TransactionLog::finish(std::string_view id, TransactionMetadata prepared) {
 }
 
 asio::awaitable<void> TransactionLog::completion(std::string_view id, std::chrono::milliseconds timeout) {
-  asio::steady_timer timer(lane().loop(), timeout);
+  Timer timer(lane().loop(), timeout);
   const auto waiter = completion_waiters_.emplace(id, &timer);
-  co_await timer.async_wait(asio::as_tuple(asio::use_awaitable));
+  co_await timer.wait();
   completion_waiters_.erase(waiter);
 }
 

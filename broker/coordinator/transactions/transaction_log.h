@@ -2,7 +2,6 @@
 
 #include <array>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -16,6 +15,7 @@
 
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/transactions/transaction_peers.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -105,7 +105,7 @@ class TransactionLog final : public CoordinatorLog {
   Entries entries_;
   std::set<std::string_view> ongoing_;
   StateCounts state_counts_ = {};
-  std::multimap<std::string_view, boost::asio::steady_timer*> completion_waiters_;
+  std::multimap<std::string_view, Timer*> completion_waiters_;
   protocol::Instant timeouts_due_;
   protocol::Instant expiry_due_;
 };

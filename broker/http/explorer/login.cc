@@ -1,8 +1,5 @@
 #include "broker/http/explorer/login.h"
 
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <chrono>
 #include <optional>
 #include <string_view>
@@ -12,6 +9,7 @@
 #include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/response.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/timer.h"
 #include "broker/security/sasl/authentication.h"
 #include "broker/security/sasl/crypto.h"
 
@@ -66,8 +64,8 @@ boost::asio::awaitable<ExplorerLogin::Outcome> ExplorerLogin::verify(const HttpR
 
   log_failure(request);
   const std::chrono::milliseconds delay(node_.config.integer("connection.failed.authentication.delay.ms"));
-  boost::asio::steady_timer timer(node_.lane.loop(), delay);
-  static_cast<void>(co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));  // never cancelled
+  Timer timer(node_.lane.loop(), delay);
+  co_await timer.wait();  // never cancelled
   co_return login_required();
 }
 

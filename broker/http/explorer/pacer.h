@@ -1,12 +1,10 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <cstddef>
 
 #include "broker/http/limits.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -21,8 +19,7 @@ class Pacer {
 
   boost::asio::awaitable<void> yield() {
     items_ = 0;
-    const auto executor = co_await boost::asio::this_coro::executor;
-    co_await boost::asio::post(executor, boost::asio::use_awaitable);
+    return yield_to_own_loop();
   }
 
  private:

@@ -1,8 +1,6 @@
 #include "broker/metadata/etcd/etcd_backend.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -12,7 +10,8 @@
 #include "broker/metadata/etcd/cluster_join.h"
 #include "broker/metadata/local_replicas.h"
 #include "broker/metadata/metadata_errc.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -57,7 +56,7 @@ void EtcdBackend::start() {
     behind_ = true;
     work_.fire();
   });
-  asio::co_spawn(lane_.loop(), run(), asio::detached);
+  spawn(lane_.loop(), run());
 }
 
 asio::awaitable<protocol::Result<void>> EtcdBackend::commit(DecideMetadata decide) {
@@ -146,8 +145,7 @@ asio::awaitable<void> EtcdBackend::commit_queued() {
   const HistoryLimits& limits = history_.sizes();
   const bool snapshot_due =
       entry.position.index % limits.snapshot_interval == 0 || bytes_since_snapshot_ >= limits.snapshot_after_bytes;
-  if (snapshot_due && !std::exchange(writing_snapshot_, true))
-    asio::co_spawn(lane_.loop(), write_snapshot(), asio::detached);
+  if (snapshot_due && !std::exchange(writing_snapshot_, true)) spawn(lane_.loop(), write_snapshot());
   if (appended.pause.count() > 0) co_await pause(appended.pause);
 }
 

@@ -1,15 +1,12 @@
 #include "broker/metadata/etcd/etcd_client.h"
 
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <boost/system/errc.hpp>
 #include <utility>
 
 #include "broker/logging/log.h"
 #include "broker/metadata/etcd/gateway_json.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "broker/transport/dial.h"
 
 namespace braid::broker {
@@ -125,14 +122,14 @@ asio::awaitable<Result<EtcdClient::ConnectionPointer>> EtcdClient::connect(std::
 
 void EtcdClient::watch(EtcdRange range, Changed changed) {
   watches_.push_back({encode_etcd_watch(range), std::move(changed)});
-  asio::co_spawn(loop_, keep_watching(watches_.back()), asio::detached);
+  spawn(loop_, keep_watching(watches_.back()));
 }
 
 /// A failed watch makes its owner read. That read finds a working endpoint, or reports the error.
 asio::awaitable<void> EtcdClient::keep_watching(Watch& watched) {
   while (true) {
     // The interval starts with the attempt, so that a watch that has merely been idle is replaced at once.
-    asio::steady_timer next_attempt(loop_, kEtcdRetryInterval);
+    Timer next_attempt(loop_, kEtcdRetryInterval);
     const std::size_t endpoint = current_;
     auto connection = co_await connect(endpoint, kEtcdRequestTimeout);
     if (connection.has_value() && endpoint == current_) {
@@ -141,7 +138,7 @@ asio::awaitable<void> EtcdClient::keep_watching(Watch& watched) {
       watched.connection.reset();
     }
     watched.changed(0);
-    static_cast<void>(co_await next_attempt.async_wait(asio::as_tuple(asio::use_awaitable)));
+    co_await next_attempt.wait();
   }
 }
 

@@ -23,9 +23,9 @@ void FetchPrefetch::finish() {
   share_.become(reader_.memory_bytes());
   if (waiter_) return std::exchange(waiter_, nullptr)(reader_);
   expiry_.expires_after(kFetchPrefetchLifetime);
-  expiry_.async_wait([weak = weak_from_this()](const boost::system::error_code& cancelled) {
+  expiry_.on_expiry([weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (cancelled || !self) return;
+    if (!self) return;
     self->reader_.clear();
     self->share_.reset();
   });

@@ -1,12 +1,12 @@
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <functional>
 #include <memory>
 
 #include "broker/partition/read/fetch_reader.h"
 #include "broker/runtime/byte_budget.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 
@@ -30,7 +30,7 @@ class FetchPrefetch : public std::enable_shared_from_this<FetchPrefetch> {
   ByteShare share_;
   bool is_running_ = false;
   std::function<void(FetchReader&)> waiter_;
-  boost::asio::steady_timer expiry_;
+  Timer expiry_;
 };
 
 }  // namespace braid::broker

@@ -9,6 +9,7 @@
 #include "broker/partition/limits.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 
@@ -174,9 +175,9 @@ FetchReader::Round FetchReader::place_round(std::size_t expected_bytes) {
 // `next` owns this object and stays here, so that a loop that stops never destroys what belongs to the lane.
 void FetchReader::read_round_on_loop(std::function<void()> next) {
   after_loop_round_ = std::move(next);
-  boost::asio::post(*copying_loop_, [this] {
+  post_to(*copying_loop_, [this] {
     read_round();
-    boost::asio::post(lane_.loop(), [resume = std::exchange(after_loop_round_, nullptr)] { resume(); });
+    post_to(lane_.loop(), [resume = std::exchange(after_loop_round_, nullptr)] { resume(); });
   });
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/asio/post.hpp>
 #include <boost/system/error_code.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +8,7 @@
 
 #include "broker/partition/lane_services.h"
 #include "broker/partition/partition_registry.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/recycled_memory.h"
 
@@ -169,7 +169,7 @@ void FetchReader::read(std::size_t bytes_max, Done done) {
   }
   workers_.run([this, bytes_max, on_worker = std::move(done)]() mutable {
     read_round();
-    boost::asio::post(lane_.loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {
+    post_to(lane_.loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {
       finish_round(bytes_max);
       read(bytes_max, std::move(on_lane));
     });

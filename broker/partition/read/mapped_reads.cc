@@ -1,11 +1,11 @@
 #include "broker/partition/read/mapped_reads.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <utility>
 
 #include "broker/partition/limits.h"
 #include "broker/runtime/descriptors.h"
+#include "broker/runtime/spawn.h"
 #include "storage/reload_batches.h"
 
 namespace braid::broker {
@@ -33,11 +33,10 @@ void MappedReads::schedule_sweep() {
   if (sweep_scheduled_ || cache_.size() == 0) return;
   sweep_scheduled_ = true;
   sweep_timer_.expires_after(kMappingSweepInterval);
-  sweep_timer_.async_wait([this](const boost::system::error_code& cancelled) {
-    if (cancelled) return;
+  sweep_timer_.on_expiry([this] {
     workers_.run([this] {
       cache_.sweep();
-      boost::asio::post(lane_, [this] {
+      post_to(lane_, [this] {
         sweep_scheduled_ = false;
         schedule_sweep();
       });
@@ -50,7 +49,7 @@ void MappedReads::reload(storage::MappingSet files, std::vector<protocol::ByteVi
   ++reloads_;
   workers_.run([&loop, pinned = std::move(files), views = std::move(pieces), finish = std::move(done)]() mutable {
     const bool is_intact = storage::reload_batches(pinned, views);
-    boost::asio::post(loop, [is_intact, on_loop = std::move(finish)] { on_loop(is_intact); });
+    post_to(loop, [is_intact, on_loop = std::move(finish)] { on_loop(is_intact); });
   });
 }
 

@@ -2,13 +2,13 @@
 
 #include <atomic>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <vector>
 
 #include "broker/metrics/sent_bytes.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/clock.h"
 #include "storage/env/mapping_cache.h"
@@ -51,7 +51,7 @@ class MappedReads {
   std::atomic<std::uint64_t> reloads_{0};
 
   // Owned by the lane.
-  boost::asio::steady_timer sweep_timer_;
+  Timer sweep_timer_;
   bool sweep_scheduled_ = false;
 };
 

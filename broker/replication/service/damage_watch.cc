@@ -1,16 +1,14 @@
 #include "broker/replication/service/damage_watch.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
 #include <string>
 #include <utility>
 
 #include "broker/logging/log.h"
 #include "broker/partition/read/partition_reads.h"
 #include "broker/replication/service/limits.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 
@@ -19,7 +17,7 @@ namespace braid::broker {
 void DamageWatch::observe(storage::RelocatingStore& store, bool recovery_found_damage) {
   verifies_all_ = verifies_all_ || recovery_found_damage;
   store.observe_corrupt_reads([this, &store](storage::PartitionId partition, storage::Offset offset) {
-    boost::asio::post(lane_.loop(), [this, &store, partition, offset] {
+    post_to(lane_.loop(), [this, &store, partition, offset] {
       if (store.progress().failed || !store.layout().contains(partition)) return;
       const storage::PartitionView view = store.view(partition);
       found({view.topic, view.queue.value}, offset);
@@ -30,7 +28,7 @@ void DamageWatch::observe(storage::RelocatingStore& store, bool recovery_found_d
 void DamageWatch::start(std::vector<ReplicaKey> replicas, Report report) {
   report_ = std::move(report);
   for (const auto& [key, offset] : std::exchange(unreported_, {})) report_(key, offset);
-  if (verifies_all_) boost::asio::co_spawn(lane_.loop(), verify_all(std::move(replicas)), boost::asio::detached);
+  if (verifies_all_) spawn(lane_.loop(), verify_all(std::move(replicas)));
 }
 
 void DamageWatch::found(const ReplicaKey& key, storage::Offset offset) {

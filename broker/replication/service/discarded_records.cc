@@ -1,15 +1,14 @@
 #include "broker/replication/service/discarded_records.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/partition_reads.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/segment/segment_format.h"
@@ -40,7 +39,7 @@ std::string discarded_path(const ReplicaKey& key, const std::string& topic, stor
 
 void DiscardedRecords::save(const ReplicaKey& key, Offset from) {
   queue_[key] = from;
-  if (!std::exchange(running_, true)) asio::co_spawn(lane_.loop(), save_queued(), asio::detached);
+  if (!std::exchange(running_, true)) spawn(lane_.loop(), save_queued());
 }
 
 asio::awaitable<void> DiscardedRecords::save_queued() {

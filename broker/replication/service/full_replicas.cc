@@ -1,12 +1,11 @@
 #include "broker/replication/service/full_replicas.h"
 
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/metadata/partition_changes.h"
 #include "broker/partition/lane_services.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 namespace {
@@ -44,7 +43,7 @@ std::vector<MetadataRecord> withdrawal_records(const MetadataImage& image, const
 void FullReplicas::withdraw(const std::vector<ReplicaKey>& keys) {
   if (committing_ || withdrawal_records(*metadata_.image(), keys).empty()) return;
   committing_ = true;
-  boost::asio::co_spawn(lane_.loop(), commit(keys), boost::asio::detached);
+  spawn(lane_.loop(), commit(keys));
 }
 
 boost::asio::awaitable<void> FullReplicas::commit(std::vector<ReplicaKey> keys) {

@@ -1,8 +1,6 @@
 #include "broker/replication/service/log_copies.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -12,7 +10,8 @@
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/wire/frame.h"
 #include "storage/errors.h"
 
@@ -137,7 +136,7 @@ void LogCopies::buffer(const SharedCopy& copy, const StreamMessage& message) {
   copy->buffered.resize(copy->buffered.size() + size);
   encode_stream_frame(message, protocol::MutableBytes(copy->buffered).last(size));
   buffered_bytes_ += size;
-  if (!std::exchange(copy->is_writing, true)) asio::co_spawn(lane_.loop(), write_buffered(copy), asio::detached);
+  if (!std::exchange(copy->is_writing, true)) spawn(lane_.loop(), write_buffered(copy));
 }
 
 asio::awaitable<void> LogCopies::write_buffered(SharedCopy copy) {
@@ -160,7 +159,7 @@ asio::awaitable<void> LogCopies::write_buffered(SharedCopy copy) {
     }
   }
   copy->is_writing = false;
-  if (copy->is_complete) asio::co_spawn(lane_.loop(), install(copy), asio::detached);
+  if (copy->is_complete) spawn(lane_.loop(), install(copy));
 }
 
 void LogCopies::fail(Copy& copy, const boost::system::error_code& error) {
@@ -197,7 +196,7 @@ void LogCopies::drop_copy(const ReplicaKey& key) {
     unclaimed_.insert(copy_path(key));
     return;
   }
-  if (files_ != nullptr) asio::co_spawn(lane_.loop(), remove_files(copy), asio::detached);
+  if (files_ != nullptr) spawn(lane_.loop(), remove_files(copy));
 }
 
 /// A complete copy that stayed would overwrite newer records at the next start, so this does not give up.
@@ -220,7 +219,7 @@ asio::awaitable<void> LogCopies::remove_files(SharedCopy copy) {
 void LogCopies::install_copy(const ReplicaKey& key) {
   const SharedCopy& copy = copies_.at(key);
   copy->is_complete = true;
-  if (!copy->is_writing) asio::co_spawn(lane_.loop(), install(copy), asio::detached);
+  if (!copy->is_writing) spawn(lane_.loop(), install(copy));
 }
 
 bool LogCopies::resume_install(const ReplicaKey& key) {

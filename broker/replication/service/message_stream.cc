@@ -1,8 +1,6 @@
 #include "broker/replication/service/message_stream.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/error.hpp>
 #include <utility>
 #include <variant>
@@ -10,6 +8,7 @@
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/runtime/mailbox.h"
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -31,7 +30,7 @@ protocol::Result<std::shared_ptr<MessageStream>> MessageStream::start(Stream str
                                                                .defers_copies = &loops.socket != &loops.lane,
                                                                .deliver = std::move(deliver)});
   started->pump_ = pump;
-  boost::asio::co_spawn(loops.socket, StreamPump::run(std::move(pump)), boost::asio::detached);
+  spawn(loops.socket, StreamPump::run(std::move(pump)));
   return started;
 }
 

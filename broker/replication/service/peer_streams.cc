@@ -1,8 +1,6 @@
 #include "broker/replication/service/peer_streams.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <boost/asio/error.hpp>
 #include <chrono>
 #include <utility>
@@ -13,7 +11,8 @@
 #include "broker/logging/log.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "protocol/base/errc.h"
 
 namespace braid::broker {
@@ -43,8 +42,7 @@ bool may_wait_for_disk(const StreamMessage& message) {
 
 PeerStreams::PeerStreams(LaneServices& lane, Peers& peers, Replicator& replicator, Options options)
     : lane_(lane), peers_(peers), replicator_(replicator), options_(std::move(options)) {
-  peers_.accept_streams(
-      [this](Stream connection) { asio::co_spawn(lane_.loop(), accept(std::move(connection)), asio::detached); });
+  peers_.accept_streams([this](Stream connection) { spawn(lane_.loop(), accept(std::move(connection))); });
 }
 
 void PeerStreams::set_live_brokers(std::map<BrokerId, LiveBroker> brokers) {
@@ -97,8 +95,7 @@ bool PeerStreams::should_dial(BrokerId peer) {
 }
 
 void PeerStreams::dial_if_needed(BrokerId peer) {
-  if (should_dial(peer) && !std::exchange(links_[peer].dialing, true))
-    asio::co_spawn(lane_.loop(), keep_dialing(peer), asio::detached);
+  if (should_dial(peer) && !std::exchange(links_[peer].dialing, true)) spawn(lane_.loop(), keep_dialing(peer));
 }
 
 asio::awaitable<void> PeerStreams::keep_dialing(BrokerId peer) {
@@ -164,7 +161,7 @@ asio::awaitable<std::string> PeerStreams::establish(Stream connection, BrokerId 
   link.broke = link.was_fenced = false;
   log(LogLevel::kInfo, "replication", "stream established", {{"broker", std::to_string(peer)}});
   replicator_.connected(peer, link.epoch);
-  asio::co_spawn(lane_.loop(), receive(stream, peer), asio::detached);
+  spawn(lane_.loop(), receive(stream, peer));
   co_return std::string();
 }
 

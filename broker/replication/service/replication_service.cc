@@ -1,9 +1,6 @@
 #include "broker/replication/service/replication_service.h"
 
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -20,7 +17,8 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/replica_selector.h"
-#include "broker/runtime/delay.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 
 namespace braid::broker {
 namespace {
@@ -109,7 +107,7 @@ void ReplicationService::start(BrokerEpoch epoch, std::function<asio::io_context
   damage_watch_.start(std::move(hosted),
                       [this](const ReplicaKey& key, storage::Offset offset) { repair(key, offset); });
   metadata_.listen([this](const MetadataChange& change) { follow(change); });
-  if (files_ != nullptr) asio::co_spawn(lane_.loop(), keep_saving_watermarks(), asio::detached);
+  if (files_ != nullptr) spawn(lane_.loop(), keep_saving_watermarks());
   flush_soon();
 }
 
@@ -236,8 +234,8 @@ void ReplicationService::start_moved(Partition& partition) {
 
 // Posted, because the read may have been made during a call from the Replicator.
 void ReplicationService::found_corrupt(const Partition& partition, storage::Offset offset) {
-  asio::post(lane_.loop(),
-             [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] { repair(key, offset); });
+  post_to(lane_.loop(),
+          [this, key = ReplicaKey{partition.topic().id, partition.place().index}, offset] { repair(key, offset); });
 }
 
 void ReplicationService::repair(const ReplicaKey& key, storage::Offset offset) {
@@ -284,7 +282,7 @@ std::size_t ReplicationService::unsent_bytes(BrokerId peer) const {
 
 void ReplicationService::flush_soon() {
   if (std::exchange(flush_posted_, true)) return;
-  asio::post(lane_.loop(), [this] {
+  post_to(lane_.loop(), [this] {
     flush_posted_ = false;
     flush();
   });
@@ -297,13 +295,11 @@ void ReplicationService::flush() {
   const PeerContacts& contacts = replicator_->contacts();
   if (std::exchange(contacts_version_, contacts.version()) != contacts.version() && on_contacts_)
     on_contacts_(contacts);
-  if (replicator_->has_proposals() && !std::exchange(committing_, true))
-    asio::co_spawn(lane_.loop(), commit_proposals(), asio::detached);
+  if (replicator_->has_proposals() && !std::exchange(committing_, true)) spawn(lane_.loop(), commit_proposals());
   if (timer_due_ && *timer_due_ <= due) return;
   timer_due_ = due;
   timer_.expires_after(due - now);
-  timer_.async_wait([this](const boost::system::error_code& cancelled) {
-    if (cancelled) return;
+  timer_.on_expiry([this] {
     timer_due_.reset();
     flush();
   });

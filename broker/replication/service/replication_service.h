@@ -2,7 +2,6 @@
 
 #include <array>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -21,6 +20,7 @@
 #include "broker/replication/service/log_copies.h"
 #include "broker/replication/service/peer_streams.h"
 #include "broker/replication/service/shard_logs.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/trigger.h"
 
 namespace braid::broker {
@@ -103,7 +103,7 @@ class ReplicationService final : private ReplicationHooks, private ReplicatorHos
   std::optional<PeerStreams> streams_;
   std::map<ReplicaKey, HostedReplica> replicas_;
   std::map<ReplicaKey, SavedHighWatermark> remembered_;  // during start()
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   Trigger save_soon_;
   std::optional<protocol::Instant> timer_due_;
   std::array<storage::Progress, kHostedStoresMax> reported_{};  // by store

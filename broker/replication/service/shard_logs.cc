@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/post.hpp>
 #include <deque>
 #include <string>
 
@@ -10,6 +9,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"
@@ -160,7 +160,7 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
   }
   workers_.run([this, bytes_max, to_read = std::move(plans), running = std::move(read)]() mutable {
     running->results = read_planned(to_read, {.bytes_left = bytes_max});
-    boost::asio::post(lane_.loop(), [this, done = std::move(running)] { finish(*done); });
+    post_to(lane_.loop(), [this, done = std::move(running)] { finish(*done); });
   });
 }
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <cstring>
 #include <utility>
 #include <variant>
@@ -11,6 +9,7 @@
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
+#include "broker/runtime/spawn.h"
 #include "broker/transport/mapped_write.h"
 #include "protocol/base/errc.h"
 #include "protocol/records/record_batch.h"
@@ -129,7 +128,7 @@ void StreamPump::write(const StreamOutput& output) {
     for (const Piece& piece : rest) add_to_backlog(piece);
   pieces_.clear();
   if (backlog_.empty() || std::exchange(is_writing_, true)) return;
-  boost::asio::co_spawn(stream_.socket().get_executor(), write_backlog(shared_from_this()), boost::asio::detached);
+  spawn(stream_.socket().get_executor(), write_backlog(shared_from_this()));
 }
 
 std::span<StreamPump::Piece> StreamPump::write_now(std::span<Piece> pieces) {

@@ -1,12 +1,10 @@
 #pragma once
 
-#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <boost/intrusive/list.hpp>
 #include <utility>
 
+#include "broker/runtime/timer.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -21,8 +19,8 @@ class FetchSignal {
     is_waiting_ = true;
     takes_any_ = takes_any;
     timer_.expires_after(timeout);
-    const auto result = co_await timer_.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
-    if (!std::get<0>(result)) is_waiting_ = false;
+    const bool expired = co_await timer_.wait();
+    if (expired) is_waiting_ = false;
   }
   /// Returns true if it woke a fetch that will take any record.
   bool wake() {
@@ -32,7 +30,7 @@ class FetchSignal {
   }
 
  private:
-  boost::asio::steady_timer timer_;
+  Timer timer_;
   bool is_waiting_ = false;
   bool takes_any_ = false;
 };

@@ -163,9 +163,9 @@ void SharePartition::arm_lock_timer(protocol::Instant due) {
   if (lock_timer_due_ && *lock_timer_due_ <= due) return;
   lock_timer_due_ = due;
   lock_timer_.expires_after(due - lane().clock().now());
-  lock_timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+  lock_timer_.on_expiry([weak = weak_from_this()] {
     const Self self = weak.lock();
-    if (!error && self && self->is_ready()) self->expire_locks();
+    if (self && self->is_ready()) self->expire_locks();
   });
 }
 

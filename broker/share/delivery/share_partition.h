@@ -2,7 +2,6 @@
 
 #include <array>
 #include <boost/asio/awaitable.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <boost/intrusive/list.hpp>
 #include <boost/intrusive/set.hpp>
 #include <cstddef>
@@ -12,6 +11,7 @@
 #include <span>
 #include <vector>
 
+#include "broker/runtime/timer.h"
 #include "broker/share/delivery/dead_letter_queue.h"
 #include "broker/share/delivery/fetch_signal.h"
 #include "broker/share/delivery/in_flight_records.h"
@@ -142,7 +142,7 @@ class SharePartition final
   boost::intrusive::list<ShareWatcher, boost::intrusive::constant_time_size<false>> watchers_;
   bool is_reading_ = false;
   bool is_dry_ = false;  // the last read found nothing, and nothing has changed since
-  boost::asio::steady_timer lock_timer_;
+  Timer lock_timer_;
   std::optional<protocol::Instant> lock_timer_due_;
 
   std::uint64_t requested_write_ = 0;

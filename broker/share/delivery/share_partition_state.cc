@@ -1,8 +1,5 @@
 // Loading and storing the state of a share partition. A task that finds itself the only owner stops retrying.
 #include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
-#include <boost/asio/post.hpp>
 #include <string>
 #include <utility>
 
@@ -10,6 +7,8 @@
 #include "broker/logging/log.h"
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/read/partition_reads.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/wake.h"
 #include "broker/share/delivery/limits.h"
 #include "broker/share/delivery/share_partition.h"
@@ -27,8 +26,8 @@ struct SharePartition::WriteWaiter final : Deadline {
 };
 
 boost::asio::awaitable<void> SharePartition::pause() {
-  boost::asio::steady_timer timer(lane().loop(), kDeliveryRetryPause);
-  static_cast<void>(co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));
+  Timer timer(lane().loop(), kDeliveryRetryPause);
+  co_await timer.wait();
 }
 
 void SharePartition::call_failed(const StateCall& call) {
@@ -48,7 +47,7 @@ void SharePartition::call_failed(const StateCall& call) {
 
 // -- loading
 
-void SharePartition::start() { boost::asio::co_spawn(lane().loop(), load(shared_from_this()), boost::asio::detached); }
+void SharePartition::start() { spawn(lane().loop(), load(shared_from_this())); }
 
 boost::asio::awaitable<void> SharePartition::load(Self self) {
   ShareState kept;
@@ -151,13 +150,12 @@ void SharePartition::revalidate() {
 
 void SharePartition::request_write() {
   ++requested_write_;
-  if (!std::exchange(is_writing_, true))
-    boost::asio::co_spawn(lane().loop(), write_changes(shared_from_this()), boost::asio::detached);
+  if (!std::exchange(is_writing_, true)) spawn(lane().loop(), write_changes(shared_from_this()));
 }
 
 boost::asio::awaitable<void> SharePartition::write_changes(Self self) {
   // The other changes of this turn join the write, and the caller may be a listener that must not append.
-  co_await boost::asio::post(self->lane().loop(), boost::asio::use_awaitable);
+  co_await yield_to(self->lane().loop());
   while (self->committed_write_ < self->requested_write_ && !self->has_ended()) {
     const std::uint64_t write = self->requested_write_;
     StateCall call{StateOperation::kWrite, self->key_, self->records_->take_changes()};
@@ -177,7 +175,7 @@ boost::asio::awaitable<void> SharePartition::write_changes(Self self) {
     self->release_write_waiters();
     if (std::exchange(self->is_stalled_, false)) self->offer();
     if (self->records_->has_dead_ranges() && !std::exchange(self->is_dead_lettering_, true))
-      boost::asio::co_spawn(self->lane().loop(), write_dead_letters(self), boost::asio::detached);
+      spawn(self->lane().loop(), write_dead_letters(self));
   }
   self->is_writing_ = false;
 }

@@ -1,7 +1,7 @@
 #include "broker/share/delivery/share_sessions.h"
 
-#include <boost/asio/post.hpp>
 #include <limits>
+#include "broker/runtime/spawn.h"
 
 namespace braid::broker {
 
@@ -23,7 +23,7 @@ std::shared_ptr<void> ShareSessions::new_connection_token() const {
   boost::asio::io_context& loop = context_.registry.lane().loop();
   return {nullptr, [&loop, weak = std::weak_ptr(self_)](void* /*nothing*/) {
             if (weak.expired()) return;
-            boost::asio::post(loop, [weak] {
+            post_to(loop, [weak] {
               if (const auto sessions = weak.lock()) (*sessions)->close_disconnected();
             });
           }};

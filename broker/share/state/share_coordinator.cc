@@ -1,15 +1,13 @@
 #include "broker/share/state/share_coordinator.h"
 
 #include <algorithm>
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <memory>
 #include <string>
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/peer/peers.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/together.h"
 
 namespace braid::broker {
@@ -60,7 +58,7 @@ ShareCoordinator::ShareCoordinator(PartitionRegistry& registry, MetadataLog& met
 void ShareCoordinator::start() {
   metadata_.listen([this](const MetadataChange& change) {
     if (std::ranges::none_of(change.topics, [](const TopicChange& topic) { return topic.after == nullptr; })) return;
-    boost::asio::post(lane_.loop(), [this] {
+    post_to(lane_.loop(), [this] {
       for (const auto& state_log : runtime_.logs()) state_log->forget_deleted_topics();
     });
   });
@@ -107,8 +105,8 @@ boost::asio::awaitable<void> ShareCoordinator::submit(StateCall& call, protocol:
     co_await attempt(call, until);
     if (!is_worth_retrying(call)) co_return;
     if (lane_.clock().now() + pause >= until || lane_.failed()) break;
-    boost::asio::steady_timer timer(lane_.loop(), pause);
-    static_cast<void>(co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable)));
+    Timer timer(lane_.loop(), pause);
+    co_await timer.wait();
   }
   call.error = protocol::ErrorCode::kCoordinatorNotAvailable;
 }
