@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <utility>
 
 #include "broker/cluster/service/limits.h"
@@ -271,7 +273,8 @@ void ClusterService::peer_down(BrokerId broker, BrokerEpoch peer_epoch) {
     return;
   log(LogLevel::kWarning, "cluster", "a broker refuses connections; ending its lease",
       {{"broker", std::to_string(broker)}});
-  spawn(lane_.loop(), leases_.remove(holders_.at(broker)));  // or else it expires
+  boost::asio::co_spawn(lane_.loop(), leases_.remove(holders_.at(broker)),
+                        boost::asio::detached);  // or else it expires
 }
 
 std::vector<std::string_view> ClusterService::unready_reasons(const std::function<bool(const ReplicaKey&)>& is_full) {
