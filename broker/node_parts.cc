@@ -45,13 +45,12 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                      groups.marker_appended(partition, marker);
                    }),
       share_coordinator(registry, metadata, topics, workers, peers, of.config),
-      share_sessions(
-          {registry, workers, groups.environment(), share_coordinator, ShareReader(registry, workers, indexer),
-           DeadLetterQueue(registry, metadata, topics, workers, peers,
-                           [this](std::int16_t version, protocol::Bytes body) {
-                             return produce_locally(node, version, std::move(body));
-                           })},
-          static_cast<std::size_t>(of.config.integer("group.share.max.share.sessions"))),
+      share_sessions({registry, workers, groups.environment(), share_coordinator,
+                      DeadLetterQueue(registry, metadata, topics, workers, peers,
+                                      [this](std::int16_t version, protocol::Bytes body) {
+                                        return produce_locally(node, version, std::move(body));
+                                      })},
+                     static_cast<std::size_t>(of.config.integer("group.share.max.share.sessions"))),
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, peers, of.config}),

@@ -34,8 +34,8 @@ void add_sent_bytes(const char* name, const char* help, const SentBytes::Totals&
 }
 
 void add_mapped_reads(const MappedReadStatistics& reads, MetricFamilies& page) {
-  add_sent_bytes("braid_fetch_sent_bytes_total", "record bytes of Fetch responses, by the path that sent them",
-                 reads.fetch_bytes, page);
+  add_sent_bytes("braid_fetch_sent_bytes_total",
+                 "record bytes of Fetch and ShareFetch responses, by the path that sent them", reads.fetch_bytes, page);
   add_sent_bytes("braid_replication_catch_up_sent_bytes_total",
                  "record bytes that lagging replicas were sent from file mappings, by path", reads.catch_up_bytes,
                  page);

@@ -10,6 +10,7 @@
 #include "broker/indexing/limits.h"
 #include "broker/indexing/record_finder.h"
 #include "broker/indexing/record_search.h"
+#include "broker/partition/read/visibility.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -61,7 +62,8 @@ class NewestRun {
       };
       const Partition* const partition = finder_.partition(index);
       const std::int64_t begin = own(range.begins);
-      const std::int64_t watermark = partition == nullptr ? begin : partition->high_watermark().value;
+      const std::int64_t watermark =
+          partition == nullptr ? begin : visible_end(*partition, Isolation::kReadUncommitted).value;
       result_.high_watermarks.push_back(watermark);
       cursors_.push_back({index, begin, range.ends ? std::min(own(*range.ends), watermark) : watermark});
     }

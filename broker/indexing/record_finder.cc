@@ -31,19 +31,21 @@ bool record_contains(const protocol::Record& record, std::string_view text) {
 }
 
 /// An abort is indexed only once its marker is below the high watermark. Until then, the transaction counts as open.
-TransactionOutcome transaction_outcome(const Partition& partition, protocol::ProducerId producer, Offset offset) {
-  const ProducerTable& producers = partition.producers();
-  for (const storage::AbortedTransaction& aborted : producers.find_aborted(offset, Offset{offset.value + 1}))
-    if (aborted.producer_id == producer.value) return TransactionOutcome::kAborted;
-  if (offset < partition.last_stable_offset()) return TransactionOutcome::kCommitted;
+Result<TransactionOutcome> transaction_outcome(const Partition& partition, LogVersion version,
+                                               protocol::ProducerId producer, Offset offset) {
+  const auto aborted = list_aborted(partition, version, offset, Offset{offset.value + 1});
+  if (!aborted) return make_error_code(StorageErrc::stale_read);
+  if (std::ranges::count(*aborted, producer.value, &storage::AbortedTransaction::producer_id) > 0)
+    return TransactionOutcome::kAborted;
+  if (offset < visible_end(partition, Isolation::kReadCommitted)) return TransactionOutcome::kCommitted;
 
-  const Offset visible_end = partition.high_watermark();
-  const ProducerEntry* const entry = producers.find(producer);
-  bool marker_is_visible = partition.view().end == visible_end;
+  const Offset end = visible_end(partition, Isolation::kReadUncommitted);
+  const ProducerEntry* const entry = partition.producers().find(producer);
+  bool marker_is_visible = partition.view().end == end;
   if (entry != nullptr && entry->transaction_first)
-    marker_is_visible = offset < *entry->transaction_first && *entry->transaction_first <= visible_end;
+    marker_is_visible = offset < *entry->transaction_first && *entry->transaction_first <= end;
   else if (entry != nullptr)
-    marker_is_visible = entry->last_offset < visible_end;
+    marker_is_visible = entry->last_offset < end;
   return marker_is_visible ? TransactionOutcome::kCommitted : TransactionOutcome::kOpen;
 }
 
@@ -86,7 +88,7 @@ boost::asio::awaitable<Result<Offset>> RecordFinder::scan(std::int32_t index, st
                                                           protocol::Instant deadline, storage::BatchVisitor visit) {
   const Partition* const scanned = partition(index);
   if (scanned == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
-  const Offset compacted_end = scanned->view().compacted_end;
+  const LogVersion version = LogVersion::of(*scanned);
   PartitionScan reader(indexer_,
                        {{stored_.id, storage::QueueId{index}}, span, deadline, &keys_, tags_ ? &*tags_ : nullptr},
                        std::move(visit));
@@ -96,7 +98,7 @@ boost::asio::awaitable<Result<Offset>> RecordFinder::scan(std::int32_t index, st
   if (read.has_error() && !log_changed) co_return read.error();
   page_.used_index = page_.used_index || reader.used_index();
   page_.read_bytes += reader.read_bytes();
-  const Result<void> decided = decide_outcomes(index, compacted_end);
+  const Result<void> decided = decide_outcomes(index, version);
   if (decided.has_error()) co_return decided.error();
   co_return reader.next();
 }
@@ -122,17 +124,12 @@ bool RecordFinder::matches(const protocol::Record& record) const {
   return search_.contains.empty() || record_contains(record, search_.contains);
 }
 
-Result<void> RecordFinder::decide_outcomes(std::int32_t index, Offset compacted_end) {
+Result<void> RecordFinder::decide_outcomes(std::int32_t index, LogVersion version) {
   const Partition* const scanned = partition(index);
   for (const Undecided& each : std::exchange(undecided_, {})) {
     if (scanned == nullptr) return make_error_code(StorageErrc::unknown_partition);
     FoundRecord& record = page_.records[each.place];
-    const Offset offset{record.offset};
-    // A record that was deleted or compacted during the read may have lost its entry in the index of aborts.
-    const storage::PartitionView view = scanned->view();
-    if (offset < view.start || (compacted_end <= offset && offset < view.compacted_end))
-      return make_error_code(StorageErrc::stale_read);
-    record.outcome = transaction_outcome(*scanned, each.producer, offset);
+    TRY(record.outcome, transaction_outcome(*scanned, version, each.producer, Offset{record.offset}));
   }
   return protocol::ok();
 }

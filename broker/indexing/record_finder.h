@@ -8,6 +8,7 @@
 
 #include "broker/indexing/partition_scan.h"
 #include "broker/indexing/record_search.h"
+#include "broker/partition/read/visibility.h"
 #include "protocol/records/record_scanner.h"
 
 namespace braid::broker {
@@ -48,7 +49,7 @@ class RecordFinder {
   };
 
   bool matches(const protocol::Record& record) const;
-  protocol::Result<void> decide_outcomes(std::int32_t index, storage::Offset compacted_end);
+  protocol::Result<void> decide_outcomes(std::int32_t index, LogVersion version);
 
   Indexer& indexer_;
   const RecordSearch& search_;

@@ -5,6 +5,7 @@
 
 #include "broker/indexing/limits.h"
 #include "broker/indexing/record_finder.h"
+#include "broker/partition/read/visibility.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -42,7 +43,7 @@ class SearchRun {
     const Partition* const partition = finder_.partition(cursor_.partition);
     if (partition == nullptr) co_return Visit::kContinue;
     cursor_.offset = std::max(cursor_.offset, partition->view().start.value);
-    const storage::OffsetSpan span{Offset{cursor_.offset}, partition->high_watermark()};
+    const storage::OffsetSpan span{Offset{cursor_.offset}, visible_end(*partition, Isolation::kReadUncommitted)};
     auto scanning = finder_.scan(cursor_.partition, span, deadline,
                                  [this](const protocol::RecordBatch& batch) { return visit(batch); });
     const Result<Offset> reached = co_await std::move(scanning);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "broker/partition/read/fetched_batches.h"
 #include "protocol/records/record_batch.h"
 #include "storage/index/candidates.h"
 #include "storage/index/record_tag.h"
@@ -23,7 +24,7 @@ class ViewBatches {
   /// Moves the consumer to `next`, past records that did not match. Must be the last addition.
   void skip_to(storage::Offset next, bool read_committed);
 
-  protocol::RecycledBytes take() { return std::move(bytes_); }
+  FetchedBatches take() { return {.copied = std::move(bytes_), .end = batches_end_}; }
 
  private:
   storage::Visit append(protocol::ByteView batch, storage::Offset records_end);

@@ -20,9 +20,9 @@ struct ViewQuery {
   protocol::Instant deadline;
 };
 
-boost::asio::awaitable<FetchReader::Outcome> read_view(Indexer& indexer, ViewQuery query, storage::ReadRequest request,
-                                                       storage::ReadBudget budget) {
-  FetchReader::Outcome outcome;
+boost::asio::awaitable<VisibleReader::Outcome> read_view(Indexer& indexer, ViewQuery query,
+                                                         storage::ReadRequest request, storage::ReadBudget budget) {
+  VisibleReader::Outcome outcome;
   const bool is_late = !budget.first_batch_exempt && indexer.lane().clock().now() >= query.deadline;
   if (is_late || budget.exhausted()) co_return outcome;
 
@@ -32,25 +32,25 @@ boost::asio::awaitable<FetchReader::Outcome> read_view(Indexer& indexer, ViewQue
                      [&](const protocol::RecordBatch& batch) { return batches.add(batch); });
   const auto scanned = co_await scan.run();
   if (!scan.stopped()) batches.skip_to(scan.next(), query.read_committed);
-  outcome.records = batches.take();
-  outcome.has_more = scan.next() < request.end || outcome.records.empty();
-  if (outcome.records.empty()) outcome.error = scanned.error();  // otherwise the next Fetch meets the error
+  outcome.batches = batches.take();
+  outcome.has_more = scan.next() < request.end || outcome.batches.bytes() == 0;
+  if (outcome.batches.bytes() == 0) outcome.error = scanned.error();  // otherwise the next Fetch meets the error
   co_return outcome;
 }
 
 }  // namespace
 
-FetchReader::FilteredRead view_read(Indexer& indexer, const ViewSettings& view, const Partition& source,
-                                    bool read_committed) {
+VisibleReader::FilteredRead view_read(Indexer& indexer, const ViewSettings& view, const Partition& source,
+                                      Isolation isolation) {
   ViewQuery prepared{{source.topic().id, storage::QueueId{source.place().index}},
                      {source.settings().tag_header, view.tags},
                      view.uses_queues,
-                     read_committed,
+                     isolation == Isolation::kReadCommitted,
                      indexer.lane().clock().now() + kScanTimeMax};
   return [&indexer, query = std::move(prepared)](const storage::ReadRequest& request, storage::ReadBudget budget,
-                                                 std::function<void(FetchReader::Outcome)> done) {
+                                                 std::function<void(VisibleReader::Outcome)> done) {
     boost::asio::co_spawn(indexer.lane().loop(), read_view(indexer, query, request, budget),
-                          [finish = std::move(done)](const std::exception_ptr& thrown, FetchReader::Outcome outcome) {
+                          [finish = std::move(done)](const std::exception_ptr& thrown, VisibleReader::Outcome outcome) {
                             if (thrown) std::rethrow_exception(thrown);
                             finish(std::move(outcome));
                           });

@@ -30,6 +30,8 @@ from harness.records_on_the_wire import (
 )
 from harness.schema_client import call
 from harness.secure_broker import TLS
+from harness.share_calls import ShareSession, delivery_counts, set_start_offsets, topic_id
+from harness.transaction_calls import Session
 from harness.wire import Client
 
 KIB, MIB = 1 << 10, 1 << 20
@@ -124,6 +126,19 @@ class ZeroCopyCase(unittest.TestCase):
 
 
 class BothLayouts:
+    def test_a_share_fetch_is_sent_from_the_page_cache(self):
+        self.start({"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1})
+        self.fill(MEDIUM, 100, partitions=2)
+        session = self.enterContext(contextlib.closing(Session(self.broker.port)))
+        set_start_offsets(session, "g", "t", [10])
+        member = ShareSession(self.broker.port, "g", topic_id(session, "t"))
+        self.addCleanup(member.client.close)
+        delivered = member.fetch(max_records=50)
+        self.assertEqual(list(delivery_counts(delivered)), list(range(10, 60)))
+        self.check_batches(delivered["records"], MEDIUM, 50, first=10)
+        eventually(lambda: self.sent() == 50 * len(MEDIUM), "the bytes are counted")
+        self.assertEqual(self.sent(path="copy"), 0)
+
     def test_each_batch_size_takes_its_path(self):
         # The large batches fit into the socket, because what follows a partly sent one is spliced.
         for batch, count, path in ((SMALL, 600, "gather"), (MEDIUM, 100, "splice"), (LARGE, 4, "sendfile")):

@@ -128,7 +128,7 @@ FetchLimits limits_of(const FetchRequest& request, const Config& config, const Q
   limits.bytes_max = std::clamp<std::int64_t>(request.max_bytes, 0, config.integer("fetch.max.bytes"));
   limits.bytes_max = quota.limit_to_window(limits.bytes_max);
   limits.bytes_min = std::min<std::int64_t>(request.min_bytes, limits.bytes_max);
-  limits.committed_only = request.isolation_level == kReadCommitted;
+  if (request.isolation_level == kReadCommitted) limits.isolation = Isolation::kReadCommitted;
   return limits;
 }
 

@@ -28,6 +28,7 @@
 #include "broker/partition/epoch_end.h"
 #include "broker/partition/read/partition_reads.h"
 #include "broker/partition/read/time_lookup.h"
+#include "broker/partition/read/visibility.h"
 #include "broker/runtime/request_hash.h"
 #include "protocol/messages/02_list_offsets.h"
 
@@ -93,7 +94,7 @@ asio::awaitable<void> look_up_time(Node& node, const protocol::Uuid topic, const
 }
 
 asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& asked, std::int16_t version,
-                              bool committed_only) {
+                              Isolation isolation) {
   Told told;
   told.partition_index = asked.partition_index;
   if (version < allowed_from(asked.timestamp)) {
@@ -113,10 +114,10 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
     co_return told;
   }
   if (version >= kLeaderEpochsFrom) told.leader_epoch = partition->leader_epoch().value;
-  const Offset stable = std::max(partition->last_stable_offset(), partition->view().start);
+  const Offset end = visible_end(*partition, isolation);
   switch (asked.timestamp) {
     case kLatest:
-      told.offset = committed_only ? stable.value : partition->high_watermark().value;
+      told.offset = end.value;
       break;
     case kEarliest:
     case kEarliestLocal:
@@ -127,7 +128,7 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
       break;
     default:
       co_await look_up_time(node, topic->id, asked.timestamp, told);
-      if (committed_only && told.offset >= stable.value) told.offset = told.timestamp = -1;
+      if (isolation == Isolation::kReadCommitted && told.offset >= end.value) told.offset = told.timestamp = -1;
   }
   if (told.offset < 0) told.leader_epoch = -1;
   // A client validates its position with this epoch, which must therefore be the record's.
@@ -149,6 +150,8 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
       if (!seen.emplace(number, asked.partition_index).second) twice.emplace(number, asked.partition_index);
   }
 
+  const Isolation isolation =
+      request->message.isolation_level == 1 ? Isolation::kReadCommitted : Isolation::kReadUncommitted;
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<ListOffsetsResponse::ListOffsetsTopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
@@ -167,8 +170,7 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         bad.partition_index = asked.partition_index;
         bad.error_code = ErrorCode::kInvalidRequest;
       } else {
-        const Told one =
-            co_await look_up(node, named, asked, request->head.version, request->message.isolation_level == 1);
+        const Told one = co_await look_up(node, named, asked, request->head.version, isolation);
         told[i].push_back(one);
       }
     }

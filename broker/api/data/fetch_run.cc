@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/api/data/fetch_memory.h"
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
@@ -14,7 +15,6 @@
 #include "broker/partition/read/fetch_prefetch.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/runtime/spawn.h"
-#include "protocol/records/record_batch.h"
 
 namespace braid::broker {
 namespace {
@@ -27,23 +27,7 @@ constexpr std::int16_t kStorageErrorFrom = 6;
 constexpr std::int16_t kFollowerReadsFrom = 11;
 constexpr std::int16_t kLeaderHintsFrom = 16;
 
-/// The offset after the last of these whole batches.
-storage::Offset end_of_batches(protocol::ByteView batches) {
-  storage::Offset end;
-  while (!batches.empty()) {
-    const protocol::RecordBatch batch(batches);
-    end.value = batch.next_offset();
-    batches = batches.subspan(protocol::kBatchPrefixBytes + static_cast<std::size_t>(batch.batch_length()));
-  }
-  return end;
-}
-
 }  // namespace
-
-storage::Offset FetchRun::Found::next_offset() const {
-  if (mapped.bytes > 0) return mapped.end;
-  return memory.empty() ? of->position.from : end_of_batches(memory);
-}
 
 FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSession> session, bool complete,
                    const FetchLimits& limits)
@@ -83,7 +67,7 @@ void FetchRun::look() {
     missing_bytes_ = bytes == 0 ? 0 : missing_bytes_ - static_cast<std::int64_t>(bytes);
   };
   if (prefetch == nullptr || !reader_.begins_like(prefetch->reader())) return read();
-  prefetch->when_finished([self = shared_from_this()](FetchReader& prefetched) {
+  prefetch->when_finished([self = shared_from_this()](VisibleReader& prefetched) {
     self->reader_.adopt(prefetched, self->read_limit());
     self->read();
   });
@@ -98,7 +82,7 @@ void FetchRun::read() {
 }
 
 storage::ReadRequest FetchRun::request_of(const Found& found, storage::Offset from) const {
-  return {from, storage::Offset{limits_.committed_only ? found.last_stable : found.high_watermark},
+  return {from, visible_end(*found.of->partition(), limits_.isolation),
           static_cast<std::size_t>(std::max(0, found.of->position.bytes_max))};
 }
 
@@ -144,13 +128,12 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
   found.start = view.start.value;
-  found.last_stable = std::max(partition->last_stable_offset().value, std::min(found.start, found.high_watermark));
-  found.compacted_end = view.compacted_end;
-  found.epoch = partition->leader_epoch();
+  found.last_stable = visible_end(*partition, Isolation::kReadCommitted).value;
   const storage::ReadRequest request = request_of(found, of.position.from);
-  if (!found.ends_waiting() && request.from < request.end) found.read = reader_.add(*partition, request);
+  if (!found.ends_waiting() && request.from < request.end)
+    found.read = reader_.add(*partition, request, limits_.isolation);
   if (found.read && of.view_settings)
-    reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.committed_only));
+    reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.isolation));
   return found;
 }
 
@@ -194,19 +177,11 @@ ErrorCode FetchRun::check_position(const FetchedPartition& of, const storage::Pa
   return ErrorCode::kNone;
 }
 
-// The first fetch may take half of the memory. The fraction shrinks with what is left, so that many concurrent or
-// stalled consumers make responses smaller long before anyone has to queue.
 bool FetchRun::take_share() {
-  ByteBudget& budget = node_.fetch_bytes;
-  const auto left = static_cast<double>(budget.limit_bytes() - std::min(budget.limit_bytes(), budget.used_bytes()));
-  const auto fair = static_cast<std::size_t>(left * left / (2 * static_cast<double>(budget.limit_bytes())));
   std::size_t wanted = std::min(static_cast<std::size_t>(limits_.bytes_max), reader_.requested_bytes());
   // Without a session, each further request would list all partitions again.
   if (session_->id() != 0) wanted = reader_.shrink(wanted, limits_.bytes_min);
-  const std::size_t taken = budget.take_up_to(std::clamp<std::size_t>(wanted, 1, std::max(kFetchShareBytesMin, fair)));
-  if (share_.bytes() == 0) share_ = ByteShare(budget, 0);
-  share_.add(taken);
-  return share_.bytes() > 0;
+  return take_fetch_memory(node_.fetch_bytes, wanted, share_);
 }
 
 void FetchRun::forget_found() {
@@ -224,13 +199,13 @@ void FetchRun::decide() {
   session_->on_news = nullptr;
   for (Found& found : found_) {
     if (!found.read) continue;
-    FetchReader::Outcome& outcome = reader_.outcome(*found.read);
+    VisibleReader::Outcome& outcome = reader_.outcome(*found.read);
     found.error = to_kafka(outcome.error);
-    found.memory = std::move(outcome.records);
-    found.mapped = std::move(outcome.mapped);
+    found.batches = std::move(outcome.batches);
     found.held_back = outcome.has_more;
     found.stale = outcome.stale;
-    if (limits_.committed_only && found.bytes() > 0) list_aborted(found);
+    for (const storage::AbortedTransaction& each : outcome.aborted)
+      found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
   granted_bytes_ = read_limit();
   share_.become(reader_.memory_bytes());
@@ -238,25 +213,6 @@ void FetchRun::decide() {
     answer();
   } else {
     wait();
-  }
-}
-
-void FetchRun::list_aborted(Found& found) const {
-  const Partition* const partition = found.of->partition();
-  const storage::Offset from = found.of->position.from;
-  // Records that were deleted, compacted or truncated during the read may have lost their entries in the list.
-  const auto is_unchanged = [&](const storage::PartitionView& view) {
-    return view.start <= from && view.compacted_end == found.compacted_end && partition->leader_epoch() == found.epoch;
-  };
-  if (partition == nullptr || !is_unchanged(partition->view())) {
-    found.memory.clear();
-    found.mapped = {};
-    found.stale = true;
-  } else if (partition->producers().transaction_counts().aborted > 0) {
-    // If a listed transaction has lost its marker to compaction, consumers skip its producer's committed records.
-    const storage::Offset begin = std::max(from, found.compacted_end);
-    for (const auto& each : partition->producers().find_aborted(begin, found.next_offset()))
-      found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
 }
 
@@ -293,11 +249,8 @@ void FetchRun::wake_in_time() {
 }
 
 void FetchRun::wait_for_memory() {
-  ByteBudget& budget = node_.fetch_bytes;
-  if (waits_for_memory_ || budget.waiting_count() >= kFetchesInLineMax) return;
-  waits_for_memory_ = true;
-  budget.wait(kFetchQueuedShareBytes, 0, node_.lane.loop(), [weak = weak_from_this(), &budget] {
-    ByteShare granted(budget, kFetchQueuedShareBytes);
+  if (waits_for_memory_) return;
+  waits_for_memory_ = queue_for_fetch_memory(node_, [weak = weak_from_this()](ByteShare granted) {
     const auto self = weak.lock();
     if (!self) return;
     self->waits_for_memory_ = false;
@@ -353,10 +306,8 @@ protocol::FetchResponsePartitionData FetchRun::told(const Found& found) const {
   data.diverging_epoch = found.diverging;
   data.preferred_read_replica.value = found.preferred_replica;
   const bool is_there = found.of->partition() != nullptr;  // of what is not, Kafka tells an empty list
-  if (is_there && !(good && limits_.committed_only)) data.aborted_transactions = std::nullopt;
-  // The encoder only takes the size of mapped records, and leaves a hole that attach_records() fills.
-  data.records = found.mapped.bytes > 0 ? protocol::ByteView(found.mapped.ranges.front().data(), found.mapped.bytes)
-                                        : protocol::ByteView(found.memory);
+  if (is_there && !(good && limits_.isolation == Isolation::kReadCommitted)) data.aborted_transactions = std::nullopt;
+  data.records = found.batches.field();
   return data;
 }
 
@@ -425,38 +376,15 @@ void FetchRun::answer() {
     settle(found);
   }
   if (reader_.mapped_bytes() >= kFetchPrefetchAfterBytes && reply.throttle_ms == 0) prefetch_next();
-  attach_records(reply);
+  attach_batches(node_, reply, found_);
   reply.share = std::move(share_);
   found_.clear();
   session_->busy = false;
   promise_.complete(std::move(reply));
 }
 
-void FetchRun::attach_records(Reply& reply) {
-  if (reader_.mapped_bytes() > 0) {
-    std::size_t count = reply.holes.size();
-    for (const Found& found : found_) count += found.mapped.ranges.size();
-    std::vector<protocol::Hole> holes;
-    holes.reserve(count);
-    auto encoded = reply.holes.begin();  // one for each partition that has records
-    for (const Found& found : found_) {
-      if (found.bytes() == 0) continue;
-      if (found.mapped.bytes == 0) holes.push_back(*encoded);
-      for (const protocol::ByteView range : found.mapped.ranges) holes.push_back({encoded->at, range});
-      reply.files.add(found.mapped.files);
-      ++encoded;
-    }
-    reply.holes = std::move(holes);
-  }
-  std::size_t copied_bytes = 0;
-  for (Found& found : found_) {
-    copied_bytes += found.memory.size();
-    if (!found.memory.empty()) reply.memory.push_back(std::move(found.memory));
-  }
-  node_.mapped_reads.fetch_bytes().add(SendPath::kCopy, copied_bytes);
-}
-
-// Without a session nobody takes the result, but the next fetch finds its batches loaded and verified.
+// Without a session nobody takes the result, but the next fetch finds its batches loaded and verified. The
+// fetch that adopts the batches lists their aborted transactions itself.
 void FetchRun::prefetch_next() {
   const auto continues = [](const Found& found) {
     return found.read && found.held_back && !found.ends_waiting() && !found.of->view_settings &&
@@ -470,7 +398,8 @@ void FetchRun::prefetch_next() {
   for (const bool was_served : {false, true}) {  // the order that settle() has given the session
     for (const Found& found : found_)
       if (continues(found) && (found.bytes() > 0) == was_served)
-        prefetch->reader().add(*found.of->partition(), request_of(found, found.next_offset()));
+        prefetch->reader().add(*found.of->partition(), request_of(found, found.next_offset()),
+                               Isolation::kReadUncommitted);
   }
   if (session_->id() != 0) {
     prefetch->reader().shrink(

@@ -11,8 +11,8 @@
 #include "broker/api/node.h"
 #include "broker/api/request.h"
 #include "broker/api/throttling.h"
-#include "broker/partition/read/fetch_reader.h"
 #include "broker/partition/read/fetch_session.h"
+#include "broker/partition/read/visible_reader.h"
 #include "broker/runtime/timer.h"
 #include "protocol/base/recycled_memory.h"
 #include "protocol/messages/01_fetch.h"
@@ -24,7 +24,7 @@ struct FetchLimits {
   std::int64_t wait_ms_max = 0;
   std::int64_t bytes_min = 0;
   std::int64_t bytes_max = 0;
-  bool committed_only = false;  // isolation level 1
+  Isolation isolation = Isolation::kReadUncommitted;
 };
 
 /// Whom a fetch is answered, and how.
@@ -59,20 +59,17 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     std::int64_t high_watermark = -1;
     std::int64_t last_stable = -1;
     std::int64_t start = -1;
-    storage::Offset compacted_end;
-    storage::LeaderEpoch epoch;
     std::vector<protocol::FetchResponseAbortedTransaction> aborted;
     protocol::FetchResponseEpochEndOffset diverging;
     std::int32_t preferred_replica = -1;
-    std::optional<std::size_t> read;  // its index in the FetchReader
-    protocol::RecycledBytes memory;   // whole batches, one behind the other
-    MappedRecords mapped;             // or in files
-    bool held_back = false;           // there is more, but no room for it in this answer
-    bool stale = false;               // the partition changed under the read
+    std::optional<std::size_t> read;  // its index in the VisibleReader
+    FetchedBatches batches;
+    bool held_back = false;  // there is more, but no room for it in this answer
+    bool stale = false;      // the partition changed under the read
 
-    std::size_t bytes() const { return memory.size() + mapped.bytes; }
+    std::size_t bytes() const { return batches.bytes(); }
     /// The offset to fetch next.
-    storage::Offset next_offset() const;
+    storage::Offset next_offset() const { return bytes() > 0 ? batches.end : of->position.from; }
     bool ends_waiting() const {
       return error != protocol::ErrorCode::kNone || diverging.epoch >= 0 || preferred_replica >= 0;
     }
@@ -94,7 +91,6 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void wait_for_memory();
   void forget_found();
   void decide();
-  void list_aborted(Found& found) const;
   protocol::Instant deadline() const;
   bool may_answer() const;
   void wait();
@@ -102,8 +98,6 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void stop_waiting();
   void got_news(std::size_t bytes);
   void answer();
-  /// Replaces the placeholders of mapped records, and moves all records into the reply.
-  void attach_records(Reply& reply);
   void prefetch_next();
   bool to_be_told(const Found& found) const;
   protocol::FetchResponsePartitionData told(const Found& found) const;
@@ -124,7 +118,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   const FetchLimits limits_;
   const protocol::Instant arrived_at_;
   protocol::RecycledVector<Found> found_;
-  FetchReader reader_;
+  VisibleReader reader_;
   ByteShare share_;                // of the memory for fetches
   std::size_t granted_bytes_ = 0;  // the limit of the last read
   bool changed_during_read_ = false;

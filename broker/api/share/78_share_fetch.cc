@@ -14,9 +14,11 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <ranges>
 #include <utility>
 #include <vector>
 
+#include "broker/api/data/fetch_memory.h"
 #include "broker/api/data/routing.h"
 #include "broker/api/share/share_fetch_run.h"
 #include "broker/api/throttling.h"
@@ -92,7 +94,7 @@ ShareFetchLimits limits_of(const Node& node, const Message& message, const Quota
   return limits;
 }
 
-Reply encode_results(const Node& node, const Request& request, ShareFetchResults& results, Response response) {
+Reply encode_results(Node& node, const Request& request, ShareFetchResults& results, Response response) {
   LeaderHints<Response> hints(node, request.client.listener);
   std::deque<std::vector<Response::AcquiredRecords>> acquired;
   std::vector<protocol::Uuid> topic_ids;
@@ -109,7 +111,7 @@ Reply encode_results(const Node& node, const Request& request, ShareFetchResults
     if (data.error_code == ErrorCode::kNotLeaderOrFollower ||
         data.acknowledge_error_code == ErrorCode::kNotLeaderOrFollower)
       data.current_leader = hints.add(id.topic, {}, id.index);
-    data.records = protocol::ByteView(result.batches);
+    data.records = result.batches.field();
     auto& ranges = acquired.emplace_back();
     for (const AcquiredRange& range : result.ranges) ranges.push_back({range.first, range.last, range.delivery_count});
     data.acquired_records = ranges;
@@ -119,8 +121,8 @@ Reply encode_results(const Node& node, const Request& request, ShareFetchResults
   response.node_endpoints = hints.endpoints();
   Reply reply = make_reply(request.head, response);
   reply.throttle_ms = response.throttle_time_ms;
-  for (auto& [id, result] : results)
-    if (!result.batches.empty()) reply.memory.push_back(std::move(result.batches));
+  auto in_order = std::views::values(results);
+  attach_batches(node, reply, in_order);
   return reply;
 }
 

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "broker/api/data/fetch_memory.h"
 #include "broker/api/error_map.h"
+#include "broker/indexing/view_read.h"
+#include "broker/partition/read/visible_reader.h"
 #include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
 
@@ -32,16 +35,32 @@ boost::asio::awaitable<void> ShareFetchRun::run() {
       if (is_last_look || must_respond_ || record_count_ > 0 || *is_cancelled_) break;
       // The reads found nothing to deliver, and anything may have changed meanwhile.
       if (lacks_memory_) {
-        co_await session_->signal.wait(kShareMemoryRetry, false);
+        wait_for_memory();
+        co_await session_->signal.wait(limits_.deadline - node_.clock.now(), false);
       } else {
         co_await yield_to(node_.lane.loop());
       }
     } else {
       candidates_.clear();
+      granted_.reset();
       co_await session_->signal.wait(left, limits_.bytes_min <= 1 && limits_.records_max > 0);
     }
   }
   finish();
+}
+
+void ShareFetchRun::wait_for_memory() {
+  if (queued_ != nullptr) return;
+  queued_ = std::make_shared<ShareFetchRun*>(this);
+  const auto resume = [weak = std::weak_ptr(queued_)](ByteShare granted) {
+    const auto queued = weak.lock();
+    if (!queued) return;
+    ShareFetchRun& self = **queued;
+    self.queued_.reset();
+    self.granted_ = std::move(granted);  // returning it would send this fetch to the back of the queue
+    self.session_->signal.wake();
+  };
+  if (!queue_for_fetch_memory(node_, resume)) queued_.reset();
 }
 
 void ShareFetchRun::survey() {
@@ -93,40 +112,83 @@ bool ShareFetchRun::has_enough() const {
   return std::cmp_greater_equal(bytes, limits_.bytes_min);
 }
 
-boost::asio::awaitable<void> ShareFetchRun::acquire_from_candidates() {
+std::size_t ShareFetchRun::bytes_left() const {
   const auto bytes_max = static_cast<std::size_t>(std::max<std::int64_t>(1, limits_.bytes_max));
-  for (const Candidate& candidate : candidates_) {
-    if (record_count_ >= limits_.records_max || read_bytes_ >= bytes_max || *is_cancelled_) break;
-    // Kafka responds as soon as one new partition has loaded, and librdkafka's tests rely on that.
-    if (has_attached_ && record_count_ > 0) break;
-    if (!candidate.partition->can_acquire()) continue;
-    SharePartition::Fetch fetch;
-    fetch.bytes_max = node_.fetch_bytes.take_up_to(std::min(bytes_max - read_bytes_, kShareReadBytesMax));
-    lacks_memory_ = fetch.bytes_max == 0;
-    if (lacks_memory_) break;
-    memory_.add(fetch.bytes_max);
-    fetch.acquire = {
-        session_->holder, {}, limits_.records_max - record_count_, limits_.is_record_limit_exact, limits_.range_size};
-    fetch.view = candidate.settings->view ? &*candidate.settings->view : nullptr;
-    fetch.is_cancelled = is_cancelled_.get();
-    fetch.allows_oversized_batch = read_bytes_ == 0;
-    SharePartition::Delivery delivery = co_await candidate.partition->acquire(fetch);
-    count(candidate, delivery);
-    memory_.become(read_bytes_);
-    must_respond_ = must_respond_ || delivery.error.failed();
-    if (!delivery.error && delivery.ranges.empty()) continue;
-    SharedPartitionResult& result = results_[candidate.id];
-    result.error = to_kafka(delivery.error);
-    result.batches = std::move(delivery.batches);
-    result.ranges = std::move(delivery.ranges);
+  return bytes_max - std::min(bytes_max, read_bytes_);
+}
+
+boost::asio::awaitable<void> ShareFetchRun::acquire_from_candidates() {
+  lacks_memory_ = false;
+  std::span<const Candidate> rest = candidates_;
+  while (!lacks_memory_ && !*is_cancelled_ && bytes_left() > 0) {
+    std::vector<Candidate> round = plan_round(rest);
+    if (round.empty()) break;
+    co_await acquire_round(std::move(round));
   }
 }
 
-void ShareFetchRun::count(const Candidate& candidate, const SharePartition::Delivery& delivery) {
-  read_bytes_ += delivery.batches.size();
+std::vector<ShareFetchRun::Candidate> ShareFetchRun::plan_round(std::span<const Candidate>& rest) const {
+  std::vector<Candidate> round;
+  for (std::int64_t wanted = limits_.records_max - record_count_; wanted > 0 && !rest.empty(); rest = rest.subspan(1)) {
+    // Kafka responds as soon as one new partition has loaded, and librdkafka's tests rely on that.
+    if (has_attached_ && (record_count_ > 0 || !round.empty())) break;
+    if (!rest.front().partition->can_acquire()) continue;
+    Candidate& candidate = round.emplace_back(rest.front());
+    candidate.plan = candidate.partition->plan_read(wanted, candidate.settings->view.has_value());
+    wanted -= candidate.plan.record_count;
+  }
+  return round;
+}
+
+boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate> round) {
+  VisibleReader reader(node_.registry, node_.workers);
+  reader.allow_mappings(node_.mapped_reads);
+  reader.allow_large_first_batches();
+  for (const Candidate& each : round) {
+    const Partition& source = *each.partition->source();
+    const std::size_t index = reader.add(source, each.plan.request, each.plan.isolation);
+    // The isolation level of a view only selects the form of its skip markers, which are never delivered.
+    if (const auto& view = each.settings->view)
+      reader.filter(index, view_read(node_.indexer, *view, source, Isolation::kReadUncommitted));
+  }
+  ByteShare share = std::move(granted_);
+  lacks_memory_ =
+      !take_fetch_memory(node_.fetch_bytes, std::min(bytes_left(), round.size() * kShareReadBytesMax), share);
+  if (lacks_memory_) co_return;
+  const std::size_t bytes_max = std::min(bytes_left(), share.bytes());
+  for (const Candidate& each : round) each.partition->begin_read();
+  co_await reader.read(bytes_max);
+
+  std::vector<ShareRead> reads;
+  reads.reserve(round.size());
+  for (const Candidate& each : round) reads.emplace_back(each.plan.request, std::move(reader.outcome(reads.size())));
+  const auto scan = [&reads] { std::ranges::for_each(reads, &ShareRead::scan); };
+  if (std::ranges::any_of(reads, &ShareRead::needs_worker)) {
+    co_await node_.workers.finish(node_.lane.loop(), scan);
+  } else {
+    scan();
+  }
+  // Only the first batch of the whole response may exceed the limit.
+  const bool fits = read_bytes_ == 0 || reader.read_bytes() <= bytes_max;
+  for (std::size_t index = 0; index < round.size(); ++index) acquire(round[index], reads[index], fits);
+}
+
+void ShareFetchRun::acquire(const Candidate& candidate, ShareRead& read, bool fits) {
+  const std::int64_t wanted = fits && !*is_cancelled_ ? limits_.records_max - record_count_ : 0;
+  SharePartition::Delivery delivery = candidate.partition->acquire(
+      read, {session_->holder, {}, wanted, limits_.is_record_limit_exact, limits_.range_size});
+  must_respond_ = must_respond_ || delivery.error.failed();
+  if (!delivery.error && delivery.ranges.empty()) return;
+  const std::size_t bytes = delivery.batches.bytes();
+  read_bytes_ += bytes;
+  memory_.become(memory_.bytes() + delivery.batches.memory_bytes());
   for (const AcquiredRange& range : delivery.ranges) record_count_ += range.last - range.first + 1;
-  node_.registry.counters().bytes_out += delivery.batches.size();
-  if (Partition* const source = candidate.partition->source()) source->counters().bytes_out += delivery.batches.size();
+  node_.registry.counters().bytes_out += bytes;
+  if (Partition* const source = candidate.partition->source()) source->counters().bytes_out += bytes;
+  SharedPartitionResult& result = results_[candidate.id];
+  result.error = to_kafka(delivery.error);
+  result.batches = std::move(delivery.batches);
+  result.ranges = std::move(delivery.ranges);
 }
 
 void ShareFetchRun::finish() {

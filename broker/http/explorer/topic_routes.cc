@@ -11,6 +11,7 @@
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
+#include "broker/partition/read/visibility.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/build_info.h"
 
@@ -110,7 +111,7 @@ json::object partition_json(const ExplorerSources& sources, const TopicImage& to
           {"directory", directory_number(sources, partition)},
           {"start_offset", view.start.value},
           {"high_watermark", partition.high_watermark().value},
-          {"last_stable_offset", std::max(partition.last_stable_offset(), view.start).value},
+          {"last_stable_offset", visible_end(partition, Isolation::kReadCommitted).value},
           {"size_bytes", topic.settings->view ? 0 : view.size_bytes},
           {"segment_count", segments.size()},
           {"segments", std::move(newest)}};

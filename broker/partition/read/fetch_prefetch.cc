@@ -31,7 +31,7 @@ void FetchPrefetch::finish() {
   });
 }
 
-void FetchPrefetch::when_finished(std::function<void(FetchReader&)> use) {
+void FetchPrefetch::when_finished(std::function<void(VisibleReader&)> use) {
   if (!is_running_) return use(reader_);
   waiter_ = std::move(use);
 }

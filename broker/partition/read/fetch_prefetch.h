@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "broker/partition/read/fetch_reader.h"
+#include "broker/partition/read/visible_reader.h"
 #include "broker/runtime/byte_budget.h"
 #include "broker/runtime/timer.h"
 
@@ -17,19 +17,19 @@ class FetchPrefetch : public std::enable_shared_from_this<FetchPrefetch> {
   /// The references must outlive this object. `share` is the fetch memory that it may fill.
   FetchPrefetch(PartitionRegistry& registry, Workers& workers, MappedReads& mapped, ByteShare share);
 
-  /// For adding the expected reads before start(). While it runs, only FetchReader::begins_like() may be given it.
-  FetchReader& reader() { return reader_; }
+  /// For adding the expected reads before start(). While it runs, only VisibleReader::begins_like() may be given it.
+  VisibleReader& reader() { return reader_; }
   void start();
   /// Calls `use` when the read has finished, possibly before returning.
-  void when_finished(std::function<void(FetchReader&)> use);
+  void when_finished(std::function<void(VisibleReader&)> use);
 
  private:
   void finish();
 
-  FetchReader reader_;
+  VisibleReader reader_;
   ByteShare share_;
   bool is_running_ = false;
-  std::function<void(FetchReader&)> waiter_;
+  std::function<void(VisibleReader&)> waiter_;
   Timer expiry_;
 };
 

@@ -7,6 +7,7 @@
 #include "broker/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
+#include "broker/partition/read/visibility.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -60,7 +61,7 @@ asio::awaitable<Result<std::optional<TimedRecord>>> find_time(PartitionRegistry&
     Partition* const of = registry.find(topic, partition);
     if (of == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
     const Offset start = of->view().start;
-    const Offset end = of->high_watermark();
+    const Offset end = visible_end(*of, Isolation::kReadUncommitted);
     if (!begun) next = of->store().log().find_time(of->place().stored, timestamp);
     begun = true;
     next = std::max(next, start);

@@ -11,7 +11,8 @@
 
 namespace braid::broker {
 
-/// Reads one partition, on a worker if that waits for the disk. The partition may be deleted meanwhile. Lane.
+/// Reads one partition for the broker itself, on a worker if that waits for the disk. VisibleReader reads for clients.
+/// The partition may be deleted meanwhile. Lane.
 boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_batches(PartitionRegistry& registry,
                                                                             Workers& workers,
                                                                             const Partition& partition,

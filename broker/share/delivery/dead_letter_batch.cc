@@ -9,6 +9,7 @@
 #include <string>
 
 #include "protocol/records/record_batch_builder.h"
+#include "protocol/records/record_batch_iterator.h"
 #include "protocol/records/record_scanner.h"
 
 namespace braid::broker {
@@ -27,7 +28,7 @@ struct Originals {
 };
 
 /// Copies the dead records, until they exceed `bytes_max`.
-protocol::Result<Originals> collect_originals(std::span<const DeadRange> ranges, const storage::ReadBatches& read,
+protocol::Result<Originals> collect_originals(std::span<const DeadRange> ranges, protocol::ByteView originals,
                                               std::size_t bytes_max) {
   const auto owned = [](const std::optional<protocol::ByteView>& bytes) {
     return bytes ? std::optional(protocol::Bytes(bytes->begin(), bytes->end())) : std::nullopt;
@@ -35,17 +36,18 @@ protocol::Result<Originals> collect_originals(std::span<const DeadRange> ranges,
   Originals found;
   protocol::RecordScanner scanner;
   std::size_t total_bytes = 0;
-  for (const protocol::ByteView bytes : read.batches) {
-    const protocol::RecordBatch batch(bytes);
-    found.end = batch.next_offset();
-    TRY_DO(scanner.for_each(batch, [&](const protocol::Record& record, protocol::ByteView /*encoded*/) {
+  protocol::RecordBatchIterator batches(originals);
+  while (total_bytes <= bytes_max && !ranges.empty()) {
+    TRY(const std::optional<protocol::RecordBatch> batch, batches.next());
+    if (!batch) break;
+    found.end = batch->next_offset();
+    TRY_DO(scanner.for_each(*batch, [&](const protocol::Record& record, protocol::ByteView /*encoded*/) {
       while (!ranges.empty() && ranges.front().end <= record.offset) ranges = ranges.subspan(1);
       if (ranges.empty() || record.offset < ranges.front().begin) return true;
       total_bytes += (found.records[record.offset] = {owned(record.key), owned(record.value)}).size_bytes();
       if (total_bytes > bytes_max) found.end = record.offset + 1;
       return total_bytes <= bytes_max;
     }));
-    if (total_bytes > bytes_max || ranges.empty()) break;
   }
   return found;
 }
@@ -57,7 +59,7 @@ protocol::RecordHeader text_header(std::string_view key, std::string_view value)
 }  // namespace
 
 protocol::Result<DeadLetterBatch> build_dead_letters(const DeadLetters& letters, std::string_view source_name,
-                                                     const storage::ReadBatches& originals, protocol::WallTime now,
+                                                     protocol::ByteView originals, protocol::WallTime now,
                                                      std::size_t bytes_max) {
   constexpr std::size_t kFixedRecordBytesMax = 256;  // the headers' names, numbers and message, and all lengths
   TRY(const Originals found, collect_originals(letters.ranges, originals, bytes_max));

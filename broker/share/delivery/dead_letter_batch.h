@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "broker/share/delivery/dead_letter_queue.h"
-#include "storage/log_store.h"
+#include "protocol/base/bytes.h"
 
 namespace braid::broker {
 
@@ -19,7 +19,7 @@ struct DeadLetterBatch {
 /// `originals` has the record and the result fits `bytes_max`. It stops where `originals` ends, unless that is empty.
 /// Any thread.
 protocol::Result<DeadLetterBatch> build_dead_letters(const DeadLetters& letters, std::string_view source_name,
-                                                     const storage::ReadBatches& originals, protocol::WallTime now,
+                                                     protocol::ByteView originals, protocol::WallTime now,
                                                      std::size_t bytes_max);
 
 }  // namespace braid::broker

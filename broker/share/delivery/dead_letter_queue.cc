@@ -8,7 +8,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
-#include "broker/partition/read/partition_reads.h"
+#include "broker/partition/read/visible_reader.h"
 #include "broker/peer/peers.h"
 #include "broker/share/delivery/dead_letter_batch.h"
 #include "broker/share/delivery/limits.h"
@@ -74,8 +74,8 @@ boost::asio::awaitable<std::optional<std::int64_t>> DeadLetterQueue::write(const
   const TopicImage* const source = image->find(letters.source.topic);
   if (source == nullptr) co_return end;
 
-  const protocol::Result<storage::ReadBatches> originals = co_await read_originals(letters);
-  if (originals.has_error()) co_return std::nullopt;
+  const std::optional<protocol::RecycledBytes> originals = co_await read_originals(letters);
+  if (!originals) co_return std::nullopt;
   const protocol::BatchRules& rules = topic.settings->rules;
   const std::size_t bytes_max = std::min<std::size_t>(rules.batch_bytes_max, rules.segment_bytes_max);
   const protocol::WallTime now = registry_.lane().clock().wall_now();
@@ -98,24 +98,27 @@ boost::asio::awaitable<std::optional<std::int64_t>> DeadLetterQueue::write(const
   co_return batch->end;
 }
 
-/// Empty if the records are not to be copied, or are gone. An error means that the read should be repeated.
-boost::asio::awaitable<protocol::Result<storage::ReadBatches>> DeadLetterQueue::read_originals(
+/// Empty if the records are not to be copied, or are gone. Returns nothing if the read should be repeated.
+boost::asio::awaitable<std::optional<protocol::RecycledBytes>> DeadLetterQueue::read_originals(
     const DeadLetters& letters) {
-  using storage::StorageErrc;
   const auto image = metadata_.image();
   const TopicImage* const topic = image->find(letters.source.topic);
-  if (!letters.copies_records || topic == nullptr) co_return storage::ReadBatches{};
+  if (!letters.copies_records || topic == nullptr) co_return protocol::RecycledBytes{};
   const Partition* const partition = registry_.find(image->stored_topic(*topic).id, letters.source.partition);
-  if (partition == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
+  if (partition == nullptr) co_return std::nullopt;
   const storage::Offset from = std::max(storage::Offset{letters.ranges.front().begin}, partition->view().start);
   const storage::ReadRequest request{from, storage::Offset{letters.ranges.back().end}, kDeadLetterReadBytes};
-  if (request.from >= request.end) co_return storage::ReadBatches{};
-  protocol::Result<storage::ReadBatches> read = co_await read_batches(registry_, workers_, *partition, request);
-  if (read.has_value() || read.error() == make_error_code(StorageErrc::stale_read) ||
-      read.error() == make_error_code(StorageErrc::not_yet))
-    co_return read;
-  report(letters, "writing dead letters without their keys and values", read.error().message());
-  co_return storage::ReadBatches{};
+  if (request.from >= request.end) co_return protocol::RecycledBytes{};
+  // A new leader's high watermark can be below records that its predecessor delivered.
+  if (visible_end(*partition, Isolation::kReadUncommitted) <= from && from < partition->view().end)
+    co_return std::nullopt;
+  VisibleReader reader(registry_, workers_);
+  reader.add(*partition, request, Isolation::kReadUncommitted);  // the group has decided which records it may see
+  co_await reader.read(request.bytes_max);
+  VisibleReader::Outcome& read = reader.outcome(0);
+  if (read.stale || read.error == make_error_code(storage::StorageErrc::not_yet)) co_return std::nullopt;
+  if (read.error) report(letters, "writing dead letters without their keys and values", read.error.message());
+  co_return std::move(read.batches.copied);
 }
 
 boost::asio::awaitable<protocol::ErrorCode> DeadLetterQueue::produce(const MetadataImage& image,

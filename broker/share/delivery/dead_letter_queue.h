@@ -13,6 +13,7 @@
 #include "broker/runtime/workers.h"
 #include "broker/share/delivery/in_flight_records.h"
 #include "protocol/base/bytes.h"
+#include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
 
@@ -47,7 +48,7 @@ class DeadLetterQueue {
  private:
   /// Why the group may not write to the topic, or an empty string.
   static std::string_view obstacle(const MetadataImage& image, const std::string& name);
-  boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_originals(const DeadLetters& letters);
+  boost::asio::awaitable<std::optional<protocol::RecycledBytes>> read_originals(const DeadLetters& letters);
   boost::asio::awaitable<protocol::ErrorCode> produce(const MetadataImage& image, const TopicImage& topic,
                                                       std::int32_t index, protocol::ByteView batch);
   void report(const DeadLetters& letters, std::string_view message, std::string_view cause);

@@ -20,8 +20,6 @@ inline constexpr std::size_t kShareMemberIdBytesMax = 36;
 inline constexpr std::size_t kShareReadBytesMax = std::size_t{4} << 20;
 /// The least that is read where offsets say little about the number of records: in a view, or after compaction.
 inline constexpr std::size_t kSparseReadBytesMin = std::size_t{64} << 10;
-/// A fetch that found no memory for its response tries again after this time.
-inline constexpr std::chrono::milliseconds kShareMemoryRetry{20};
 
 /// Records in one write to a dead-letter topic, and the bytes that are read to copy them.
 inline constexpr std::int64_t kDeadLettersPerWriteMax = 1'000;

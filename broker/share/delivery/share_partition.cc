@@ -6,7 +6,6 @@
 
 #include "broker/partition/hosted_store.h"
 #include "broker/share/delivery/limits.h"
-#include "storage/errors.h"
 
 namespace braid::broker {
 
@@ -48,14 +47,14 @@ void SharePartition::records_changed() {
 
 // -- fetching
 
-std::int64_t SharePartition::visible_end() {
-  return (settings_.get().reads_committed ? source_->last_stable_offset() : source_->high_watermark()).value;
+Isolation SharePartition::isolation() {
+  return settings_.get().reads_committed ? Isolation::kReadCommitted : Isolation::kReadUncommitted;
 }
 
 bool SharePartition::can_acquire() {
   if (!is_ready() || is_reading_ || is_dry_ || is_stalled_) return false;
   records_->set_rules(settings_.get().rules);
-  return records_->room() > 0 && records_->next_offset() < visible_end();
+  return records_->room() > 0 && records_->next_offset() < readable_end();
 }
 
 void SharePartition::offer() {
@@ -73,62 +72,52 @@ std::size_t SharePartition::average_record_bytes() const {
 }
 
 std::size_t SharePartition::acquirable_bytes() {
-  return average_record_bytes() * static_cast<std::size_t>(visible_end() - records_->next_offset());
+  return average_record_bytes() * static_cast<std::size_t>(readable_end() - records_->next_offset());
 }
 
 /// Reads little more than can be acquired, because the rest would be read again for the next member.
-storage::ReadRequest SharePartition::plan_read(const Fetch& fetch) {
-  const std::int64_t wanted = std::min(fetch.acquire.records_max, records_->room());
-  storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{visible_end()},
-                               std::min(fetch.bytes_max, kShareReadBytesMax)};
+SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, bool is_view) {
+  const std::int64_t wanted = std::min(records_max, records_->room());
+  storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{readable_end()},
+                               kShareReadBytesMax};
   const std::size_t expected_bytes = average_record_bytes() * static_cast<std::size_t>(wanted);
-  if (fetch.view != nullptr || request.from < source_->view().compacted_end) {
+  if (is_view || request.from < source_->view().compacted_end) {
     request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
-    return request;
+  } else {
+    request.end.value = std::min(request.end.value, records_->end_offset() + wanted);
+    if (request.from.value < records_->end_offset())  // much of what follows may be locked or complete
+      request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, 2 * expected_bytes));
   }
-  request.end.value = std::min(request.end.value, records_->end_offset() + wanted);
-  if (request.from.value < records_->end_offset())  // much of what follows may be locked or complete
-    request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, 2 * expected_bytes));
-  return request;
+  return {request, isolation(), std::min(wanted, request.end.value - request.from.value)};
 }
 
-boost::asio::awaitable<SharePartition::Delivery> SharePartition::acquire(Fetch fetch) {
-  using storage::StorageErrc;
-  const storage::ReadRequest request = plan_read(fetch);
-  is_reading_ = is_dry_ = true;  // any change during the read resets the second
-  protocol::Result<ShareRead> found =
-      co_await context_.reader.read(*source_, fetch.view, request, settings_.get().reads_committed);
+SharePartition::Delivery SharePartition::acquire(ShareRead& read, AcquireRequest request) {
   is_reading_ = false;
-  Delivery delivery;
-  if (has_ended()) co_return delivery;
-  if (found.has_error()) {
-    // The partition announces a new log start once that is durable.
-    if (found.error() == make_error_code(StorageErrc::offset_out_of_range)) co_return delivery;
-    is_dry_ = false;
-    if (found.error() == make_error_code(StorageErrc::stale_read)) co_return delivery;
-    source_->store().report_read_error(*source_, request.from, found.error());
-    delivery.error = found.error();
-    co_return delivery;
-  }
-  if (found->offsets.end == found->offsets.begin) {
+  const VisibleReader::Outcome& outcome = read.outcome();
+  // The partition announces a new log start once that is durable.
+  if (has_ended() || outcome.trimmed) return {};
+  if (read.scan_error()) source_->store().report_read_error(*source_, read.request().from, read.scan_error());
+  Delivery delivery{.error = outcome.error ? outcome.error : read.scan_error()};
+  const bool is_empty = read.offsets().end == read.offsets().begin;
+  if (is_empty && !delivery.error && !outcome.stale && !outcome.has_more) {
     // Compaction may have removed all that was asked for, which changes the next plan.
-    if (request.end.value < visible_end() && request.from < source_->view().compacted_end) is_dry_ = false;
+    if (read.request().end.value < readable_end() && read.request().from < source_->view().compacted_end)
+      is_dry_ = false;
     offer();
-    co_return delivery;
+    return delivery;
   }
-  const bool fits = fetch.allows_oversized_batch || found->read.batches.front().size() <= fetch.bytes_max;
-  if (fits && !*fetch.is_cancelled) {
-    fetch.acquire.lock_due = lane().clock().now() + settings_.get().lock_duration;
-    delivery.ranges = records_->acquire(found->offsets, fetch.acquire);
+  if (!is_empty && request.records_max > 0) {
+    request.lock_due = lane().clock().now() + settings_.get().lock_duration;
+    delivery.ranges = records_->acquire(read.offsets(), request);
   }
   if (!delivery.ranges.empty()) {
-    delivery.batches = found->take_batches(delivery.ranges);
-    arm_lock_timer(fetch.acquire.lock_due);
+    delivery.batches = read.take_batches(delivery.ranges);
+    arm_lock_timer(request.lock_due);
   }
   for (const AcquiredRange& range : delivery.ranges)
     context_.counters.acquired += static_cast<std::uint64_t>(range.last - range.first + 1);
   records_changed();
-  co_return delivery;
+  return delivery;
 }
 
 // -- acknowledging

@@ -35,7 +35,6 @@ struct DeliveryContext {
   Workers& workers;
   const MetadataEnvironment& environment;
   ShareCoordinator& coordinator;
-  ShareReader reader;
   DeadLetterQueue dead_letters;
   DeliveryCounters counters = {};
   LogRate log_rate = {};
@@ -49,16 +48,14 @@ class SharePartition final
       public boost::intrusive::set_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>>,
       private Follower {
  public:
-  struct Fetch {
-    AcquireRequest acquire;  // without lock_due
-    std::size_t bytes_max = 0;
-    bool allows_oversized_batch = true;
-    const ViewSettings* view = nullptr;
-    const bool* is_cancelled = nullptr;  // nothing is acquired if this became true during the read
+  struct PlannedRead {
+    storage::ReadRequest request;
+    Isolation isolation = Isolation::kReadUncommitted;
+    std::int64_t record_count = 0;  // at most so many are expected to be acquired
   };
   struct Delivery {
     boost::system::error_code error = {};
-    protocol::RecycledBytes batches = {};
+    FetchedBatches batches = {};
     std::vector<AcquiredRange> ranges = {};
   };
 
@@ -84,8 +81,12 @@ class SharePartition final
   bool can_acquire();
   /// An estimate of the bytes that could be acquired. can_acquire() must be true.
   std::size_t acquirable_bytes();
-  /// Reads and locks records. can_acquire() must be true. The result may be empty.
-  boost::asio::awaitable<Delivery> acquire(Fetch fetch);
+  /// What to read for `records_max` records. can_acquire() must be true.
+  PlannedRead plan_read(std::int64_t records_max, bool is_view);
+  /// Keeps other fetches from reading the same records. acquire() must follow.
+  void begin_read() { is_reading_ = is_dry_ = true; }  // any change during the read resets the second
+  /// Locks records of the scanned read, or none if `request` allows none. The partition may have ended meanwhile.
+  Delivery acquire(ShareRead& read, AcquireRequest request);
   /// Wakes the next waiting fetch if there is something to acquire.
   void offer();
 
@@ -107,9 +108,9 @@ class SharePartition final
   void partition_removed() override { end(protocol::ErrorCode::kNotLeaderOrFollower); }
   void end(protocol::ErrorCode reason);
   LaneServices& lane() const { return context_.registry.lane(); }
-  std::int64_t visible_end();
+  Isolation isolation();
+  std::int64_t readable_end() { return visible_end(*source_, isolation()).value; }
   std::size_t average_record_bytes() const;
-  storage::ReadRequest plan_read(const Fetch& fetch);
   /// Follows every change of the records.
   void records_changed();
   void arm_lock_timer(protocol::Instant due);

@@ -1,49 +1,44 @@
 #pragma once
 
-#include <boost/asio/awaitable.hpp>
-#include <cstddef>
-#include <cstdint>
+#include <boost/system/error_code.hpp>
 #include <span>
+#include <utility>
 
-#include "broker/partition/partition_registry.h"
-#include "broker/runtime/workers.h"
+#include "broker/partition/read/visible_reader.h"
 #include "broker/share/delivery/in_flight_records.h"
-#include "protocol/base/recycled_memory.h"
 #include "storage/log_store.h"
 
 namespace braid::broker {
 
-class Indexer;
-
-/// Batches that were read for a share group, and the offsets in them that have a record to deliver.
-struct ShareRead {
-  storage::ReadBatches read = {};
-  ReadOffsets offsets = {};
-
-  /// The batches that hold an acquired record, back to back.
-  protocol::RecycledBytes take_batches(std::span<const AcquiredRange> acquired);
-};
-
-/// Reads partitions and views for share groups. Lane only.
-class ShareReader {
+/// The outcome of a read for a share group, and the offsets in it that have a record to deliver. Markers, records
+/// outside the view and aborted records have none. One thread at a time.
+class ShareRead {
  public:
-  /// All arguments must outlive this object.
-  ShareReader(PartitionRegistry& registry, Workers& workers, Indexer& indexer)
-      : registry_(registry), workers_(workers), indexer_(indexer) {}
+  ShareRead(const storage::ReadRequest& request, VisibleReader::Outcome outcome)
+      : request_(request), outcome_(std::move(outcome)), offsets_{request.from.value, request.from.value} {}
 
-  /// `view` is null for a stored topic. Markers, records outside the view and, with `committed_only`, aborted records
-  /// are not to be delivered. Fails with stale_read if the partition changed meanwhile, and like read_batches().
-  boost::asio::awaitable<protocol::Result<ShareRead>> read(const Partition& source, const ViewSettings* view,
-                                                           storage::ReadRequest request, bool committed_only);
+  /// Whether scan() may decompress records or wait for the disk, and must therefore run on a worker.
+  bool needs_worker() const;
+  /// Fills offsets(). If mapped batches have become unreadable, the outcome becomes stale.
+  void scan();
+  /// After scan(). Returns the batches that hold an acquired record.
+  FetchedBatches take_batches(std::span<const AcquiredRange> acquired);
+
+  const storage::ReadRequest& request() const { return request_; }
+  const VisibleReader::Outcome& outcome() const { return outcome_; }
+  const ReadOffsets& offsets() const { return offsets_; }
+  /// Why scan() could not decode a batch.
+  const boost::system::error_code& scan_error() const { return scan_error_; }
 
  private:
-  boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_view(const Partition& source,
-                                                                           const ViewSettings& view,
-                                                                           storage::ReadRequest request);
+  protocol::Result<void> scan_range(protocol::ByteView range);
+  protocol::Result<void> scan_sparse_batch(protocol::ByteView bytes);
 
-  PartitionRegistry& registry_;
-  Workers& workers_;
-  Indexer& indexer_;
+  storage::ReadRequest request_;
+  VisibleReader::Outcome outcome_;
+  ReadOffsets offsets_;
+  protocol::RecycledVector<std::pair<protocol::ByteView, storage::BatchOffsets>> deliverable_;
+  boost::system::error_code scan_error_;
 };
 
 }  // namespace braid::broker

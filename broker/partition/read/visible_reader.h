@@ -1,13 +1,17 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <boost/system/error_code.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "broker/partition/lane_services.h"
 #include "broker/partition/partition_registry.h"
+#include "broker/partition/read/fetched_batches.h"
+#include "broker/partition/read/visibility.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/workers.h"
 #include "protocol/base/recycled_memory.h"
@@ -16,28 +20,20 @@ namespace braid::broker {
 
 class MappedReads;
 
-/// Whole batches that lie in file mappings.
-struct MappedRecords {
-  protocol::RecycledVector<protocol::ByteView> ranges = {};  // adjacent batches share one
-  storage::MappingSet files = {};
-  std::size_t bytes = 0;
-  storage::Offset end = {};  // after the last batch
-};
-
-/// Reads the records of one Fetch request. Partitions go to the store together, so that it can merge their I/O.
+/// Reads what a client may see: the batches below visible_end(), of a topic or a view, with their aborted transactions.
+/// Partitions go to the store together, so that it can merge their I/O.
 ///
 /// Sizes are not known in advance. A round plans as many partitions as are expected to fill the response, and another
 /// round follows only if they did not. Belongs to the lane.
-class FetchReader {
+class VisibleReader {
  public:
   struct Outcome {
     boost::system::error_code error = {};
-    protocol::RecycledBytes records = {};  // whole batches, back to back
-    bool has_more = true;                  // visible records were left unread
-    bool stale = false;                    // the partition was truncated during the read: read again
-    MappedRecords mapped = {};             // in place of `records`, after allow_mappings()
-
-    std::size_t bytes() const { return records.size() + mapped.bytes; }
+    FetchedBatches batches = {};                            // mapped only after allow_mappings()
+    std::vector<storage::AbortedTransaction> aborted = {};  // those that overlap the batches, for read_committed
+    bool has_more = true;                                   // visible records were left unread
+    bool stale = false;                                     // the partition changed during the read: read again
+    bool trimmed = false;  // stale, because the records are being deleted; the partition will announce its new start
   };
 
   /// Reads a partition of a view, and later passes the outcome to its last argument on the lane.
@@ -45,7 +41,7 @@ class FetchReader {
       std::function<void(const storage::ReadRequest&, storage::ReadBudget, std::function<void(Outcome)>)>;
 
   /// The registry and the workers must outlive this object.
-  FetchReader(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
+  VisibleReader(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
 
   /// Lets reads from files leave their batches in the page cache. `mapped` must outlive this object.
   void allow_mappings(MappedReads& mapped) { mapped_reads_ = &mapped; }
@@ -53,9 +49,12 @@ class FetchReader {
   void copy_on(boost::asio::io_context& loop) { copying_loop_ = &loop; }
   /// For a read that nobody has requested yet: it runs on workers only, and does not report errors.
   void make_speculative() { is_speculative_ = true; }
+  /// Lets the first batch of every partition exceed that partition's limit, if it fits into the limit of read().
+  void allow_large_first_batches() { totals_.first_batch_bytes_max = SIZE_MAX; }
 
-  /// Adds a read of offsets within [log start, high watermark). Returns its index for outcome().
-  std::size_t add(const Partition& partition, const storage::ReadRequest& request);
+  /// Adds a read that begins at or above the log start, and ends at visible_end() at the latest. Returns its index for
+  /// outcome().
+  std::size_t add(const Partition& partition, storage::ReadRequest request, Isolation isolation);
   /// Replaces the read with this index, which then has a round of its own.
   void filter(std::size_t index, FilteredRead filtered) { reads_[index].filtered = std::move(filtered); }
   bool empty() const { return reads_.empty(); }
@@ -65,15 +64,17 @@ class FetchReader {
   std::size_t shrink(std::size_t requested, std::int64_t bytes_min);
 
   /// Whether the first reads of both are at the same place. `other` may be running.
-  bool begins_like(const FetchReader& other) const;
+  bool begins_like(const VisibleReader& other) const;
   /// Takes over the leading outcomes of a finished reader, as far as they answer the same reads and are still valid.
   /// Called before read(), with the same `bytes_max`.
-  void adopt(FetchReader& earlier, std::size_t bytes_max);
+  void adopt(VisibleReader& earlier, std::size_t bytes_max);
 
   /// Reads up to `bytes_max` in all, then calls `done` on the lane, possibly before returning. `done` must keep this
   /// object alive, and no other function may be called in between.
   template <class Done>
   void read(std::size_t bytes_max, Done done);
+  /// The same as a coroutine.
+  boost::asio::awaitable<void> read(std::size_t bytes_max);
 
   Outcome& outcome(std::size_t index) { return reads_[index].outcome; }
   std::size_t read_bytes() const { return totals_.read_bytes; }
@@ -87,24 +88,20 @@ class FetchReader {
   void clear();
 
  private:
-  /// Changes when records of a partition are truncated or compacted.
-  struct Version {
-    std::uint64_t generation = 0;
-    storage::LeaderEpoch epoch = {};
-    storage::Offset compacted_end = {};
-    bool operator==(const Version&) const = default;
-  };
   struct Read {
     storage::TopicId topic;  // not a pointer: the partition may be deleted between rounds
     std::int32_t partition = 0;
     storage::ReadRequest request;
-    Outcome outcome;
+    Isolation isolation = Isolation::kReadUncommitted;
+    LogVersion version;            // when it was added
+    std::uint64_t generation = 0;  // of its plan
+    Outcome outcome = {};
     FilteredRead filtered = {};
-    Version version = {};  // when it was planned
   };
   struct Totals {
     std::size_t requested_bytes = 0;
     std::size_t slice_bytes = SIZE_MAX;  // no partition gets more
+    std::size_t first_batch_bytes_max = 0;
     std::size_t read_bytes = 0;
     std::size_t mapped_bytes = 0;
     std::size_t available_bytes = 0;
@@ -124,6 +121,7 @@ class FetchReader {
   /// Runs on any thread.
   void read_round();
   void finish_round(std::size_t bytes_max);
+  void attach_aborted();
   void handle_error(Read& failed);
   bool is_a_segment_behind(const Read& finished) const;
 
@@ -145,13 +143,16 @@ class FetchReader {
 };
 
 template <class Done>
-void FetchReader::read(std::size_t bytes_max, Done done) {
+void VisibleReader::read(std::size_t bytes_max, Done done) {
   Round round = plan_round(bytes_max);
   for (; round == Round::kOnLane; round = plan_round(bytes_max)) {
     read_round();
     finish_round(bytes_max);
   }
-  if (round == Round::kNone) return done();
+  if (round == Round::kNone) {
+    attach_aborted();
+    return done();
+  }
   if (round == Round::kFiltered) {
     Read& next = reads_[round_begin_];
     return next.filtered(next.request, budget_,

@@ -1,7 +1,7 @@
-#include "broker/partition/read/fetch_reader.h"
+#include "broker/partition/read/visible_reader.h"
 
 #include <algorithm>
-#include <cstring>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -10,7 +10,7 @@
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/runtime/spawn.h"
-#include "protocol/records/record_batch.h"
+#include "broker/runtime/wake.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -22,48 +22,15 @@ std::size_t estimate_bytes(const storage::PartitionView& view, const storage::Re
   return std::min(request.bytes_max, static_cast<std::size_t>(record_bytes * (request.end.value - request.from.value)));
 }
 
-/// Closes any gaps that the store left between the batches.
-protocol::RecycledBytes concatenate(storage::ReadBatches read) {
-  std::size_t size = 0;
-  for (const protocol::ByteView batch : read.batches) {
-    if (batch.data() != read.memory.data() + size) std::memmove(read.memory.data() + size, batch.data(), batch.size());
-    size += batch.size();
-  }
-  read.memory.resize(size);
-  return std::move(read.memory);
-}
-
-MappedRecords merge_ranges(storage::ReadBatches read) {
-  MappedRecords merged{
-      .ranges = std::move(read.batches), .files = std::move(read.files), .end = read.offsets.back().end};
-  std::size_t count = 0;
-  for (const protocol::ByteView batch : merged.ranges) {
-    merged.bytes += batch.size();
-    protocol::ByteView& last = merged.ranges[count == 0 ? 0 : count - 1];
-    if (count > 0 && last.data() + last.size() == batch.data() && merged.files.find(last) == merged.files.find(batch)) {
-      last = {last.data(), last.size() + batch.size()};
-    } else {
-      merged.ranges[count++] = batch;
-    }
-  }
-  merged.ranges.resize(count);
-  return merged;
-}
-
-bool ends_before(const storage::ReadBatches& read, storage::Offset end) {
-  if (!read.offsets.empty()) return read.limited || read.offsets.back().end < end;
-  return read.limited ||
-         (!read.batches.empty() && protocol::RecordBatch(read.batches.back()).next_offset() < end.value);
-}
-
 }  // namespace
 
-std::size_t FetchReader::add(const Partition& partition, const storage::ReadRequest& request) {
-  reads_.push_back({partition.topic().id, partition.place().index, request, {}});
+std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest request, Isolation isolation) {
+  request.end = std::min(request.end, std::max(request.from, visible_end(partition, isolation)));
+  reads_.push_back({partition.topic().id, partition.place().index, request, isolation, LogVersion::of(partition)});
   totals_.requested_bytes += request.bytes_max;
   totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
   if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
-    const std::size_t expected = estimate_bytes(partition.view(), reads_.back().request);
+    const std::size_t expected = estimate_bytes(partition.view(), request);
     totals_.expected_bytes += expected;
     if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
   }
@@ -71,33 +38,35 @@ std::size_t FetchReader::add(const Partition& partition, const storage::ReadRequ
 }
 
 // Equal slices keep the partitions at about the same place in a shared log, so that it is read sequentially.
-std::size_t FetchReader::shrink(std::size_t requested, std::int64_t bytes_min) {
+std::size_t VisibleReader::shrink(std::size_t requested, std::int64_t bytes_min) {
   if (std::cmp_greater(bytes_min, kFetchResponseBytesPreferred / 2)) return requested;
   const std::size_t preferred = std::max(kFetchResponseBytesPreferred, totals_.partition_bytes_max);
   if (requested <= preferred) return requested;
   const bool has_equal_limits = totals_.requested_bytes == reads_.size() * totals_.partition_bytes_max;
-  if (has_equal_limits && totals_.expected_bytes > preferred && totals_.large_reads > 0)
+  if (has_equal_limits && totals_.expected_bytes > preferred && totals_.large_reads > 0) {
     totals_.slice_bytes = preferred / totals_.large_reads;
+    totals_.first_batch_bytes_max = totals_.partition_bytes_max;
+  }
   return preferred;
 }
 
-std::size_t FetchReader::memory_bytes() const {
+std::size_t VisibleReader::memory_bytes() const {
   return totals_.read_bytes - totals_.mapped_bytes + totals_.mapped_bytes / kMappedBytesPerMemoryByte;
 }
 
-bool FetchReader::begins_like(const FetchReader& other) const {
+bool VisibleReader::begins_like(const VisibleReader& other) const {
   if (empty() || other.empty()) return false;
   const Read& mine = reads_.front();
   const Read& theirs = other.reads_.front();
   return mine.topic == theirs.topic && mine.partition == theirs.partition && mine.request.from == theirs.request.from;
 }
 
-void FetchReader::adopt(FetchReader& earlier, std::size_t bytes_max) {
+void VisibleReader::adopt(VisibleReader& earlier, std::size_t bytes_max) {
   std::size_t count = 0;
   std::size_t bytes = 0;
   for (; count < std::min(reads_.size(), earlier.round_end_); ++count) {
     Read& found = earlier.reads_[count];
-    const std::size_t with_it = bytes + found.outcome.bytes();
+    const std::size_t with_it = bytes + found.outcome.batches.bytes();
     if (with_it == 0 || with_it > bytes_max || !can_adopt(reads_[count], found)) break;
     reads_[count].outcome = std::move(found.outcome);
     bytes = with_it;
@@ -107,7 +76,7 @@ void FetchReader::adopt(FetchReader& earlier, std::size_t bytes_max) {
   if (mapped_reads_ != nullptr) mapped_reads_->count_prefetched(bytes);
 }
 
-bool FetchReader::can_adopt(const Read& wanted, const Read& earlier) const {
+bool VisibleReader::can_adopt(const Read& wanted, const Read& earlier) const {
   const storage::ReadRequest& request = wanted.request;
   const bool covers =
       earlier.outcome.has_more ? earlier.request.end <= request.end : earlier.request.end == request.end;
@@ -118,20 +87,25 @@ bool FetchReader::can_adopt(const Read& wanted, const Read& earlier) const {
   const Partition* const partition = registry_.find(wanted.topic, wanted.partition);
   if (partition == nullptr) return false;
   const auto plan = partition->store().plan_read(*partition, {request.from, request.end, 0});
-  return plan.has_value() &&
-         earlier.version == Version{plan->generation, partition->leader_epoch(), partition->view().compacted_end};
+  return plan.has_value() && earlier.generation == plan->generation && earlier.version == LogVersion::of(*partition);
 }
 
-void FetchReader::clear() {
+void VisibleReader::clear() {
   reads_.clear();
   totals_ = {};
   round_begin_ = round_end_ = 0;
 }
 
-FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
+boost::asio::awaitable<void> VisibleReader::read(std::size_t bytes_max) {
+  Wake done(lane_.loop());
+  read(bytes_max, [&done] { done.now(); });
+  co_await done.wait();
+}
+
+VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
   if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
-  budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0};
-  if (totals_.slice_bytes != SIZE_MAX) budget_.first_batch_bytes_max = totals_.partition_bytes_max;
+  budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0,
+             totals_.first_batch_bytes_max};
   round_begin_ = round_end_;
   if (reads_[round_begin_].filtered) {
     ++round_end_;
@@ -153,9 +127,8 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
       next.outcome.error = plan.error();
       continue;
     }
-    const storage::PartitionView view = partition->view();
-    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(view, next.request));
-    next.version = {plan->generation, partition->leader_epoch(), view.compacted_end};
+    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(partition->view(), next.request));
+    next.generation = plan->generation;
     if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings();
     plans_.push_back(*std::move(plan));
   }
@@ -163,7 +136,7 @@ FetchReader::Round FetchReader::plan_round(std::size_t bytes_max) {
 }
 
 // A copy from memory avoids the workers if it can, because they may all be waiting for the disk.
-FetchReader::Round FetchReader::place_round(std::size_t expected_bytes) {
+VisibleReader::Round VisibleReader::place_round(std::size_t expected_bytes) {
   if (is_speculative_ || expected_bytes > kFetchOnLoopBytesMax ||
       !std::ranges::all_of(plans_, &storage::ReadPlan::from_memory))
     return Round::kOnWorker;
@@ -173,7 +146,7 @@ FetchReader::Round FetchReader::place_round(std::size_t expected_bytes) {
 }
 
 // `next` owns this object and stays here, so that a loop that stops never destroys what belongs to the lane.
-void FetchReader::read_round_on_loop(std::function<void()> next) {
+void VisibleReader::read_round_on_loop(std::function<void()> next) {
   after_loop_round_ = std::move(next);
   post_to(*copying_loop_, [this] {
     read_round();
@@ -181,7 +154,7 @@ void FetchReader::read_round_on_loop(std::function<void()> next) {
   });
 }
 
-void FetchReader::read_round() {
+void VisibleReader::read_round() {
   storage::ReadResults results = read_planned(plans_, budget_);
   auto result = results.begin();
   for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
@@ -189,18 +162,16 @@ void FetchReader::read_round() {
     if (result->has_error()) {
       each.outcome.error = result->error();
     } else {
-      each.outcome.has_more = ends_before(**result, each.request.end);
-      if ((*result)->offsets.empty()) {
-        each.outcome.records = concatenate(std::move(**result));
-      } else {
-        each.outcome.mapped = merge_ranges(std::move(**result));
-      }
+      const bool is_limited = (*result)->limited;
+      FetchedBatches& batches = each.outcome.batches;
+      batches = FetchedBatches::pack(std::move(**result));
+      each.outcome.has_more = is_limited || (batches.bytes() > 0 && batches.end < each.request.end);
     }
     ++result;
   }
 }
 
-void FetchReader::finish_round(std::size_t bytes_max) {
+void VisibleReader::finish_round(std::size_t bytes_max) {
   if (std::ranges::any_of(plans_, [](const storage::ReadPlan& plan) { return plan.mappings != nullptr; }))
     mapped_reads_->schedule_sweep();
   plans_.clear();
@@ -209,23 +180,40 @@ void FetchReader::finish_round(std::size_t bytes_max) {
       if (!is_speculative_) handle_error(each);
       continue;
     }
-    const std::size_t bytes = each.outcome.bytes();
+    const std::size_t bytes = each.outcome.batches.bytes();
     const std::size_t available = each.outcome.has_more ? std::max(bytes, each.request.bytes_max) : bytes;
     // If all partition limits fit, only an oversized first batch exceeds bytes_max, and Kafka keeps waiting then.
     const bool is_capped = bytes_max < totals_.requested_bytes;
     totals_.full = totals_.full || (is_capped && each.outcome.has_more && totals_.read_bytes + available > bytes_max);
     totals_.lagging = totals_.lagging || is_a_segment_behind(each);
     totals_.read_bytes += bytes;
-    totals_.mapped_bytes += each.outcome.mapped.bytes;
+    totals_.mapped_bytes += each.outcome.batches.mapped_bytes;
     totals_.available_bytes += available;
   }
 }
 
-void FetchReader::handle_error(Read& failed) {
+void VisibleReader::attach_aborted() {
+  for (Read& each : reads_) {
+    if (each.isolation != Isolation::kReadCommitted || each.outcome.batches.bytes() == 0) continue;
+    const Partition* const partition = registry_.find(each.topic, each.partition);
+    auto aborted = partition == nullptr
+                       ? std::nullopt
+                       : list_aborted(*partition, each.version, each.request.from, each.outcome.batches.end);
+    if (aborted) {
+      each.outcome.aborted = *std::move(aborted);
+    } else {
+      each.outcome.batches = {};
+      each.outcome.stale = true;
+    }
+  }
+}
+
+void VisibleReader::handle_error(Read& failed) {
   Outcome& outcome = failed.outcome;
-  outcome.stale = outcome.error == make_error_code(storage::StorageErrc::stale_read);
   // The offset was in range, so records are being deleted. Clients learn of that only once it is durable.
-  if (outcome.stale || outcome.error == make_error_code(storage::StorageErrc::offset_out_of_range)) {
+  outcome.trimmed = outcome.error == make_error_code(storage::StorageErrc::offset_out_of_range);
+  outcome.stale = outcome.trimmed || outcome.error == make_error_code(storage::StorageErrc::stale_read);
+  if (outcome.stale) {
     outcome.error = {};
   } else if (const Partition* const partition = registry_.find(failed.topic, failed.partition)) {
     partition->store().report_read_error(*partition, failed.request.from, outcome.error);
@@ -233,11 +221,12 @@ void FetchReader::handle_error(Read& failed) {
 }
 
 // Kafka never delays a fetch from a segment other than the active one.
-bool FetchReader::is_a_segment_behind(const Read& finished) const {
+bool VisibleReader::is_a_segment_behind(const Read& finished) const {
   const Partition* const partition = registry_.find(finished.topic, finished.partition);
   if (partition == nullptr) return false;
-  const std::size_t backlog_bytes_max =
-      finished.outcome.has_more ? static_cast<std::size_t>(partition->view().size_bytes) : finished.outcome.bytes();
+  const std::size_t backlog_bytes_max = finished.outcome.has_more
+                                            ? static_cast<std::size_t>(partition->view().size_bytes)
+                                            : finished.outcome.batches.bytes();
   return backlog_bytes_max > partition->settings().rules.segment_bytes_max;
 }
 

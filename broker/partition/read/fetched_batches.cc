@@ -1,0 +1,47 @@
+#include "broker/partition/read/fetched_batches.h"
+
+#include <cstring>
+#include <utility>
+
+#include "protocol/records/record_batch.h"
+
+namespace braid::broker {
+namespace {
+
+/// Closes any gaps that the store left between the batches.
+FetchedBatches concatenate(storage::ReadBatches read) {
+  const storage::Offset end{protocol::RecordBatch(read.batches.back()).next_offset()};
+  std::size_t size = 0;
+  for (const protocol::ByteView batch : read.batches) {
+    if (batch.data() != read.memory.data() + size) std::memmove(read.memory.data() + size, batch.data(), batch.size());
+    size += batch.size();
+  }
+  read.memory.resize(size);
+  return {.copied = std::move(read.memory), .end = end};
+}
+
+FetchedBatches merge_ranges(storage::ReadBatches read) {
+  FetchedBatches merged{
+      .mapped = std::move(read.batches), .files = std::move(read.files), .end = read.offsets.back().end};
+  std::size_t count = 0;
+  for (const protocol::ByteView batch : merged.mapped) {
+    merged.mapped_bytes += batch.size();
+    protocol::ByteView& last = merged.mapped[count == 0 ? 0 : count - 1];
+    if (count > 0 && last.data() + last.size() == batch.data() && merged.files.find(last) == merged.files.find(batch)) {
+      last = {last.data(), last.size() + batch.size()};
+    } else {
+      merged.mapped[count++] = batch;
+    }
+  }
+  merged.mapped.resize(count);
+  return merged;
+}
+
+}  // namespace
+
+FetchedBatches FetchedBatches::pack(storage::ReadBatches read) {
+  if (read.batches.empty()) return {};
+  return read.offsets.empty() ? concatenate(std::move(read)) : merge_ranges(std::move(read));
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstddef>
+
+#include "broker/partition/limits.h"
+#include "protocol/base/recycled_memory.h"
+#include "storage/log_store.h"
+
+namespace braid::broker {
+
+/// Whole batches of one partition, in the form in which a response sends them: either copied or in file mappings.
+struct FetchedBatches {
+  protocol::RecycledBytes copied = {};                       // back to back
+  protocol::RecycledVector<protocol::ByteView> mapped = {};  // adjacent batches share a range
+  storage::MappingSet files = {};
+  std::size_t mapped_bytes = 0;
+  storage::Offset end = {};  // after the last batch, if there is one
+
+  /// Takes over the result of a read. It does not touch mapped bytes.
+  static FetchedBatches pack(storage::ReadBatches read);
+
+  std::size_t bytes() const { return copied.size() + mapped_bytes; }
+  /// What the batches count against fetch.memory.bytes.
+  std::size_t memory_bytes() const { return copied.size() + mapped_bytes / kMappedBytesPerMemoryByte; }
+  /// The value of a response's records field. For mapped batches only its size is valid: the encoder leaves a hole,
+  /// which attach_batches() fills.
+  protocol::ByteView field() const {
+    return mapped.empty() ? protocol::ByteView(copied) : protocol::ByteView(mapped.front().data(), mapped_bytes);
+  }
+};
+
+}  // namespace braid::broker
