@@ -15,7 +15,7 @@ namespace braid::broker {
 namespace {
 
 /// Compaction or a view has removed some of its records, but not all.
-bool is_sparse(const protocol::RecordBatch& batch) {
+bool is_partly_removed(const protocol::RecordBatch& batch) {
   return batch.record_count() > 0 && batch.record_count() != batch.next_offset() - batch.base_offset();
 }
 
@@ -42,7 +42,7 @@ protocol::Result<void> copy_from_mapping(protocol::ByteView from, protocol::Muta
 bool ShareRead::needs_worker() const {
   for (protocol::ByteView rest(outcome_.batches.copied); !rest.empty();) {
     const protocol::RecordBatch batch(rest);
-    if (is_sparse(batch)) return true;
+    if (is_partly_removed(batch)) return true;
     rest = rest.subspan(stated_size(batch));
   }
   return !outcome_.batches.mapped.empty();
@@ -73,7 +73,7 @@ protocol::Result<void> ShareRead::scan_range(protocol::ByteView range) {
     range = range.subspan(size);
     if (batch.control() || batch.record_count() == 0 || is_aborted(batch, outcome_.aborted)) continue;
     deliverable_.push_back({bytes, {storage::Offset{batch.base_offset()}, storage::Offset{batch.next_offset()}}});
-    if (is_sparse(batch)) {
+    if (is_partly_removed(batch)) {
       TRY_DO(scan_sparse_batch(bytes));
     } else {
       offsets_.runs.push_back({batch.base_offset(), batch.next_offset(), batch.base_offset(), batch.record_count()});
