@@ -305,7 +305,7 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(Keys keys) {
   if (keys.empty()) co_return;
   StorePositions positions;
   for (HostedStore* const store : registry_.stores().all())
-    if (!store->failed()) positions.add(*store, store->parts().relocation->changes_end());
+    if (!store->failed()) positions.add(*store, store->parts().relocation->changes().end());
   const StoreMask failed = co_await positions.synced();
   for (const Key& key : keys) {
     if (failed == 0) {

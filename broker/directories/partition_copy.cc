@@ -52,7 +52,7 @@ Partition* PartitionCopy::source() const {
 
 PartitionCopy::Revision PartitionCopy::revision() const {
   const storage::RelocatingStore& store = *origin_.parts().relocation;
-  return {store.truncations(original_), store.entry(original_).generation};
+  return {store.table().truncations(original_), store.table().entry(original_).generation};
 }
 
 Result<const Partition*> PartitionCopy::unchanged_source() const {
@@ -183,7 +183,7 @@ asio::awaitable<Result<void>> PartitionCopy::sync() {
 
 asio::awaitable<Result<void>> PartitionCopy::complete() {
   // A pending trim shows only when it is fsynced. Afterwards the old store has nothing left to say of the partition.
-  const storage::LogPosition end = std::max(origin_.appended_end(), origin_.parts().relocation->changes_end());
+  const storage::LogPosition end = std::max(origin_.appended_end(), origin_.parts().relocation->changes().end());
   origin_.log().request_sync();
   origin_.tell_writer_soon();
   for (const storage::Durability durability : {storage::Durability::kWritten, storage::Durability::kSynced}) {

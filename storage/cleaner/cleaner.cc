@@ -82,7 +82,7 @@ Result<void> Cleaner::run_round_if_due() {
   const std::uint64_t deletions_before = deletions_;
   const auto look = [this] {
     settings_ = host_.settings();
-    deletions_ = access_.store().deletions();
+    deletions_ = access_.store().changes().deletions();
   };
   TRY_DO(host_.on_lane(look));
   access_.configure(settings_);
@@ -93,7 +93,7 @@ Result<void> Cleaner::run_round_if_due() {
   retention_.elapsed(elapsed_ms);
   advance_grace_period(elapsed_ms);
 
-  const bool disk_full = access_.store().take_disk_full();
+  const bool disk_full = access_.store().changes().take_disk_full();
   const std::int64_t next_retention_ms = retention_at_ms_
                                              ? later_by(*retention_at_ms_, settings_.retention_interval_ms)
                                              : std::min(settings_.initial_delay_ms, settings_.retention_interval_ms);
@@ -171,7 +171,7 @@ Result<void> Cleaner::free_shared_files(const Survey& survey) {
   const auto request = [&] {
     if (plan.rolls) store.layout().roll();
     if (plan.rewrites_internal_topics) host_.rewrite_internal_topics();
-    catalog_is_bloated = store.catalog_is_bloated();
+    catalog_is_bloated = store.catalog().is_bloated();
   };
   TRY_DO(host_.on_lane(request));
   if (!relocation_.has_planned_work()) {

@@ -164,7 +164,7 @@ Result<void> CompactionPass::replace_range() {
 
 Result<LogPosition> CompactionPass::commit(const std::vector<RelocatedSegment>& written) {
   if (!access_.is_current(partition_)) return make_error_code(StorageErrc::stale_read);
-  RelocationEntry changed = access_.store().entry(partition_.id);
+  RelocationEntry changed = access_.store().table().entry(partition_.id);
   auto& segments = changed.segments;
   const auto after = [&](Offset offset) { return std::ranges::upper_bound(segments, offset, {}, end_of_segment); };
   segments.insert(segments.erase(after(range_->begin), after(position_)), written.begin(), written.end());

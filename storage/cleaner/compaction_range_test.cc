@@ -91,7 +91,7 @@ TEST_P(CompactionRanges, NeedSpareSpaceThatDoesNotGrowWithThePartition) {
   world.clean(10);
   expect_contents(1, world.latest(1, true));
   EXPECT_LT(peak_bytes - before_bytes, 6 * kRangeBytes) << "the partition has 25 ranges";
-  EXPECT_LE(world.store->entry(world.id(1)).segments.size(), 60U);
+  EXPECT_LE(world.store->table().entry(world.id(1)).segments.size(), 60U);
 }
 
 TEST_P(CompactionRanges, APowerLossAtEveryCallLeavesEachKeyWithItsLatestValue) {
@@ -183,7 +183,7 @@ TEST_P(CompactionRanges, NewerFilesAreNotDeletedWhileAListedSegmentIsMissing) {
   world.create(1, kEager);
   append_random(5);
   world.clean(10);
-  const RelocationEntry entry = world.store->entry(world.id(1));
+  const RelocationEntry entry = world.store->table().entry(world.id(1));
   RelocatedSegment newer = entry.segments.front();
   ++newer.generation;
   const std::string only_copy = relocated_stem(entry.key, newer) + kLogSuffix;

@@ -96,7 +96,7 @@ TEST_P(WrappedStore, NamesTheFileAndPositionOfACorruptRelocatedBatch) {
   world.create(1, kEager);
   fill(1, 10, 3000);
   world.clean(10);
-  const RelocationEntry entry = world.store->entry(world.id(1));
+  const RelocationEntry entry = world.store->table().entry(world.id(1));
   const std::string path = relocated_stem(entry.key, entry.segments.front()) + kLogSuffix;
   expect_damage_to_be_located(3, path);
   fill(1, 1, 10);

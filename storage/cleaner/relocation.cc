@@ -152,15 +152,15 @@ Result<void> rewrite_catalog(StoreAccess& access) {
   std::vector<PartitionId> partitions;
   Cut cut;
   const auto begin = [&] {
-    catalog = store.catalog_partition();
+    catalog = store.catalog().partition();
     if (!catalog) return;
     cut.offset = store.view(*catalog).end;
     partitions = store.partitions();
   };
   TRY_DO(access.host().on_lane(begin));
   if (!catalog) return protocol::ok();
-  TRY_DO(
-      access.change_each(partitions.size(), [&](std::size_t index) { return store.rewrite_entry(partitions[index]); }));
+  TRY_DO(access.change_each(partitions.size(),
+                            [&](std::size_t index) { return store.catalog().rewrite(partitions[index]); }));
   TRY_DO(access.sync());
   return access.change_each(1, [&](std::size_t) { return store.expire(*catalog, cut); });
 }

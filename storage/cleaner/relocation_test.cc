@@ -56,7 +56,7 @@ TEST_P(Relocation, ByAgeKeepsEpochsTimesAndRetention) {
   ASSERT_TRUE(world.store->start_epoch(world.id(1), LeaderEpoch{3}).has_value());
   fill(1, 20, 1000, 10);
   world.clean();
-  EXPECT_EQ(world.store->entry(world.id(1)).boundary.value, 31);
+  EXPECT_EQ(world.store->table().entry(world.id(1)).boundary.value, 31);
   restart();
   const auto epochs = world.view(1).epochs;
   ASSERT_GE(epochs.size(), 2U);
@@ -86,7 +86,7 @@ TEST_P(Relocation, ManyPartitionsShareOneSyncAndSurviveAPowerLoss) {
   disk.restart({CutVariant::kDropUnsynced});
   restart();
   for (int topic = 0; topic < kTopics; ++topic) {
-    EXPECT_EQ(world.store->entry(world.id(topic)).boundary.value, 1);
+    EXPECT_EQ(world.store->table().entry(world.id(topic)).boundary.value, 1);
     expect_contents(topic, world.appended[topic]);
   }
 }
@@ -114,7 +114,7 @@ TEST_P(Relocation, AMissingCatalogRefusesTheStart) {
   world.create(1, {{.relocate_after_ms = 0}});
   fill(1, 3, 10);
   world.clean();
-  ASSERT_TRUE(world.store->remove(*world.store->catalog_partition()).has_value());
+  ASSERT_TRUE(world.store->remove(*world.store->catalog().partition()).has_value());
   world.settle();
   EXPECT_EQ(world.open().error(), make_error_code(StorageErrc::corrupt));
 }

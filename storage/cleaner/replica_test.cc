@@ -18,7 +18,7 @@ class RelocatedReplica : public CleanedStoreTest {
     append(30);
     world.clean(10);
     append(3);
-    ASSERT_EQ(world.store->entry(world.id(1)).boundary, Offset{30});
+    ASSERT_EQ(world.store->table().entry(world.id(1)).boundary, Offset{30});
   }
   void append(int count) {
     for (int i = 0; i < count; ++i) world.append(1, {{std::to_string(++keys_), std::string(1000, 'v')}});

@@ -25,11 +25,11 @@ Result<Survey> StoreAccess::survey() {
     SurveyedPartition& partition = all.emplace_back();
     partition.id = ids[index];
     partition.topic_name = store_.view(partition.id).name;
-    partition.truncations = store_.truncations(partition.id);
-    partition.undated_end = store_.undated_end(partition.id);
+    partition.truncations = store_.table().truncations(partition.id);
+    partition.undated_end = store_.changes().undated_end(partition.id);
     refresh(partition);
     const auto cleanable =
-        partition.id == store_.catalog_partition() ? std::nullopt : host_.cleanable(partition.entry.key);
+        partition.id == store_.catalog().partition() ? std::nullopt : host_.cleanable(partition.entry.key);
     partition.internal = !cleanable;
     if (cleanable) {
       partition.policy = partition.configured = cleanable->policy;
@@ -43,7 +43,7 @@ Result<Survey> StoreAccess::survey() {
 }
 
 bool StoreAccess::exists(const SurveyedPartition& partition) const {
-  return store_.layout().contains(partition.id) && store_.truncations(partition.id) == partition.truncations;
+  return store_.layout().contains(partition.id) && store_.table().truncations(partition.id) == partition.truncations;
 }
 
 bool StoreAccess::is_current(const SurveyedPartition& partition) const {
@@ -53,8 +53,8 @@ bool StoreAccess::is_current(const SurveyedPartition& partition) const {
 }
 
 void StoreAccess::refresh(SurveyedPartition& partition) const {
-  partition.entry = store_.entry(partition.id);
-  partition.spans = store_.spans(partition.id);
+  partition.entry = store_.table().entry(partition.id);
+  partition.spans = store_.table().spans(partition.id);
 }
 
 Result<ReadBatches> StoreAccess::read(PartitionId partition, const ReadRequest& request) {
@@ -109,7 +109,7 @@ Result<void> StoreAccess::change_each(std::size_t count,
 Result<void> StoreAccess::sync() {
   LogPosition end;
   const auto request = [&] {
-    end = store_.changes_end();
+    end = store_.changes().end();
     store_.request_sync();
   };
   TRY_DO(host_.on_lane(request));
@@ -122,7 +122,7 @@ Result<void> StoreAccess::sync() {
 }
 
 Result<void> StoreAccess::prepare_segments() {
-  TRY_DO(change_each(1, [this](std::size_t) { return store_.create_catalog(); }));
+  TRY_DO(change_each(1, [this](std::size_t) { return store_.catalog().create(); }));
   return sync();
 }
 
@@ -188,13 +188,14 @@ Result<void> StoreAccess::contain(const Result<void>& outcome, std::string_view 
 }
 
 Result<void> StoreAccess::sweep() {
-  TRY_DO(host_.on_lane([&] { unswept_.merge(store_.take_unswept()); }));
+  TRY_DO(host_.on_lane([&] { unswept_.merge(store_.changes().take_unswept()); }));
   std::vector<PartitionKey> keys(unswept_.begin(), unswept_.end());
   if (writing_) std::erase(keys, *writing_);
   if (keys.empty()) return protocol::ok();
   std::vector<std::vector<RelocatedSegment>> listed(keys.size());
   const auto list = [&](std::size_t index) {
-    if (const auto id = store_.find(keys[index].topic, keys[index].queue)) listed[index] = store_.entry(*id).segments;
+    if (const auto id = store_.find(keys[index].topic, keys[index].queue))
+      listed[index] = store_.table().entry(*id).segments;
   };
   TRY_DO(visit_each(keys.size(), list));
   TRY_DO(sync());

@@ -32,7 +32,7 @@ std::map<std::string, SegmentInfo> list_relocated(FileSystem& files, const std::
   const std::unique_ptr<ShardSnapshot> snapshot = open_if_relocated(files, shard, out);
   if (snapshot == nullptr) return segments;
   for (const PartitionId partition : snapshot->store().partitions()) {
-    const RelocationEntry entry = snapshot->store().entry(partition);
+    const RelocationEntry entry = snapshot->store().table().entry(partition);
     for (const RelocatedSegment& segment : entry.segments) segments[relocated_stem(entry.key, segment)] = segment.info;
   }
   return segments;
@@ -79,7 +79,7 @@ bool locate_relocated(FileSystem& files, const std::string& shard, const WhereIn
   RelocatingStore& store = snapshot->store();
   for (const PartitionId partition : store.partitions()) {
     if (store.view(partition).name != options.topic || store.view(partition).queue != options.partition) continue;
-    const RelocationEntry entry = store.entry(partition);
+    const RelocationEntry entry = store.table().entry(partition);
     if (entry.segments.empty()) return false;
     if (options.offset >= entry.boundary) {
       out.note("offsets " + std::to_string(entry.start.value) + " to " + std::to_string(entry.boundary.value - 1) +

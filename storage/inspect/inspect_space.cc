@@ -43,14 +43,15 @@ SpaceReport load_space(RelocatingStore& store, InspectOutput& out) {
   }
   Survey survey;
   for (const PartitionId id : store.layout().store().partitions()) {
-    SurveyedPartition partition{.id = id, .topic_name = std::string(store.view(id).name), .entry = store.entry(id)};
+    SurveyedPartition partition{
+        .id = id, .topic_name = std::string(store.view(id).name), .entry = store.table().entry(id)};
     out.progress(partition.name());
-    for (const Span& span : store.spans(id)) {
+    for (const Span& span : store.table().spans(id)) {
       if (span.dead_bytes) continue;
       if (const auto measured = measure_offline(store, id, span); measured.has_error())
         out.note("the live bytes of " + partition.name() + " are an upper bound: " + measured.error().message());
     }
-    partition.spans = store.spans(id);
+    partition.spans = store.table().spans(id);
     survey.push_back(std::move(partition));
   }
   return report_space(survey, files);

@@ -98,13 +98,13 @@ class CleanedStore final : public CleanerHost, public protocol::Clock {
   /// Writes, syncs and runs the store's tasks until it is idle.
   void settle() {
     for (int idle = 0; idle < 3;) {
-      const Result<Step> step = store->write_out(now());
+      const Result<Step> step = store->background().write_out(now());
       if (step.has_error()) return;
-      std::unique_ptr<Chore> chore = store->next_chore(now());
+      std::unique_ptr<Chore> chore = store->background().next_chore(now());
       idle = chore == nullptr && *step == Step::kIdle ? idle + 1 : 0;
       if (chore == nullptr) continue;
       chore->run();
-      if (store->finish(std::move(chore)).has_error()) return;
+      if (store->background().finish(std::move(chore)).has_error()) return;
     }
   }
 

@@ -52,7 +52,7 @@ std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, co
   if (topic.settings->view) return found;
   const StoreParts& store = partition.store().parts();
   if (storage::RelocatingStore* const relocation = store.relocation) {
-    const storage::RelocationEntry entry = relocation->entry(partition.place().stored);
+    const storage::RelocationEntry entry = relocation->table().entry(partition.place().stored);
     for (const storage::RelocatedSegment& segment : entry.segments) {
       const std::string stem = storage::relocated_stem(entry.key, segment);
       const auto open = [&cache = relocation->relocated_files().cache(), stem, info = segment.info] {

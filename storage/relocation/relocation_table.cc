@@ -1,0 +1,171 @@
+#include "storage/relocation/relocation_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/relocation/limits.h"
+
+namespace braid::storage {
+namespace {
+
+/// Appends the parts of `whole` at or above the cut.
+void append_live(std::span<const Span> whole, const Cut& cut, std::vector<Span>& live) {
+  for (Span span : whole) {
+    if (span.end <= std::max(cut.offset, span.begin)) continue;
+    if (span.begin < cut.offset) {
+      const std::int64_t bytes = span.bytes - cut.dead_bytes.value_or(0);
+      const double share = static_cast<double>(bytes) / static_cast<double>(std::max<std::int64_t>(span.bytes, 1));
+      span.framing_bytes = static_cast<std::int64_t>(static_cast<double>(span.framing_bytes) * share);
+      span.begin = cut.offset;
+      span.bytes = bytes;
+      span.dead_bytes = cut.dead_bytes;
+    }
+    live.push_back(span);
+  }
+}
+
+}  // namespace
+
+const RelocationTable::Tracked* RelocationTable::find(PartitionId partition) const {
+  const auto found = tracked_.find(partition);
+  return found == tracked_.end() ? nullptr : &found->second;
+}
+
+RelocationTable::Tracked& RelocationTable::modify(PartitionId partition) {
+  const auto [place, is_new] = tracked_.try_emplace(partition);
+  if (is_new) place->second.inner_cut.offset = place->second.inner_start = inner_.view(partition).start;
+  return place->second;
+}
+
+PartitionView RelocationTable::view(PartitionId partition) const {
+  PartitionView result = inner_.view(partition);
+  const Tracked* const tracked = find(partition);
+  if (tracked == nullptr) return result;
+  if (layout_.begins_below(partition, tracked->inner_cut.offset))
+    result.size_bytes -= tracked->inner_cut.dead_bytes.value_or(0);
+  if (tracked->entry == nullptr) return result;
+  result.compacted_end = tracked->entry->compaction.clean_end;
+  if (!tracked->owns_start()) {
+    result.start = std::max(result.start, tracked->entry->start);
+    return result;
+  }
+
+  const RelocationEntry& recorded = *tracked->entry;
+  result.start = tracked->start.shown(inner_.progress().synced);
+  result.size_bytes += tracked->segment_bytes;
+  if (!recorded.segments.empty() && recorded.segments.front().info.base < recorded.start)
+    result.size_bytes -= tracked->segments_cut.dead_bytes.value_or(0);
+  viewed_epochs_.clear();
+  for (const EpochStart& epoch : recorded.epochs)
+    if (epoch.start < recorded.boundary) viewed_epochs_.push_back(epoch);
+  for (const EpochStart& epoch : result.epochs)
+    if (viewed_epochs_.empty() || epoch.epoch > viewed_epochs_.back().epoch) viewed_epochs_.push_back(epoch);
+  result.epochs = viewed_epochs_;
+  return result;
+}
+
+Offset RelocationTable::find_time(PartitionId partition, std::int64_t timestamp) const {
+  const Tracked* const tracked = find(partition);
+  if (tracked == nullptr || !tracked->owns_start()) return inner_.find_time(partition, timestamp);
+  for (const RelocatedSegment& segment : tracked->entry->segments)
+    if (segment.info.timestamp_max >= timestamp) return std::max(segment.info.base, tracked->entry->start);
+  return std::max(inner_.find_time(partition, timestamp), tracked->entry->boundary);
+}
+
+std::vector<Span> RelocationTable::spans(PartitionId partition) const {
+  const Tracked* const tracked = find(partition);
+  std::vector<Span> live;
+  if (tracked != nullptr && tracked->entry != nullptr)
+    append_live(tracked->entry->spans(), tracked->segments_cut, live);
+  append_live(layout_.spans(partition), tracked != nullptr ? tracked->inner_cut : Cut{inner_.view(partition).start},
+              live);
+  return live;
+}
+
+RelocationEntry RelocationTable::entry(PartitionId partition) const {
+  const Tracked* const tracked = find(partition);
+  const PartitionView current = view(partition);
+  RelocationEntry result = tracked != nullptr && tracked->entry != nullptr ? *tracked->entry : RelocationEntry{};
+  result.key = {current.topic, current.queue};
+  result.epochs.assign(current.epochs.begin(), current.epochs.end());
+  if (result.segments.empty()) result.trim(tracked != nullptr ? tracked->inner_cut.offset : current.start);
+  return result;
+}
+
+std::uint32_t RelocationTable::truncations(PartitionId partition) const {
+  const Tracked* const tracked = find(partition);
+  return tracked == nullptr ? 0 : tracked->truncations;
+}
+
+void RelocationTable::measured(PartitionId partition, const Cut& cut) {
+  Tracked& tracked = modify(partition);
+  if (tracked.segments_cut.offset == cut.offset) tracked.segments_cut = cut;
+  if (tracked.inner_cut.offset == cut.offset) tracked.inner_cut = cut;
+}
+
+void RelocationTable::install(PartitionId partition, RelocationEntry changed, LogPosition position,
+                              std::optional<std::int64_t> dead_bytes) {
+  const Offset shown = view(partition).start;
+  Tracked& tracked = modify(partition);
+  const RelocationEntry* const before = tracked.entry.get();
+  const bool rewritten = before != nullptr && before->generation != changed.generation;
+  if (rewritten || (before != nullptr && before->segments.size() > changed.segments.size()))
+    changes_.note_unswept(changed.key);
+  if (rewritten || tracked.segment_bytes == 0 || tracked.segments_cut.offset != changed.start)
+    tracked.segments_cut = {.offset = changed.start};
+  if (changed.boundary > tracked.inner_cut.offset) {
+    tracked.inner_cut = {changed.boundary, dead_bytes};
+    deferred_trims_.push_back({position, partition, changed.boundary});
+  }
+  if (!tracked.owns_start()) tracked.start = StartOffset(shown);
+  if (tracked.start.decided() != changed.start) tracked.start.move(changed.start, position, inner_.progress().synced);
+  tracked.segment_bytes = 0;
+  for (const RelocatedSegment& segment : changed.segments) tracked.segment_bytes += segment.info.bytes;
+  tracked.entry = std::make_shared<const RelocationEntry>(std::move(changed));
+  version_.fetch_add(1);
+}
+
+Result<LogPosition> RelocationTable::trim_inner(PartitionId partition, const Cut& start) {
+  TRY(const LogPosition position, changes_.note(inner_.trim(partition, start.offset)));
+  if (Tracked& tracked = modify(partition); start.offset > tracked.inner_start) {
+    tracked.inner_start = start.offset;
+    tracked.inner_cut = start;
+  }
+  return position;
+}
+
+void RelocationTable::apply_deferred_trims() {
+  for (std::size_t count = 0; count < kDeferredTrimsPerTurn && !deferred_trims_.empty(); ++count) {
+    const DeferredTrim next = deferred_trims_.front();
+    if (next.after > inner_.progress().synced) break;
+    if (const auto tracked = tracked_.find(next.partition); tracked != tracked_.end()) {
+      if (changes_.note(inner_.trim(next.partition, next.boundary)).has_error())
+        break;  // no space yet: retried next turn
+      tracked->second.inner_start = next.boundary;
+    }
+    deferred_trims_.pop_front();
+  }
+}
+
+void RelocationTable::note_reset(PartitionId partition, std::optional<RelocationEntry> remaining) {
+  const std::uint32_t count = truncations(partition) + 1;
+  std::erase_if(deferred_trims_, [&](const DeferredTrim& each) { return each.partition == partition; });
+  tracked_.erase(partition);
+  changes_.note_reset_or_removal(partition);
+  modify(partition).truncations = count;
+  if (!remaining) return;
+  segment_truncations_.fetch_add(1);
+  changes_.note_unswept(remaining->key);
+  install(partition, *std::move(remaining));
+}
+
+void RelocationTable::note_removal(PartitionId partition) {
+  if (const Tracked* const tracked = find(partition); tracked != nullptr && tracked->entry != nullptr) {
+    changes_.note_unswept(tracked->entry->key);
+    version_.fetch_add(1);
+  }
+  tracked_.erase(partition);
+  changes_.note_reset_or_removal(partition);
+}
+
+}  // namespace braid::storage

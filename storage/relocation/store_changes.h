@@ -1,0 +1,63 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <set>
+#include <unordered_map>
+#include <utility>
+
+#include "storage/errors.h"
+#include "storage/log_store.h"
+#include "storage/relocation/relocated_files.h"
+
+namespace braid::storage {
+
+/// The events in a RelocatingStore that the cleaner polls for. Used on the lane, except where noted.
+class StoreChanges {
+ public:
+  /// The wrapped store must outlive this object.
+  explicit StoreChanges(const LogStore& inner) : inner_(inner) {}
+
+  /// When the log is synced up to here, every noted change and every record visible so far is durable.
+  LogPosition end() const { return std::max(end_, inner_.progress().written); }
+  /// Counts the trims, resets and removals.
+  std::uint64_t deletions() const { return deletions_; }
+  /// The offset after the last batch without a timestamp that was appended since the store was opened.
+  Offset undated_end(PartitionId partition) const {
+    const auto found = undated_ends_.find(partition);
+    return found == undated_ends_.end() ? Offset{0} : found->second;
+  }
+  /// The partitions whose directories may hold unlisted files since the last call.
+  std::set<PartitionKey> take_unswept() { return std::exchange(unswept_, {}); }
+  /// Any thread. True if a reservation has failed with disk_full since the last call.
+  bool take_disk_full() { return disk_full_.exchange(false); }
+
+  /// Returns its argument, which is the result of a change.
+  Result<LogPosition> note(Result<LogPosition> position) {
+    if (position.has_value()) end_ = std::max(end_, *position);
+    return position;
+  }
+  /// Any thread. Returns its argument.
+  Result<Reservation> note_reservation(Result<Reservation> reserved) {
+    if (reserved.has_error() && reserved.error() == make_error_code(StorageErrc::disk_full)) disk_full_.store(true);
+    return reserved;
+  }
+  void note_undated(PartitionId partition, Offset end) { undated_ends_[partition] = end; }
+  void note_unswept(const PartitionKey& key) { unswept_.insert(key); }
+  void note_trim() { ++deletions_; }
+  void note_reset_or_removal(PartitionId partition) {
+    ++deletions_;
+    undated_ends_.erase(partition);
+  }
+
+ private:
+  const LogStore& inner_;
+  LogPosition end_;
+  std::uint64_t deletions_ = 0;
+  std::unordered_map<PartitionId, Offset> undated_ends_;
+  std::set<PartitionKey> unswept_;
+  std::atomic<bool> disk_full_{false};
+};
+
+}  // namespace braid::storage
