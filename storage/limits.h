@@ -109,9 +109,6 @@ inline constexpr std::uint64_t kCheckpointBytesMax = std::uint64_t{4} << 30;
 /// Findings that a recovery lists; more are counted. A log that is damaged all over makes no readable report anyway.
 inline constexpr std::size_t kRecoveryFindingsMax = 1000;
 
-/// Units that a read takes from a queue's files at once: some batches' worth, 5 KiB on the stack.
-inline constexpr std::size_t kReadUnits = 256;
-
 /// Readers who take all of the log have the disk fetch this much of it ahead of them at most: the next MiB of each of
 /// 128 partitions and the one behind. It lies in the page cache until they come, and must not take the place of much
 /// else.

@@ -117,12 +117,12 @@ class Story {
     const protocol::Instant now{};
     for (bool busy = true; busy;) {
       store_->request_sync();
-      const auto step = store_->write_out(now);
+      const auto step = store_->background().write_out(now);
       protocol::check(step.has_value(), "the disk takes it");
       busy = *step == Step::kWorked;
-      if (std::unique_ptr<Chore> chore = store_->next_chore(now)) {
+      if (std::unique_ptr<Chore> chore = store_->background().next_chore(now)) {
         chore->run();
-        protocol::check(store_->finish(std::move(chore)).has_value(), "the disk takes it");
+        protocol::check(store_->background().finish(std::move(chore)).has_value(), "the disk takes it");
         busy = true;
       }
     }

@@ -42,7 +42,7 @@ ORDER = {
                "net", "http", "http/explorer", ""],
     "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
-                "commitlog/read", "commitlog/recovery", "commitlog/maintenance", "commitlog", "partition", "layout",
+                "commitlog/read", "commitlog/recovery", "commitlog/open_shard", "commitlog/maintenance", "commitlog", "partition", "layout",
                 "relocation", "compaction", "cleaner", "inspect"],
 }
 # What a box must not reach for in the outside world: protocol/ has no files, sockets or logging; storage has no sockets or logging.

@@ -97,7 +97,7 @@ void append_behind(CommitLogStore& store) {
   if (room.has_error()) return;
   store.append(created->partition,
                {.bytes = batch, .epoch = LeaderEpoch{0}, .tag_hashes = {}, .durability = {}, .now = {}}, *room);
-  check(store.write_out({}).has_value(), "nothing fails here");
+  check(store.background().write_out({}).has_value(), "nothing fails here");
   const auto read = store.read(*store.plan_read(created->partition, {Offset{0}, Offset{1}, 1}));
   check(read.has_value() && read->batches.size() == 1, "what is appended is served");
 }

@@ -1,4 +1,4 @@
-// Opening and closing a CommitLogStore.
+// Opening a CommitLogStore.
 #include <algorithm>
 #include <boost/system/errc.hpp>
 #include <limits>
@@ -12,8 +12,6 @@
 
 namespace braid::storage {
 namespace {
-
-using protocol::Instant;
 
 Result<void> make_directories(FileSystem& files) {
   for (const char* const name : {"commitlog", "consumequeue", "checkpoint", "cut"}) {
@@ -98,15 +96,12 @@ std::vector<PartitionId> damaged_queues(RecoveredShard& shard, ConsumeQueueFiles
   return damaged;
 }
 
-/// Finds or restores the reserve before producers can take its space. One that does not fit counts as released.
-Result<void> recover_reserve(SpaceReserve& reserve, std::int64_t log_bytes) {
-  if (reserve.is_released()) return protocol::ok();
-  const std::unique_ptr<StoreChore> task = reserve.next_chore(log_bytes, Instant{});
-  if (task == nullptr) return protocol::ok();
-  task->run();
-  if (task->outcome().has_error()) return task->outcome();
-  task->settle();
-  return reserve.held_bytes() > 0 ? protocol::ok() : reserve.release();
+/// Updates the files beside the log once its incarnation entry is durable.
+Result<void> note_log_started(FileSystem& files, Identity identity, LogPosition recovered_end) {
+  if (!std::exchange(identity.has_log, true)) {
+    if (const auto updated = update_identity(files, identity); !is_disk_full(updated)) TRY_DO(updated);
+  }
+  return forget_unseen_cut(files, recovered_end);
 }
 
 }  // namespace
@@ -138,85 +133,15 @@ Result<std::unique_ptr<CommitLogStore>> CommitLogStore::try_open(FileSystem& fil
   OpenFiles queue_files(files, kOpenQueueFilesMax);
   ConsumeQueueFiles queues(files, queue_files, "consumequeue");
   const std::vector<PartitionId> damaged = damaged_queues(recovered, queues, options.queues_checked_at_open);
-  TRY(std::unique_ptr<CommitLogStore> store,
-      make(files, options, identity, std::move(lock), std::move(recovered), report, now));
-  TRY_DO(store->queue_repair_.rebuild_now(damaged));
-  return store;
-}
-
-Result<std::unique_ptr<CommitLogStore>> CommitLogStore::make(FileSystem& files, CommitLogOptions options,
-                                                             const Identity& identity, std::unique_ptr<FileLock> lock,
-                                                             RecoveredShard recovered, const RecoveryReport& before,
-                                                             protocol::WallTime now) {
-  for (const RecoveryFinding& finding : before.findings) recovered.report.add(finding);
-  const protocol::Bytes last_block = std::move(recovered.last_block);
+  for (const RecoveryFinding& finding : report.findings) recovered.report.add(finding);
   // What is kept back must leave room in a small file.
   options.essential_bytes = std::min(options.essential_bytes, identity.file_bytes / 4);
-  std::unique_ptr<CommitLogStore> store(
-      new CommitLogStore(files, options, identity, std::move(lock), std::move(recovered)));
-  TRY_DO(store->start(last_block, now));
+  std::unique_ptr<CommitLogStore> store(new CommitLogStore(files, options, identity, std::move(lock), recovered));
+  TRY_DO(store->shard_.tail.start(recovered.report.end, recovered.last_block));
+  TRY_DO(store->background_.start(now));
+  if (!store->shard_.progress.waits_for_space()) TRY_DO(note_log_started(files, identity, recovered.report.end));
+  TRY_DO(store->background_.queue_repair().rebuild_now(damaged));
   return store;
-}
-
-/// Blocks for a start, then the incarnation entry, synced: before it nothing else is appended.
-Result<void> CommitLogStore::start(ByteView last_block, protocol::WallTime now) {
-  TRY_DO(tail_.start(report_.end, last_block));
-  TRY_DO(blocks_.start());
-  TRY(const std::optional<StoredIdentity> stored, load_identity(files_));
-  const bool is_current = stored && stored->identity == identity_;
-  const LogWriter::Options writing{
-      .geometry = geometry_,
-      .seed = identity_.seed,
-      .bounds = options_.bounds,
-      .before_first_write = [this,
-                             is_current] { return is_current ? protocol::ok() : update_identity(files_, identity_); },
-      .free_space = [this] { return space_reserve_.release(); }};
-  TRY(writer_, LogWriter::create(files_, tail_, progress_, writing));
-  EntryHeader incarnation;
-  incarnation.type = EntryType::kIncarnation;
-  incarnation.epoch = LeaderEpoch{report_.was_cut && options_.raises_epochs ? 1 : 0};
-  state_.restore(state_.incarnation(), std::max(state_.append_time(), now.milliseconds));
-  const auto appended = control_.append(incarnation);
-  if (appended.has_error())
-    return appended.error() == make_error_code(StorageErrc::not_yet) ? make_error_code(StorageErrc::disk_full)
-                                                                     : appended.error();
-  const auto written = writer_->step(Instant{});
-  if (written.has_error()) return written.error();
-  marked_end_ = progress_.synced();
-  if (progress_.waits_for_space()) return protocol::ok();
-  TRY_DO(recover_reserve(space_reserve_, footprint().bytes));
-  if (!identity_.has_log) {
-    Identity used = identity_;
-    used.has_log = true;
-    if (const auto updated = update_identity(files_, used); !is_disk_full(updated)) TRY_DO(updated);
-  }
-  return forget_unseen_cut(files_, report_.end);
-}
-
-Result<void> CommitLogStore::close() {
-  const Instant now{};
-  queue_write_out_.close();
-  queue_formats_.close();
-  if (queue_formats_.needs_checkpoint()) kept_changed_ = true;
-  // Upkeep may append: a few rounds, until a checkpoint names the end.
-  for (int round = 0; round < 8 && (checkpointed_ != tail_.end() || kept_changed_ || tag_backfill_.backlog() > 0);
-       ++round) {
-    checkpoint_wanted_ = true;
-    std::unique_ptr<Chore> chore;
-    Step step = Step::kWorked;
-    while (step == Step::kWorked || chore != nullptr) {
-      progress_.want_sync();
-      TRY(step, write_out(now));
-      chore = next_chore(now);
-      if (chore == nullptr) continue;
-      chore->run();
-      TRY_DO(finish(std::move(chore)));
-      step = Step::kWorked;
-    }
-  }
-  if (checkpointed_ != tail_.end()) return protocol::ok();  // no room for a checkpoint: the next open scans
-  const Result<void> released = blocks_.give_back();
-  return is_disk_full(released) ? protocol::ok() : released;
 }
 
 }  // namespace braid::storage

@@ -61,13 +61,13 @@ std::int64_t bytes_read_after_crash(FileSystem& disk, std::int64_t mib) {
   const protocol::Bytes batch = make_batch({.count = 1, .body_bytes = kMiB});
   for (std::int64_t i = 1; i <= mib; ++i) {
     const protocol::Instant now(std::chrono::milliseconds{100 * i});
-    while (std::unique_ptr<Chore> task = store->next_chore(now)) {
+    while (std::unique_ptr<Chore> task = store->background().next_chore(now)) {
       task->run();
-      EXPECT_TRUE(store->finish(std::move(task)).has_value());
+      EXPECT_TRUE(store->background().finish(std::move(task)).has_value());
     }
     Reservation room = store->reserve(store->entry_bytes(batch.size()), Purpose::kProduce).value();
     store->append(partition, {.bytes = batch, .epoch = {}, .tag_hashes = {}, .now = {}}, room);
-    EXPECT_TRUE(store->write_out(now).has_value());
+    EXPECT_TRUE(store->background().write_out(now).has_value());
   }
   store.reset();
   files.log_bytes = 0;

@@ -211,7 +211,7 @@ std::string sync_fails_once(bool retries, std::uint64_t nth) {
     if (room.has_error()) break;
     (*opened)->append(created->partition,
                       {.bytes = batch, .epoch = LeaderEpoch{0}, .tag_hashes = {}, .durability = {}, .now = {}}, *room);
-    static_cast<void>((*opened)->write_out({}).has_value());
+    static_cast<void>((*opened)->background().write_out({}).has_value());
   }
   const LogPosition acknowledged = (*opened)->progress().synced;
   opened->reset();

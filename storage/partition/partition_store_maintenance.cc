@@ -1,25 +1,11 @@
 // Opening, maintaining and closing a PartitionStore.
 #include <algorithm>
-#include <functional>
 
 #include "storage/errors.h"
 #include "storage/partition/partition_store.h"
 #include "storage/store_lock.h"
 
 namespace braid::storage {
-namespace {
-
-class MaintenanceTask final : public StoreChore {
- public:
-  explicit MaintenanceTask(std::function<Result<void>()> body) : body_(std::move(body)) {}
-
- private:
-  Result<void> work() override { return body_(); }
-
-  const std::function<Result<void>()> body_;
-};
-
-}  // namespace
 
 PartitionStore::PartitionStore(FileSystem& files, const PartitionOptions& options, std::unique_ptr<FileLock> lock)
     : options_(options),
@@ -96,7 +82,7 @@ std::unique_ptr<StoreChore> PartitionStore::choose_task(protocol::Instant now) {
   if (auto task = space_reserve_.next_chore(std::min(used_bytes, 4 * budget_.headroom_bytes()), now)) return task;
   if (now < space_check_at_ && (deletion_blocked_ || !catalog_writer_.has_obsolete())) return nullptr;
   space_check_at_ = now + kSpaceCheckInterval;
-  auto task = std::make_unique<MaintenanceTask>([this]() -> Result<void> {
+  auto task = std::make_unique<FunctionChore>([this]() -> Result<void> {
     TRY_DO(catalog_writer_.delete_obsolete());
     return budget_.measure();
   });
@@ -114,7 +100,7 @@ std::unique_ptr<StoreChore> PartitionStore::checkpoint_task(protocol::Instant no
   const std::int64_t interval_bytes = std::max(kCheckpointIntervalBytes, changed * kCheckpointBytesPerPartition);
   if (now < *checkpoint_at_ && written.value - checkpointed_.value < interval_bytes) return nullptr;
   checkpoint_at_.reset();
-  auto task = std::make_unique<MaintenanceTask>([this] { return catalog_writer_.checkpoint(); });
+  auto task = std::make_unique<FunctionChore>([this] { return catalog_writer_.checkpoint(); });
   task->then([this, written, now](bool disk_full) {
     if (disk_full) {
       checkpoint_retry_at_ = now + kRecoveryPointInterval;

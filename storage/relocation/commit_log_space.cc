@@ -58,9 +58,9 @@ class CommitLogSpace final : public LayoutSpace {
     return SharedFile{.position = file.position, .bytes = static_cast<std::int64_t>(size), .created_ms = created_ms};
   }
 
-  void roll() override { store_.roll(); }
-  std::int64_t reserve_bytes() const override { return store_.space_reserve().held_bytes(); }
-  Result<void> release_reserve() override { return store_.space_reserve().release(); }
+  void roll() override { store_.background().roll(); }
+  std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
+  Result<void> release_reserve() override { return store_.background().space_reserve().release(); }
 
  private:
   CommitLogStore& store_;

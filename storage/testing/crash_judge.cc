@@ -213,12 +213,12 @@ void CrashJudge::keep() {
 void CrashJudge::work() {
   clock_ms_ += static_cast<std::int64_t>(random_.below(400));
   const Instant now{std::chrono::milliseconds(clock_ms_)};
-  if (store_->write_out(now).has_error()) failure_ = "write_out failed";
+  if (store_->background().write_out(now).has_error()) failure_ = "write_out failed";
   if (options_.acknowledge_early) acknowledged_ = store_->progress().written;
   if (random_.chance(1, 2)) return;
-  if (std::unique_ptr<Chore> chore = store_->next_chore(now)) {
+  if (std::unique_ptr<Chore> chore = store_->background().next_chore(now)) {
     chore->run();
-    if (store_->finish(std::move(chore)).has_error()) failure_ = "a chore failed";
+    if (store_->background().finish(std::move(chore)).has_error()) failure_ = "a chore failed";
   }
 }
 

@@ -59,7 +59,7 @@ void live(CommitLogStore& store, int batches) {
     if (i % 4 == 3) check(store.start_epoch(one, LeaderEpoch{i}).has_value(), "an epoch begins");
     if (i % 5 == 4) check(store.truncate(one, Offset{store.view(one).end.value - 1}).has_value(), "it is cut");
     if (i % 7 == 6) check(store.trim(two, Offset{store.view(two).end.value - 1}).has_value(), "it is trimmed");
-    check(store.write_out({}).has_value(), "nothing fails here");
+    check(store.background().write_out({}).has_value(), "nothing fails here");
   }
   check(store.remove(two).has_value(), "it is removed");
 }

@@ -93,11 +93,11 @@ class StoreCost : public testing::TestWithParam<std::int64_t> {
   }
   void maintain() {
     const std::int64_t before = files_.units.bytes;
-    while (*store_->write_out({}) == Step::kWorked) {
+    while (*store_->background().write_out({}) == Step::kWorked) {
     }
-    while (auto task = store_->next_chore({})) {
+    while (auto task = store_->background().next_chore({})) {
       task->run();
-      ASSERT_TRUE(store_->finish(std::move(task)).has_value());
+      ASSERT_TRUE(store_->background().finish(std::move(task)).has_value());
     }
     largest_burst_bytes_ = std::max(largest_burst_bytes_, files_.units.bytes - before);
   }

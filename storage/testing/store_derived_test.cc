@@ -73,10 +73,10 @@ std::pair<std::size_t, std::size_t> needed(const std::string& path) {
 }
 
 void upkeep(CommitLogStore& store) {
-  while (std::unique_ptr<Chore> chore = store.next_chore({})) {
+  while (std::unique_ptr<Chore> chore = store.background().next_chore({})) {
     chore->run();
-    ASSERT_TRUE(store.finish(std::move(chore)).has_value());
-    ASSERT_TRUE(store.write_out({}).has_value());
+    ASSERT_TRUE(store.background().finish(std::move(chore)).has_value());
+    ASSERT_TRUE(store.background().write_out({}).has_value());
   }
 }
 

@@ -367,10 +367,10 @@ TEST(StoreEndScenario, QueuePagesAheadOfTheLogAreNotServedAndAreWrittenOver) {
     model.append(model.partitions.begin()->second, LeaderEpoch{0}, batch);
     (*opened)->append(again, {.bytes = batch, .epoch = LeaderEpoch{0}, .tag_hashes = tags, .durability = {}, .now = {}},
                       *room);
-    ASSERT_TRUE((*opened)->write_out({}).has_value());
-    if (std::unique_ptr<Chore> chore = (*opened)->next_chore({})) {
+    ASSERT_TRUE((*opened)->background().write_out({}).has_value());
+    if (std::unique_ptr<Chore> chore = (*opened)->background().next_chore({})) {
       chore->run();
-      ASSERT_TRUE((*opened)->finish(std::move(chore)).has_value());
+      ASSERT_TRUE((*opened)->background().finish(std::move(chore)).has_value());
     }
   }
   EXPECT_EQ(difference(**opened, model), "");

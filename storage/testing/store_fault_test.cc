@@ -46,10 +46,10 @@ LogPosition work_until_it_fails(CommitLogStore& store, OperationHistory& history
       if (end.has_value())
         history.add(*end, [key, start](StoreModel& model) { StoreModel::trim(model.partitions.at(key), start); });
     }
-    if (store.write_out({}).has_error()) break;
-    if (std::unique_ptr<Chore> chore = store.next_chore({})) {
+    if (store.background().write_out({}).has_error()) break;
+    if (std::unique_ptr<Chore> chore = store.background().next_chore({})) {
       chore->run();
-      if (store.finish(std::move(chore)).has_error()) break;
+      if (store.background().finish(std::move(chore)).has_error()) break;
     }
   }
   return store.progress().synced;
@@ -66,7 +66,7 @@ std::string survives(const Fault& fault, CutVariant variant, bool& went_wrong) {
   went_wrong = (*opened)->progress().failed;
   if (went_wrong && (*opened)->reserve(10, Purpose::kProduce).error() != make_error_code(StorageErrc::failed))
     return "appends go on after a failure";
-  if (went_wrong && ((*opened)->write_out({}).has_value() || (*opened)->progress().synced != acknowledged))
+  if (went_wrong && ((*opened)->background().write_out({}).has_value() || (*opened)->progress().synced != acknowledged))
     return "acknowledges after a failure";
   opened->reset();
   files.restart({variant, fault.nth});
@@ -154,9 +154,9 @@ TEST(StoreFaultOfSpace, RefusesProduceWhenTheDiskIsFullAndGoesOnWhenItIsNot) {
     }
     if (granted) store.append(id, 800);
     store.write();
-    if (std::unique_ptr<Chore> chore = store.store().next_chore({})) {
+    if (std::unique_ptr<Chore> chore = store.store().background().next_chore({})) {
       chore->run();
-      ASSERT_TRUE(store.store().finish(std::move(chore)).has_value());
+      ASSERT_TRUE(store.store().background().finish(std::move(chore)).has_value());
     }
   }
   EXPECT_TRUE(refused);
@@ -178,10 +178,10 @@ void take_steps(TestStore& store, Instant& now, int count) {
   for (int i = 0; i < count; ++i) {
     now += std::chrono::milliseconds(2 * kDiskFullRetryMs);
     store.store().request_sync();
-    ASSERT_TRUE(store.store().write_out(now).has_value());
-    if (std::unique_ptr<Chore> chore = store.store().next_chore(now)) {
+    ASSERT_TRUE(store.store().background().write_out(now).has_value());
+    if (std::unique_ptr<Chore> chore = store.store().background().next_chore(now)) {
       chore->run();
-      ASSERT_TRUE(store.store().finish(std::move(chore)).has_value());
+      ASSERT_TRUE(store.store().background().finish(std::move(chore)).has_value());
     }
   }
 }

@@ -74,10 +74,10 @@ class Life {
     const Instant now{std::chrono::milliseconds(now_ms)};
     for (bool busy = true; busy;) {
       store_->request_sync();
-      busy = *store_->write_out(now) == Step::kWorked;
-      if (std::unique_ptr<Chore> chore = store_->next_chore(now)) {
+      busy = *store_->background().write_out(now) == Step::kWorked;
+      if (std::unique_ptr<Chore> chore = store_->background().next_chore(now)) {
         chore->run();
-        check(store_->finish(std::move(chore)).has_value(), "nothing fails here");
+        check(store_->background().finish(std::move(chore)).has_value(), "nothing fails here");
         busy = true;
       }
     }

@@ -29,12 +29,12 @@ int zeroed_pieces(Durability durability, std::size_t group_bytes = 1000) {
     if (auto room = store->reserve(store->entry_bytes(batch.size()), Purpose::kProduce); room.has_value())
       store->append(made.partition,
                     {.bytes = batch, .epoch = {}, .tag_hashes = {}, .durability = durability, .now = {}}, *room);
-    EXPECT_TRUE(store->write_out(now).has_value());
-    while (std::unique_ptr<Chore> chore = store->next_chore(now)) {
+    EXPECT_TRUE(store->background().write_out(now).has_value());
+    while (std::unique_ptr<Chore> chore = store->background().next_chore(now)) {
       const bool zeroes = dynamic_cast<ZeroBlocks*>(chore.get()) != nullptr;
       if (zeroes && now_ms > 100) ++zeroed;
       chore->run();
-      EXPECT_TRUE(store->finish(std::move(chore)).has_value());
+      EXPECT_TRUE(store->background().finish(std::move(chore)).has_value());
     }
   }
   return zeroed;

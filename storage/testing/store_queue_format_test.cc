@@ -49,9 +49,9 @@ struct FormatStore : InspectedStore {
   void step() {
     store().request_sync();
     write();
-    if (std::unique_ptr<Chore> chore = store().next_chore({})) {
+    if (std::unique_ptr<Chore> chore = store().background().next_chore({})) {
       chore->run();
-      protocol::check(store().finish(std::move(chore)).has_value(), "the task succeeds");
+      protocol::check(store().background().finish(std::move(chore)).has_value(), "the task succeeds");
     }
   }
   bool has_files(QueueFormat of) {
@@ -355,10 +355,11 @@ TEST_P(QueueReadCost, AFetchOpensNoQueueFileAgainAndReadsItInFewCalls) {
   const auto settle = [&] {
     for (bool busy = true; busy;) {
       store->request_sync();
-      busy = *store->write_out({}) == Step::kWorked;
-      for (auto task = store->next_chore({}); task != nullptr; task = store->next_chore({}), busy = true) {
+      busy = *store->background().write_out({}) == Step::kWorked;
+      for (auto task = store->background().next_chore({}); task != nullptr;
+           task = store->background().next_chore({}), busy = true) {
         task->run();
-        ASSERT_TRUE(store->finish(std::move(task)).has_value());
+        ASSERT_TRUE(store->background().finish(std::move(task)).has_value());
       }
     }
   };

@@ -138,12 +138,12 @@ class StoreFreeing : public testing::Test {
   std::optional<std::size_t> step() {
     store_.store().request_sync();
     const bool wrote = store_.write() == Step::kWorked;
-    std::unique_ptr<Chore> chore = store_.store().next_chore({});
+    std::unique_ptr<Chore> chore = store_.store().background().next_chore({});
     if (chore == nullptr) return wrote ? std::optional<std::size_t>(0) : std::nullopt;
     const std::size_t before = names_of(store_.files()).size();
     chore->run();
     const std::size_t after = names_of(store_.files()).size();
-    protocol::check(store_.store().finish(std::move(chore)).has_value(), "nothing fails here");
+    protocol::check(store_.store().background().finish(std::move(chore)).has_value(), "nothing fails here");
     return before > after ? before - after : 0;
   }
 

@@ -91,7 +91,7 @@ TEST(StoreScenario, AQueueIsBuiltAnewWhileItsPartitionIsCutAndGrows) {
   ASSERT_TRUE(store.files().damage("consumequeue/a/0/00000000000000000000", 60, Bytes(100)).has_value());
   const auto plan = store.store().plan_read(id, {Offset{4}, Offset{24}, 1});
   EXPECT_EQ(store.store().read(*plan).error(), make_error_code(StorageErrc::not_yet));
-  std::unique_ptr<Chore> chore = store.store().next_chore({});
+  std::unique_ptr<Chore> chore = store.store().background().next_chore({});
   ASSERT_NE(chore, nullptr);
   EXPECT_TRUE(store.report().has(Kind::kBadQueue));
   // While it is on its way: other batches in the place of some that it finds in the log.
@@ -100,7 +100,7 @@ TEST(StoreScenario, AQueueIsBuiltAnewWhileItsPartitionIsCutAndGrows) {
   for (int i = 0; i < 8; ++i) store.append(id, 200);
   store.write();
   chore->run();
-  ASSERT_TRUE(store.store().finish(std::move(chore)).has_value());
+  ASSERT_TRUE(store.store().background().finish(std::move(chore)).has_value());
   store.settle();
   EXPECT_EQ(store.difference_to_model(), "");
   ASSERT_TRUE(store.close_and_open());

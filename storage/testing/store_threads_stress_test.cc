@@ -169,10 +169,10 @@ class Stress {
   void settle() {
     for (bool busy = true; busy;) {
       store_->request_sync();
-      busy = *store_->write_out(clock_.now()) == Step::kWorked;
-      if (std::unique_ptr<Chore> chore = store_->next_chore(clock_.now())) {
+      busy = *store_->background().write_out(clock_.now()) == Step::kWorked;
+      if (std::unique_ptr<Chore> chore = store_->background().next_chore(clock_.now())) {
         chore->run();
-        protocol::check(store_->finish(std::move(chore)).has_value(), "nothing fails here");
+        protocol::check(store_->background().finish(std::move(chore)).has_value(), "nothing fails here");
         busy = true;
       }
     }

@@ -69,7 +69,7 @@ class StoreThreadsTest : public testing::Test {
     ASSERT_TRUE(lane_.turn_until(*threads_, [&] { return synced() == created->end_position && !busy(); }));
   }
   /// Whether there is room to append and nothing is out.
-  bool busy() { return store_->wants_write_out(); }
+  bool busy() { return store_->background().wants_write_out(); }
   LogPosition synced() { return store_->progress().synced; }
 
   LogPosition append(Durability durability = Durability::kSynced) {

@@ -84,16 +84,16 @@ class TestStore {
   }
 
   Step write(std::int64_t now_ms = 0) {
-    return *store_->write_out(protocol::Instant(std::chrono::milliseconds(now_ms)));
+    return *store_->background().write_out(protocol::Instant(std::chrono::milliseconds(now_ms)));
   }
   void settle(std::int64_t now_ms = 0) {
     const protocol::Instant now(std::chrono::milliseconds{now_ms});
     for (bool busy = true; busy;) {
       store_->request_sync();
       busy = write(now_ms) == Step::kWorked;
-      if (std::unique_ptr<Chore> chore = store_->next_chore(now)) {
+      if (std::unique_ptr<Chore> chore = store_->background().next_chore(now)) {
         chore->run();
-        protocol::check(store_->finish(std::move(chore)).has_value(), "nothing fails here");
+        protocol::check(store_->background().finish(std::move(chore)).has_value(), "nothing fails here");
         busy = true;
       }
     }

@@ -2,66 +2,67 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "storage/limits.h"
 
 namespace braid::storage {
 
 Result<void> BlockSupply::start() {
-  const LogGeometry& geometry = options_.geometry;
-  const LogPosition end = tail_.end();
+  const LogGeometry& geometry = shard_.geometry;
+  const LogPosition end = shard_.tail.end();
   allocated_ = geometry.place_in_file(end) == 0 ? end : LogPosition{round_up(end.value, kBlockBytes)};
-  room_.prepared(allocated_);
-  while (allocated_.value - end.value < 2 * options_.essential_bytes) {
-    const BlockPreparation next = piece(options_.piece_bytes);
-    const auto done = prepare_blocks(files_, next);
+  shard_.room.prepared(allocated_);
+  while (allocated_.value - end.value < 2 * shard_.options.essential_bytes) {
+    const BlockPreparation next = piece(shard_.options.prepared_piece_bytes);
+    const auto done = prepare_blocks(shard_.files, next);
     if (is_disk_full(done)) return start_on_full_disk();
     TRY_DO(done);
     allocated_ = next.end;
-    room_.prepared(allocated_);
+    shard_.room.prepared(allocated_);
   }
   return protocol::ok();
 }
 
 /// Grants the essential entries space in the last file without allocating it, so that the store can open.
 Result<void> BlockSupply::start_on_full_disk() {
-  const LogPosition needed{round_up(tail_.end().value + options_.essential_bytes, kBlockBytes)};
+  const LogPosition needed{round_up(shard_.tail.end().value + shard_.options.essential_bytes, kBlockBytes)};
   if (allocated_ >= needed) return protocol::ok();
-  if (options_.geometry.place_in_file(allocated_) != 0) {
-    allocated_ = std::min(needed, options_.geometry.next_file(allocated_));
-    room_.prepared(allocated_);
+  if (shard_.geometry.place_in_file(allocated_) != 0) {
+    allocated_ = std::min(needed, shard_.geometry.next_file(allocated_));
+    shard_.room.prepared(allocated_);
   }
   return reserve_.release();
 }
 
 std::int64_t BlockSupply::target_bytes() const {
-  if (reserve_.is_released()) return room_.kept_back();  // the released space is for deletions only
+  if (reserve_.is_released()) return shard_.room.kept_back();  // the released space is for deletions only
   const std::int64_t wanted = zeros_pay_ ? std::min(appended_bytes_, kZeroedAheadBytesMax) : appended_bytes_;
-  const std::int64_t ahead = std::clamp(wanted, options_.ahead_bytes_min, options_.ahead_bytes_max);
-  return std::max(ahead + room_.kept_back(), room_.wanted_bytes());
+  const std::int64_t ahead = std::clamp(wanted, shard_.options.prepared_bytes_min, shard_.options.prepared_bytes_max);
+  return std::max(ahead + shard_.room.kept_back(), shard_.room.wanted_bytes());
 }
 
 std::int64_t BlockSupply::ahead_bytes() const {
-  const LogPosition prepared = room_.prepared();
-  const LogPosition end = options_.geometry.entry_after(tail_.end());
+  const LogPosition prepared = shard_.room.prepared();
+  const LogPosition end = shard_.geometry.entry_after(shard_.tail.end());
   // The rest of this file does not help whoever needs more than that: the next file counts from its begin.
-  const LogPosition file_end = options_.geometry.next_file(end);
+  const LogPosition file_end = shard_.geometry.next_file(end);
   return prepared > file_end ? std::max(prepared.value - file_end.value - kSuperblockBytes, file_end.value - end.value)
                              : prepared.value - end.value;
 }
 
 void BlockSupply::watch_growth(protocol::Instant now) {
   if (now - growth_since_ < std::chrono::milliseconds(kGrowthWindowMs)) return;
-  const std::int64_t syncs = progress_.sync_count() - growth_sync_count_;
-  const std::int64_t grown_bytes = tail_.end().value - growth_from_.value;
+  const std::int64_t syncs = shard_.progress.sync_count() - growth_sync_count_;
+  const std::int64_t grown_bytes = shard_.tail.end().value - growth_from_.value;
   // They speed up the fsyncs that producers wait for, and each byte is written twice for it.
-  const bool was_synced = progress_.sync_awaited() > growth_synced_;
+  const bool was_synced = shard_.progress.sync_awaited() > growth_synced_;
   const bool was_idle = !was_synced && grown_bytes <= kEntryHeaderBytes;  // a sync mark at most
   if (!was_idle) zeros_pay_ = was_synced && grown_bytes <= std::max<std::int64_t>(syncs, 1) * kZeroedGroupBytesMax;
   growth_sync_count_ += syncs;
   growth_since_ = now;
-  growth_from_ = tail_.end();
-  growth_synced_ = progress_.sync_awaited();
+  growth_from_ = shard_.tail.end();
+  growth_synced_ = shard_.progress.sync_awaited();
 }
 
 std::unique_ptr<StoreChore> BlockSupply::next_chore() {
@@ -70,27 +71,28 @@ std::unique_ptr<StoreChore> BlockSupply::next_chore() {
   if (ahead_bytes() >= target) return nullptr;
   // What is allocated will do.
   const bool hurries = !zeros_pay_ || reserve_.is_released() || ahead_bytes() < target / 4;
-  if (hurries && allocated_ > room_.prepared()) room_.prepared(allocated_);
+  if (hurries && allocated_ > shard_.room.prepared()) shard_.room.prepared(allocated_);
   const std::int64_t missing = target - ahead_bytes();
   if (missing <= 0) return nullptr;
-  if (allocated_ > room_.prepared()) return zero_chore();
-  if (!pool_.empty() && options_.geometry.place_in_file(allocated_) == 0) return reuse_chore();
+  if (allocated_ > shard_.room.prepared()) return zero_chore();
+  if (!pool_.empty() && shard_.geometry.place_in_file(allocated_) == 0) return reuse_chore();
   return allocate_chore(missing);
 }
 
 BlockPreparation BlockSupply::piece(std::int64_t bytes) const {
-  return next_preparation(options_.geometry, room_.prepared(), bytes, options_.store, options_.seed);
+  return next_preparation(shard_.geometry, shard_.room.prepared(), bytes, shard_.identity.store, shard_.identity.seed);
 }
 
 std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
   const LogPosition pooled = pool_.back();
   pool_.pop_back();
-  const BlockPreparation whole = piece(options_.geometry.file_bytes);
-  auto chore = std::make_unique<ReuseFile>(files_, pooled, whole);
+  const BlockPreparation whole = piece(shard_.geometry.file_bytes);
+  auto chore =
+      std::make_unique<FunctionChore>([this, pooled, whole] { return reuse_file(shard_.files, pooled, whole); });
   chore->then([this, pooled, end = whole.end](bool disk_full) {
     if (disk_full) return pool_.push_back(pooled);
     allocated_ = end;
-    room_.prepared(end);
+    shard_.room.prepared(end);
   });
   return chore;
 }
@@ -98,20 +100,21 @@ std::unique_ptr<StoreChore> BlockSupply::reuse_chore() {
 std::unique_ptr<StoreChore> BlockSupply::zero_chore() {
   BlockPreparation next = piece(kZeroedPieceBytesMax);
   next.end = std::min(next.end, allocated_);
-  auto chore = std::make_unique<ZeroBlocks>(files_, next, progress_.page_cache_mutex());
+  auto chore = std::make_unique<ZeroBlocks>(shard_.files, next, shard_.progress.page_cache_mutex());
   chore->then([this, end = next.end](bool disk_full) {
-    if (!disk_full) room_.prepared(end);
+    if (!disk_full) shard_.room.prepared(end);
   });
   return chore;
 }
 
 std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_bytes) {
-  const BlockPreparation one = piece(options_.piece_bytes);
-  const std::int64_t pieces = std::min(missing_bytes, kAllocatedPieceBytesMax) / options_.piece_bytes;
+  const BlockPreparation one = piece(shard_.options.prepared_piece_bytes);
+  const std::int64_t pieces = std::min(missing_bytes, kAllocatedPieceBytesMax) / shard_.options.prepared_piece_bytes;
   BlockPreparation several = one;
-  several.end = std::min(options_.geometry.next_file(one.begin),
-                         LogPosition{one.end.value + std::max<std::int64_t>(pieces - 1, 0) * options_.piece_bytes});
-  auto chore = std::make_unique<AllocateBlocks>(files_, several, one);
+  several.end = std::min(
+      shard_.geometry.next_file(one.begin),
+      LogPosition{one.end.value + std::max<std::int64_t>(pieces - 1, 0) * shard_.options.prepared_piece_bytes});
+  auto chore = std::make_unique<AllocateBlocks>(shard_.files, several, one);
   chore->then([this, &done = *chore](bool disk_full) {
     allocation_failed_ = disk_full;
     if (!disk_full) allocated_ = done.end();
@@ -120,18 +123,66 @@ std::unique_ptr<StoreChore> BlockSupply::allocate_chore(std::int64_t missing_byt
 }
 
 Result<void> BlockSupply::give_back() {
-  const LogGeometry& geometry = options_.geometry;
-  const LogPosition end = tail_.end();
+  const LogGeometry& geometry = shard_.geometry;
+  const LogPosition end = shard_.tail.end();
   const LogPosition behind = geometry.place_in_file(end) == 0 ? end : geometry.next_file(end);
-  const LogPosition prepared_end = std::max(room_.prepared(), allocated_);
+  const LogPosition prepared_end = std::max(shard_.room.prepared(), allocated_);
   for (LogPosition file = behind; file < prepared_end; file = geometry.next_file(file))
-    TRY_DO(files_.remove_file(log_file_path(file)));
-  for (const LogPosition pooled : pool_) TRY_DO(files_.remove_file(pooled_file_path(pooled)));
-  if (behind < prepared_end) TRY_DO(files_.sync_directory("commitlog"));
+    TRY_DO(shard_.files.remove_file(log_file_path(file)));
+  for (const LogPosition pooled : pool_) TRY_DO(shard_.files.remove_file(pooled_file_path(pooled)));
+  if (behind < prepared_end) TRY_DO(shard_.files.sync_directory("commitlog"));
   if (geometry.place_in_file(end) == 0) return protocol::ok();
-  TRY(const std::unique_ptr<File> last, files_.open(log_file_path(geometry.file_of(end)), {.mode = OpenMode::kWrite}));
+  TRY(const std::unique_ptr<File> last,
+      shard_.files.open(log_file_path(geometry.file_of(end)), {.mode = OpenMode::kWrite}));
   TRY_DO(last->truncate(static_cast<std::uint64_t>(round_up(geometry.place_in_file(end), kBlockBytes))));
   return last->sync();
+}
+
+void BlockSupply::roll(std::function<void()> close_file) {
+  rolled_file_ = shard_.geometry.file_of(shard_.tail.end());
+  close_file_ = std::move(close_file);
+}
+
+std::unique_ptr<StoreChore> BlockSupply::space_chore() {
+  if (reserve_.is_released()) appended_bytes_ = 0;  // preallocation grows gradually again, together with the reserve
+  if (!pool_.empty() && (rolled_file_ || reserve_.is_released())) {
+    const LogPosition pooled = pool_.back();
+    pool_.pop_back();
+    return std::make_unique<FreeSpace>([this, pooled] { return remove_tree(shard_.files, pooled_file_path(pooled)); });
+  }
+  // Offset commits can use up the blocks that are kept back, and then nothing could be deleted any more.
+  if (std::exchange(allocation_failed_, false) && ahead_bytes() < shard_.options.essential_bytes / 4 &&
+      reserve_.held_bytes() > 0)
+    return std::make_unique<FreeSpace>([this] { return reserve_.release(); });
+  return rolled_file_ ? roll_chore(*std::exchange(rolled_file_, std::nullopt)) : nullptr;
+}
+
+std::unique_ptr<StoreChore> BlockSupply::roll_chore(LogPosition file) {
+  const LogPosition next = shard_.geometry.next_file(file);
+  if (allocated_ > next) {
+    finish_roll(file, allocated_);
+    return nullptr;
+  }
+  const BlockPreparation first = next_preparation(shard_.geometry, next, shard_.options.prepared_piece_bytes,
+                                                  shard_.identity.store, shard_.identity.seed);
+  auto chore =
+      std::make_unique<FunctionChore>([this, first, has_reserve = reserve_.held_bytes() > 0]() -> Result<void> {
+        Result<void> allocated = allocate_blocks(shard_.files, first);
+        if (!is_disk_full(allocated) || !has_reserve) return allocated;
+        TRY_DO(reserve_.release());
+        return allocate_blocks(shard_.files, first);
+      });
+  chore->then([this, file, end = first.end](bool disk_full) {
+    if (!disk_full) finish_roll(file, end);
+  });
+  return chore;
+}
+
+void BlockSupply::finish_roll(LogPosition file, LogPosition allocated) {
+  const bool is_active = shard_.tail.end() > file && shard_.geometry.file_of(shard_.tail.end()) == file;
+  if (!is_active || shard_.progress.failed() || !shard_.room.skip_to_next_file(allocated)) return;
+  allocated_ = allocated;
+  close_file_();
 }
 
 }  // namespace braid::storage

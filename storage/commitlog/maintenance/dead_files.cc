@@ -15,7 +15,7 @@ void DeadFiles::keep_room() {
     return;
   measured_end_ = end;
   measured_partitions_ = partitions;
-  shard_.blocks.keep_back(StateSnapshot::bytes_of(shard_.state));
+  blocks_.keep_back(StateSnapshot::bytes_of(shard_.state));
 }
 
 void DeadFiles::step(LogPosition checkpointed) {
@@ -87,11 +87,11 @@ std::unique_ptr<StoreChore> DeadFiles::next_chore(LogPosition checkpointed, bool
   const LogPosition file = freed_.front();  // one at a time: another chore may be due before the next
   freed_.erase(freed_.begin());
   auto chore =
-      std::make_unique<RemoveFiles>(shard_.files, shard_.open_files,
+      std::make_unique<RemoveFiles>(shard_.files, shard_.log_files,
                                     RemoveFiles::Options{.log_files = {file},
                                                          .file_bytes = shard_.geometry.file_bytes,
-                                                         .pooled_max = disk_is_full ? 0 : shard_.blocks.pool_places()});
-  chore->then([this, &done = *chore](bool /*disk_full*/) { shard_.blocks.take_pooled(done.pooled()); });
+                                                         .pooled_max = disk_is_full ? 0 : blocks_.pool_places()});
+  chore->then([this, &done = *chore](bool /*disk_full*/) { blocks_.take_pooled(done.pooled()); });
   return chore;
 }
 

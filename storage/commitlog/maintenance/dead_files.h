@@ -5,17 +5,10 @@
 #include <optional>
 #include <vector>
 
-#include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/maintenance/block_supply.h"
 #include "storage/commitlog/maintenance/state_snapshot.h"
 #include "storage/commitlog/maintenance/store_chores.h"
-#include "storage/commitlog/state/shard_state.h"
-#include "storage/commitlog/write/control_log.h"
-#include "storage/commitlog/write/log_progress.h"
-#include "storage/commitlog/write/tail.h"
-#include "storage/env/file_system.h"
-#include "storage/env/open_files.h"
-#include "storage/types.h"
+#include "storage/commitlog/open_shard.h"
 
 namespace braid::storage {
 
@@ -24,20 +17,13 @@ namespace braid::storage {
 /// lane's.
 class DeadFiles {
  public:
-  /// All outlive it.
-  struct Shard {
-    FileSystem& files;
-    OpenFiles& open_files;
-    const Tail& tail;
-    const LogProgress& progress;
-    const ShardState& state;
-    ControlLog& control;
-    BlockSupply& blocks;
-    LogGeometry geometry;
-  };
-  /// `freed`: before the open, and still there. They go when a checkpoint is at or beyond `end`.
-  DeadFiles(const Shard& shard, std::vector<LogPosition> freed, LogPosition end)
-      : shard_(shard), freed_(std::move(freed)), freed_before_(freed_.empty() ? LogPosition{0} : end) {}
+  /// The shard and the blocks must outlive this object. `freed`: before the open, and still there. They go when a
+  /// checkpoint is at or beyond the recovered end.
+  DeadFiles(OpenShard& shard, BlockSupply& blocks, std::vector<LogPosition> freed)
+      : shard_(shard),
+        blocks_(blocks),
+        freed_(std::move(freed)),
+        freed_before_(freed_.empty() ? LogPosition{0} : shard.opened_at) {}
 
   /// Something died, or a file is full: there may be dead files when the log is synced up to here.
   void look_again() {
@@ -61,7 +47,8 @@ class DeadFiles {
   /// On a full disk nothing goes unless there is room for a snapshot first.
   void keep_room();
 
-  const Shard shard_;
+  OpenShard& shard_;
+  BlockSupply& blocks_;
   bool look_ = true;
   LogPosition died_position_;
   Freeing freeing_ = Freeing::kNone;

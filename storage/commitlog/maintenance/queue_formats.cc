@@ -19,24 +19,6 @@ struct UnusedFormat {
   QueueFormat format;
 };
 
-class FindLeftovers final : public StoreChore {
- public:
-  FindLeftovers(const ConsumeQueueFiles& queues, std::vector<UnusedFormat> candidates)
-      : queues_(queues), candidates_(std::move(candidates)) {}
-  const std::vector<UnusedFormat>& found() const { return candidates_; }
-
- private:
-  Result<void> work() override {
-    std::erase_if(candidates_, [&](const UnusedFormat& each) {
-      return !queues_.has_format(each.identity->queue_name(each.format));
-    });
-    return protocol::ok();
-  }
-
-  const ConsumeQueueFiles& queues_;
-  std::vector<UnusedFormat> candidates_;
-};
-
 }  // namespace
 
 void QueueFormats::configure(std::set<TopicId> compact_topics) {
@@ -126,7 +108,7 @@ std::unique_ptr<StoreChore> QueueFormats::next_chore() {
   }
   rebuild_->catch_up(progress_.synced());
   remaining_bytes_ = rebuild_->remaining_bytes();
-  auto chore = std::make_unique<RebuildQueues>(queues_, rebuild_);
+  auto chore = std::make_unique<FunctionChore>([&files = queues_, rebuild = rebuild_] { return rebuild->step(files); });
   chore->then([this](bool disk_full) {
     if (!disk_full && rebuild_->done()) finish_pass();
   });
@@ -158,13 +140,17 @@ void QueueFormats::retire(PartitionId partition) {
 }
 
 std::unique_ptr<StoreChore> QueueFormats::leftover_chore() {
-  std::vector<UnusedFormat> candidates;
-  for (; !unchecked_.empty() && candidates.size() < kQueuesCheckedAtOnceMax; unchecked_.pop_back())
+  const auto found = std::make_shared<std::vector<UnusedFormat>>();
+  for (; !unchecked_.empty() && found->size() < kQueuesCheckedAtOnceMax; unchecked_.pop_back())
     if (const ShardPartition* const partition = source_.state.partition(unchecked_.back()))
-      candidates.emplace_back(*partition);
-  auto chore = std::make_unique<FindLeftovers>(queues_, std::move(candidates));
-  chore->then([this, &done = *chore](bool /*disk_full*/) {
-    for (const UnusedFormat& each : done.found()) retire(each.partition);
+      found->emplace_back(*partition);
+  auto chore = std::make_unique<FunctionChore>([&queues = queues_, found] {
+    std::erase_if(*found,
+                  [&](const UnusedFormat& each) { return !queues.has_format(each.identity->queue_name(each.format)); });
+    return protocol::ok();
+  });
+  chore->then([this, found](bool /*disk_full*/) {
+    for (const UnusedFormat& each : *found) retire(each.partition);
   });
   return chore;
 }

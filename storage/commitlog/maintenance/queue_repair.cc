@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/commitlog/recovery/queue_check.h"
+#include "storage/commitlog/state/checkpoint.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -16,7 +18,6 @@ Result<void> QueueRepair::rebuild_now(const std::vector<PartitionId>& damaged) {
   do {
     built = rebuild->step(shard_.queues);
   } while (built.has_value() && !rebuild->done());
-  if (built.has_value()) built = rebuild->commit(shard_.queues);
   if (is_disk_full(built)) {
     retry(rebuild);
     return protocol::ok();
@@ -35,12 +36,24 @@ std::unique_ptr<StoreChore> QueueRepair::check_chore() {
     if (partition != nullptr && partition->queue.written_end() > partition->queue.begin())
       queues.push_back({id, partition->identity, partition->queue.begin(), partition->queue.written_end()});
   }
-  auto chore = std::make_unique<CheckDerived>(shard_.files, shard_.queues, shard_.store,
-                                              std::exchange(unchecked_.slot, {}), std::move(queues));
-  chore->then([this, &done = *chore](bool /*disk_full*/) {
-    if (const auto slot = done.bad_slot())
+  struct Damage {
+    std::optional<int> slot;
+    std::vector<PartitionId> partitions;
+  };
+  const auto found = std::make_shared<Damage>();
+  auto chore = std::make_unique<FunctionChore>(
+      [&shard = shard_, found, slot = std::exchange(unchecked_.slot, {}), checked = std::move(queues)] {
+        const protocol::Bytes bytes = slot ? load_checkpoint_slot(shard.files, *slot) : protocol::Bytes{};
+        if (!bytes.empty() && read_checkpoint(bytes, shard.identity.store).fault != CheckpointFault::kNone)
+          found->slot = slot;
+        for (const QueueInFiles& queue : checked)
+          if (!stands(shard.queues, queue)) found->partitions.push_back(queue.partition);
+        return protocol::ok();
+      });
+  chore->then([this, found](bool /*disk_full*/) {
+    if (const auto slot = found->slot)
       shard_.report.add({RecoveryFinding::Kind::kBadCheckpoint, "checkpoint/" + std::to_string(*slot), {}, 0});
-    for (const PartitionId id : done.bad_queues()) rebuild_later(id);
+    for (const PartitionId id : found->partitions) rebuild_later(id);
   });
   return chore;
 }
@@ -53,7 +66,8 @@ std::unique_ptr<StoreChore> QueueRepair::rebuild_chore() {
   if (!rebuild_ && !damaged_.empty()) rebuild_ = rebuild_of(std::exchange(damaged_, {}));
   if (!rebuild_) return nullptr;
   rebuild_->catch_up(shard_.progress.synced());
-  auto chore = std::make_unique<RebuildQueues>(shard_.queues, rebuild_);
+  auto chore =
+      std::make_unique<FunctionChore>([&queues = shard_.queues, rebuild = rebuild_] { return rebuild->step(queues); });
   chore->then([this](bool disk_full) {
     if (disk_full) return retry(std::exchange(rebuild_, nullptr));
     if (!rebuild_->done()) return;
@@ -92,7 +106,8 @@ std::shared_ptr<QueueRebuild> QueueRepair::rebuild_of(const std::vector<Partitio
     queues.push_back({id, identity.queue_format.load()});
   }
   if (queues.empty()) return nullptr;
-  const QueueRebuild::Source source{shard_.files, shard_.state, shard_.geometry, shard_.seed, shard_.step_bytes};
+  const QueueRebuild::Source source{shard_.files, shard_.state, shard_.geometry, shard_.identity.seed,
+                                    shard_.options.queue_rebuild_step_bytes};
   return std::make_shared<QueueRebuild>(source, queues, shard_.progress.synced());
 }
 

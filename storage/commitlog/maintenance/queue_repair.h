@@ -4,19 +4,9 @@
 #include <optional>
 #include <vector>
 
-#include "protocol/base/result.h"
-#include "protocol/base/uuid.h"
-#include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/maintenance/store_chores.h"
-#include "storage/commitlog/read/log_reader.h"
+#include "storage/commitlog/open_shard.h"
 #include "storage/commitlog/recovery/queue_rebuild.h"
-#include "storage/commitlog/recovery/recovery_report.h"
-#include "storage/commitlog/recovery/replay.h"
-#include "storage/commitlog/state/shard_state.h"
-#include "storage/commitlog/write/log_progress.h"
-#include "storage/consumequeue/consume_queue_files.h"
-#include "storage/env/file_system.h"
-#include "storage/types.h"
 
 namespace braid::storage {
 
@@ -25,25 +15,13 @@ namespace braid::storage {
 /// The lane's.
 class QueueRepair {
  public:
-  /// All outlive it; what is found is added to `report`.
-  struct Shard {
-    FileSystem& files;
-    ConsumeQueueFiles& queues;
-    LogReader& reader;
-    const LogProgress& progress;
-    const ShardState& state;
-    RecoveryReport& report;
-    LogGeometry geometry;
-    protocol::Uuid store;
-    std::uint32_t seed = 0;
-    std::int64_t step_bytes = kQueueRebuildStepBytes;
-  };
   /// What an open left unread: queues, the last ones first, and a checkpoint slot.
   struct Unchecked {
     std::vector<PartitionId> queues;
     std::optional<int> slot;
   };
-  QueueRepair(const Shard& shard, Unchecked unchecked) : shard_(shard), unchecked_(std::move(unchecked)) {}
+  /// The shard must outlive this object. What is found is added to its report.
+  QueueRepair(OpenShard& shard, Unchecked unchecked) : shard_(shard), unchecked_(std::move(unchecked)) {}
 
   /// Before anything is served. A full disk must not keep a broker from starting: there maintenance goes on with it.
   Result<void> rebuild_now(const std::vector<PartitionId>& damaged);
@@ -61,7 +39,7 @@ class QueueRepair {
   /// Continues a rebuild that met a full disk, or starts it over.
   void retry(std::shared_ptr<QueueRebuild> rebuild);
 
-  const Shard shard_;
+  OpenShard& shard_;
   Unchecked unchecked_;
   std::vector<PartitionId> damaged_;
   std::shared_ptr<QueueRebuild> rebuild_;  // under way

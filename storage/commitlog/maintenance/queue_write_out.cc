@@ -41,16 +41,14 @@ bool awaits_log_start(const ShardPartition& partition, LogPosition synced) {
 
 }  // namespace
 
-QueueWriteOut::QueueWriteOut(FileSystem& files, ConsumeQueueFiles& queues, const LogProgress& progress,
-                             ShardState& state, const Options& options)
-    : files_(files), queues_(queues), progress_(progress), state_(state), options_(options) {
-  for (const auto& [id, partition] : state.partitions())
+QueueWriteOut::QueueWriteOut(OpenShard& shard) : shard_(shard) {
+  for (const auto& [id, partition] : shard.state.partitions())
     if (is_full(partition)) full_.insert(id);
 }
 
 bool QueueWriteOut::is_full(const ShardPartition& partition) const {
   const ConsumeQueue& queue = partition.queue;
-  if (queue.waiting_bytes() > options_.queue_bytes_max) return true;
+  if (queue.waiting_bytes() > shard_.options.queue_memory_bytes) return true;
   // A range of lost offsets can have any length and is no reason to write.
   return !is_compact(partition) && unwritten_units(queue) > kFullQueueUnits && queue.run(0).run.size_bytes > 0;
 }
@@ -58,7 +56,8 @@ bool QueueWriteOut::is_full(const ShardPartition& partition) const {
 void QueueWriteOut::grown(const ShardPartition& partition, std::size_t from_bytes, std::int64_t units) {
   const ConsumeQueue& queue = partition.queue;
   if (is_compact(partition)) units = 0;  // its entries take less space in the files than in memory
-  const bool filled_memory = from_bytes <= options_.queue_bytes_max && queue.waiting_bytes() > options_.queue_bytes_max;
+  const bool filled_memory =
+      from_bytes <= shard_.options.queue_memory_bytes && queue.waiting_bytes() > shard_.options.queue_memory_bytes;
   const bool filled_file =
       unwritten_units(queue) - units <= kFullQueueUnits && unwritten_units(queue) > kFullQueueUnits;
   if (filled_memory || filled_file) full_.insert(partition.id);
@@ -67,12 +66,12 @@ void QueueWriteOut::grown(const ShardPartition& partition, std::size_t from_byte
 }
 
 void QueueWriteOut::begin_round_if_due() {
-  if (!round_.empty() || (gathered_bytes_ < options_.round_bytes && gathered_units_ < kRoundUnits)) return;
+  if (!round_.empty() || (gathered_bytes_ < shard_.options.queue_round_bytes && gathered_units_ < kRoundUnits)) return;
   round_.assign(full_.begin(), full_.end());
   full_.clear();
   // Before the write-out, so that a queue that is still busy keeps its memory.
   for (const PartitionId id : round_)
-    if (ShardPartition* const partition = state_.partition(id)) partition->queue.release();
+    if (ShardPartition* const partition = shard_.state.partition(id)) partition->queue.release();
   gathered_bytes_ = 0;
   gathered_units_ = 0;
 }
@@ -80,17 +79,17 @@ void QueueWriteOut::begin_round_if_due() {
 std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
   if (is_closed_) return nullptr;
   begin_round_if_due();
-  std::vector<WriteQueues::Item> items;
-  const LogPosition synced = progress_.synced();
+  std::vector<Item> items;
+  const LogPosition synced = shard_.progress.synced();
   std::int64_t units_left = kRoundUnits;
   while (!round_.empty() && items.size() < kQueuesWrittenAtOnceMax && units_left > 0) {
     const PartitionId id = round_.back();
     round_.pop_back();
-    ShardPartition* const partition = state_.partition(id);
+    ShardPartition* const partition = shard_.state.partition(id);
     if (partition == nullptr || partition->identity->name.empty() || partition->queue.is_taken() ||
         !is_full(*partition))
       continue;
-    WriteQueues::Item item{.partition = id, .identity = {}, .begin = {}, .units = {}};
+    Item item{.partition = id, .identity = {}, .begin = {}, .units = {}};
     const std::int64_t units_max = is_compact(*partition) ? kCompactWriteOffsetsMax : units_left;
     if (is_mostly_gaps(partition->queue) || awaits_log_start(*partition, synced) ||
         !partition->queue.take(synced, item.units, units_max)) {
@@ -106,14 +105,25 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
   }
   if (items.empty()) return nullptr;
   is_closed_ = is_closing_;
-  auto chore = std::make_unique<WriteQueues>(files_, queues_, std::move(items));
-  chore->then([this, &done = *chore](bool disk_full) { finish(done, disk_full); });
+  const auto taken = std::make_shared<const std::vector<Item>>(std::move(items));
+  auto chore = std::make_unique<FunctionChore>([this, taken] { return write(*taken); });
+  chore->then([this, taken](bool disk_full) { finish(*taken, disk_full); });
   return chore;
 }
 
-void QueueWriteOut::finish(const WriteQueues& chore, bool disk_full) {
-  for (const WriteQueues::Item& item : chore.items()) {
-    ShardPartition* const partition = state_.partition(item.partition);
+Result<void> QueueWriteOut::write(const std::vector<Item>& items) const {
+  for (const Item& item : items) {
+    const QueueName name = item.identity->queue_name();
+    TRY_DO(shard_.queues.write(name, item.units));
+    // Below the first file's end there is none to remove.
+    if (item.begin.value >= kQueueFileUnits) TRY_DO(shard_.queues.trim(name, item.begin));
+  }
+  return shard_.files.sync_all();
+}
+
+void QueueWriteOut::finish(const std::vector<Item>& items, bool disk_full) {
+  for (const Item& item : items) {
+    ShardPartition* const partition = shard_.state.partition(item.partition);
     if (partition == nullptr) continue;
     if (disk_full) {
       partition->queue.give_back();

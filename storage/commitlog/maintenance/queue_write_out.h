@@ -7,13 +7,8 @@
 #include <vector>
 
 #include "storage/commitlog/maintenance/store_chores.h"
-#include "storage/commitlog/state/shard_state.h"
-#include "storage/commitlog/write/log_progress.h"
-#include "storage/consumequeue/consume_queue.h"
-#include "storage/consumequeue/consume_queue_files.h"
-#include "storage/env/file_system.h"
+#include "storage/commitlog/open_shard.h"
 #include "storage/limits.h"
-#include "storage/types.h"
 
 namespace braid::storage {
 
@@ -22,13 +17,8 @@ namespace braid::storage {
 /// Used by the lane.
 class QueueWriteOut {
  public:
-  struct Options {
-    std::size_t queue_bytes_max = 0;  // in memory: with more a queue is full
-    std::size_t round_bytes = 0;
-  };
-  /// All outlive it.
-  QueueWriteOut(FileSystem& files, ConsumeQueueFiles& queues, const LogProgress& progress, ShardState& state,
-                const Options& options);
+  /// The shard must outlive this object.
+  explicit QueueWriteOut(OpenShard& shard);
 
   /// After an append of `units` records to a queue that had `from_bytes` waiting in memory.
   void grown(const ShardPartition& partition, std::size_t from_bytes, std::int64_t units);
@@ -40,15 +30,21 @@ class QueueWriteOut {
   std::unique_ptr<StoreChore> next_chore();
 
  private:
+  struct Item {
+    PartitionId partition;
+    std::shared_ptr<const PartitionIdentity> identity;
+    Offset begin;  // files that lie wholly below it go
+    QueueWrite units;
+    bool is_partial = false;  // a size limit left synced units behind
+  };
+
   bool is_full(const ShardPartition& partition) const;
   void begin_round_if_due();
-  void finish(const WriteQueues& chore, bool disk_full);
+  /// Maintenance thread. Writes the units of several queues, then syncs once for all.
+  Result<void> write(const std::vector<Item>& items) const;
+  void finish(const std::vector<Item>& items, bool disk_full);
 
-  FileSystem& files_;
-  ConsumeQueueFiles& queues_;
-  const LogProgress& progress_;
-  ShardState& state_;
-  const Options options_;
+  OpenShard& shard_;
   std::set<PartitionId> full_;      // for the next round; may name removed partitions, and those just written
   std::vector<PartitionId> round_;  // what is left of the current round
   // Appended since the last round began.

@@ -1,6 +1,5 @@
 #include "storage/commitlog/maintenance/store_chores.h"
 
-#include "storage/commitlog/state/checkpoint.h"
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/env/file_system.h"
 #include "storage/env/mapped_file.h"
@@ -16,25 +15,6 @@ Result<void> AllocateBlocks::work() {
   return allocate_blocks(files_, preparation_);
 }
 
-Result<void> WriteQueues::work() {
-  for (const Item& item : items_) {
-    const QueueName name = item.identity->queue_name();
-    TRY_DO(queues_.write(name, item.units));
-    // Below the first file's end there is none to remove.
-    if (item.begin.value >= kQueueFileUnits) TRY_DO(queues_.trim(name, item.begin));
-  }
-  return files_.sync_all();
-}
-
-Result<void> WriteCheckpoint::work() {
-  const auto done = store_checkpoint(files_, slot_, bytes_);
-  // The files that wait would make room. An old checkpoint may end in one of them: the log alone says all of it too.
-  if (is_disk_full(done) && is_awaited_) TRY_DO(remove_checkpoints(files_));
-  return done;
-}
-
-Result<void> WriteSliceMap::work() { return store_slice_map(files_, file_, bytes_); }
-
 Result<void> RemoveQueues::work() {
   for (const Removal& removal : removals_) {
     // A topic that was made again under this name has the directory now: it is not ours to remove.
@@ -47,21 +27,6 @@ Result<void> RemoveQueues::work() {
     }
   }
   return protocol::ok();
-}
-
-Result<void> CheckDerived::work() {
-  if (slot_) {
-    const protocol::Bytes slot = load_checkpoint_slot(files_, *slot_);
-    slot_is_bad_ = !slot.empty() && read_checkpoint(slot, store_).fault != CheckpointFault::kNone;
-  }
-  for (const QueueInFiles& queue : of_)
-    if (!stands(queues_, queue)) bad_queues_.push_back(queue.partition);
-  return protocol::ok();
-}
-
-Result<void> RebuildQueues::work() {
-  TRY_DO(rebuild_->step(queues_));
-  return rebuild_->done() ? rebuild_->commit(queues_) : protocol::ok();
 }
 
 Result<void> RemoveFiles::work() {

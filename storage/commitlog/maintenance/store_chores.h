@@ -4,7 +4,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,8 +11,6 @@
 #include "protocol/base/result.h"
 #include "storage/background_work.h"
 #include "storage/commitlog/maintenance/block_preparation.h"
-#include "storage/commitlog/recovery/queue_check.h"
-#include "storage/commitlog/recovery/queue_rebuild.h"
 #include "storage/commitlog/state/shard_state.h"
 #include "storage/consumequeue/consume_queue_files.h"
 #include "storage/env/file_system.h"
@@ -63,16 +60,22 @@ class AllocateBlocks final : public StoreChore {
   const BlockPreparation smaller_;
 };
 
-/// Deletes something by calling a function.
-class FreeSpace final : public StoreChore {
+/// Calls a function on the maintenance thread.
+class FunctionChore : public StoreChore {
  public:
-  explicit FreeSpace(std::function<Result<void>()> deletion) : deletion_(std::move(deletion)) {}
-  bool frees_space() const override { return true; }
+  explicit FunctionChore(std::function<Result<void>()> body) : body_(std::move(body)) {}
 
  private:
-  Result<void> work() override { return deletion_(); }
+  Result<void> work() final { return body_(); }
 
-  const std::function<Result<void>()> deletion_;
+  const std::function<Result<void>()> body_;
+};
+
+/// Deletes something by calling a function.
+class FreeSpace final : public FunctionChore {
+ public:
+  using FunctionChore::FunctionChore;
+  bool frees_space() const override { return true; }
 };
 
 class ZeroBlocks final : public StoreChore {
@@ -89,56 +92,6 @@ class ZeroBlocks final : public StoreChore {
   FileSystem& files_;
   const BlockPreparation preparation_;
   std::mutex& page_cache_mutex_;
-};
-
-/// Units of several queues, then one sync for all.
-class WriteQueues final : public StoreChore {
- public:
-  struct Item {
-    PartitionId partition;
-    std::shared_ptr<const PartitionIdentity> identity;
-    Offset begin;  // files that lie wholly below it go
-    QueueWrite units;
-    bool is_partial = false;  // a size limit left synced units behind
-  };
-  WriteQueues(FileSystem& files, ConsumeQueueFiles& queues, std::vector<Item> items)
-      : files_(files), queues_(queues), items_(std::move(items)) {}
-  const std::vector<Item>& items() const { return items_; }
-
- private:
-  Result<void> work() override;
-
-  FileSystem& files_;
-  ConsumeQueueFiles& queues_;
-  const std::vector<Item> items_;
-};
-
-class WriteCheckpoint final : public StoreChore {
- public:
-  /// `is_awaited`: freed files wait for it. Where the disk has no room for it there is no checkpoint at all then.
-  WriteCheckpoint(FileSystem& files, int slot, protocol::Bytes bytes, bool is_awaited)
-      : files_(files), slot_(slot), bytes_(std::move(bytes)), is_awaited_(is_awaited) {}
-
- private:
-  Result<void> work() override;
-
-  FileSystem& files_;
-  const int slot_;
-  const protocol::Bytes bytes_;
-  const bool is_awaited_;
-};
-
-class WriteSliceMap final : public StoreChore {
- public:
-  WriteSliceMap(FileSystem& files, LogPosition file, protocol::Bytes bytes)
-      : files_(files), file_(file), bytes_(std::move(bytes)) {}
-
- private:
-  Result<void> work() override;
-
-  FileSystem& files_;
-  const LogPosition file_;
-  const protocol::Bytes bytes_;
 };
 
 class RemoveQueues final : public StoreChore {
@@ -176,55 +129,6 @@ class RemoveFiles final : public StoreChore {
   OpenFiles& open_files_;
   const Options options_;
   std::vector<LogPosition> pooled_;
-};
-
-/// Makes a file of the pool the log's next.
-class ReuseFile final : public StoreChore {
- public:
-  ReuseFile(FileSystem& files, LogPosition pooled, BlockPreparation whole)
-      : files_(files), pooled_(pooled), whole_(whole) {}
-
- private:
-  Result<void> work() override { return reuse_file(files_, pooled_, whole_); }
-
-  FileSystem& files_;
-  const LogPosition pooled_;
-  const BlockPreparation whole_;
-};
-
-/// Looks at derived files that an open left unread, to find damage before somebody needs them. Changes nothing.
-class CheckDerived final : public StoreChore {
- public:
-  /// `slot`: of the checkpoint.
-  CheckDerived(FileSystem& files, ConsumeQueueFiles& queues, const protocol::Uuid& store, std::optional<int> slot,
-               std::vector<QueueInFiles> of)
-      : files_(files), queues_(queues), store_(store), slot_(slot), of_(std::move(of)) {}
-  std::optional<int> bad_slot() const { return slot_is_bad_ ? slot_ : std::nullopt; }
-  const std::vector<PartitionId>& bad_queues() const { return bad_queues_; }
-
- private:
-  Result<void> work() override;
-
-  FileSystem& files_;
-  ConsumeQueueFiles& queues_;
-  const protocol::Uuid store_;
-  const std::optional<int> slot_;
-  const std::vector<QueueInFiles> of_;
-  bool slot_is_bad_ = false;
-  std::vector<PartitionId> bad_queues_;
-};
-
-/// One step of a QueueRebuild.
-class RebuildQueues final : public StoreChore {
- public:
-  RebuildQueues(ConsumeQueueFiles& queues, std::shared_ptr<QueueRebuild> rebuild)
-      : queues_(queues), rebuild_(std::move(rebuild)) {}
-
- private:
-  Result<void> work() override;
-
-  ConsumeQueueFiles& queues_;
-  const std::shared_ptr<QueueRebuild> rebuild_;
 };
 
 }  // namespace braid::storage

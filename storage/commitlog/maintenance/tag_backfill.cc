@@ -8,25 +8,6 @@
 
 namespace braid::storage {
 
-class TagBackfill::WriteTags final : public StoreChore {
- public:
-  WriteTags(ConsumeQueueFiles& queues, std::vector<Rewrite> rewrites)
-      : queues_(queues), rewrites_(std::move(rewrites)) {}
-
- private:
-  Result<void> work() override {
-    for (const Rewrite& each : rewrites_) {
-      const auto written = queues_.write_tags(each.identity->queue_name(), each.first, each.hashes);
-      // Readers have a corrupt queue rebuilt, and its hashes are then backfilled again.
-      if (written.has_error() && written.error() != make_error_code(StorageErrc::corrupt)) return written;
-    }
-    return protocol::ok();
-  }
-
-  ConsumeQueueFiles& queues_;
-  const std::vector<Rewrite> rewrites_;
-};
-
 ShardPartition* TagBackfill::find(const TopicId& topic, QueueId queue) const {
   const auto id = state_.find(topic, queue);
   return id ? state_.partition(*id) : nullptr;
@@ -80,7 +61,14 @@ std::unique_ptr<StoreChore> TagBackfill::next_chore() {
     in_files.push_back(std::move(next));
   }
   if (count == 0) return nullptr;
-  auto chore = std::make_unique<WriteTags>(queues_, std::move(in_files));
+  auto chore = std::make_unique<FunctionChore>([&queues = queues_, rewrites = std::move(in_files)]() -> Result<void> {
+    for (const Rewrite& each : rewrites) {
+      const auto written = queues.write_tags(each.identity->queue_name(), each.first, each.hashes);
+      // Readers have a corrupt queue rebuilt, and its hashes are then backfilled again.
+      if (written.has_error() && written.error() != make_error_code(StorageErrc::corrupt)) return written;
+    }
+    return protocol::ok();
+  });
   chore->then([this, count](bool /*disk_full*/) { backlog_ -= count; });
   return chore;
 }

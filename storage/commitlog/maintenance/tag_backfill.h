@@ -37,7 +37,6 @@ class TagBackfill final : public QueueTags {
     Offset first;
     std::vector<std::int64_t> hashes;
   };
-  class WriteTags;
 
   ShardPartition* find(const TopicId& topic, QueueId queue) const;
 

@@ -1,6 +1,7 @@
 #include "storage/commitlog/read/log_reader.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <limits>
 #include <utility>
@@ -99,6 +100,38 @@ std::optional<FilePosition> LogReader::locate(const ReadPlan& plan) {
   if (selection.extents.empty()) return std::nullopt;
   const LogPosition entry = selection.extents.front().begin;
   return FilePosition{log_file_path(options_.geometry.file_of(entry)), options_.geometry.place_in_file(entry)};
+}
+
+Result<Offset> LogReader::batch_base(const ShardPartition& partition, Offset within) {
+  LogPosition position;
+  if (within >= partition.queue.written_end()) {
+    position = partition.queue.find(within)->run.position;
+    if (position.value == 0) return within;  // lost records are no batch any more
+  } else {
+    std::array<QueueUnit, 1> unit;
+    const PartitionIdentity& identity = *partition.identity;
+    const auto unit_read = queues_.read(identity.queue_name(), within, unit);
+    if (unit_read.has_error()) {
+      doubt(identity);
+      return unit_read.error();
+    }
+    position = LogPosition{unit[0].position};
+  }
+  EntryHeaderBytes bytes;
+  if (!tail_.copy(position, bytes)) {
+    TRY(const std::shared_ptr<File> file, log_files_.open_to_read(log_file_path(options_.geometry.file_of(position))));
+    TRY(const std::size_t read_bytes,
+        file->read(static_cast<std::uint64_t>(options_.geometry.place_in_file(position)), bytes));
+    if (read_bytes != bytes.size()) return make_error_code(StorageErrc::corrupt);
+  }
+  const ReadHeader found = read_header(bytes, options_.seed, position);
+  const EntryHeader& header = found.header;
+  const bool is_right = found.fault == HeaderFault::kNone && header.topic == partition.identity->topic &&
+                        header.queue == partition.identity->queue && header.base <= within &&
+                        within.value - header.base.value < header.count;
+  if (is_right) return header.base;
+  doubt(*partition.identity);
+  return make_error_code(StorageErrc::corrupt);
 }
 
 LogReader::Selection LogReader::select(const ReadPlan& plan, ReadBudget& budget) {

@@ -53,6 +53,8 @@ class LogReader {
   ReadResults read_many(std::span<const ReadPlan> plans, ReadBudget budget);
   /// The first entry that the plan reads, unless its place is lost.
   std::optional<FilePosition> locate(const ReadPlan& plan);
+  /// Lane; may wait for the disk. The base offset of the batch that holds `within`.
+  Result<Offset> batch_base(const ShardPartition& partition, Offset within);
 
   /// What was taken from the log's files, and what of it was asked for: entries between neighbours are not.
   struct FileBytes {
@@ -63,11 +65,6 @@ class LogReader {
     return {read_bytes_.load(std::memory_order_relaxed), asked_bytes_.load(std::memory_order_relaxed)};
   }
 
-  /// Any thread: this queue's files don't hold what they should.
-  void doubt(const PartitionIdentity& identity) {
-    identity.queue_doubted.store(true);
-    some_doubted_.store(true);
-  }
   /// Lane: whether queue_doubted was set anywhere since the last call.
   bool take_doubts() { return some_doubted_.load(std::memory_order_relaxed) && some_doubted_.exchange(false); }
 
@@ -80,6 +77,11 @@ class LogReader {
     bool limited = false;
   };
 
+  /// Any thread: this queue's files don't hold what they should.
+  void doubt(const PartitionIdentity& identity) {
+    identity.queue_doubted.store(true);
+    some_doubted_.store(true);
+  }
   /// A queue that was trimmed since the plan lost its files rightly.
   void doubt_unless_trimmed(const ReadPlan& plan, const PlannedRead& planned) {
     if (plan.request.from.value >= planned.identity->start.load()) doubt(*planned.identity);

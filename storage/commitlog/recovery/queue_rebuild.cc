@@ -107,7 +107,7 @@ Result<void> QueueRebuild::step(ConsumeQueueFiles& queues) {
       target.queue.append_lost(target.end.value - target.queue.end().value);
     TRY_DO(write_out(queues, target));
   }
-  return protocol::ok();
+  return done() ? commit(queues) : protocol::ok();
 }
 
 Result<void> QueueRebuild::commit(ConsumeQueueFiles& queues) {

@@ -50,11 +50,10 @@ class QueueRebuild {
   void catch_up(LogPosition synced);
   bool done() const { return at_ >= to_ || targets_.empty(); }
   std::int64_t remaining_bytes() const { return done() ? 0 : to_.value - at_.value; }
-  /// The next piece. After an error it may be tried again.
+  /// The next piece. The last step makes the files durable and puts repaired ones in place. After an error it may be
+  /// tried again.
   Result<void> step(ConsumeQueueFiles& queues);
-  /// Right after the last step: makes the files durable and puts repaired ones in place.
-  Result<void> commit(ConsumeQueueFiles& queues);
-  /// Whether commit() has moved files, so that a failed rebuild must start over.
+  /// Whether the last step has moved files, so that a failed rebuild must start over.
   bool is_spent() const { return is_spent_; }
   /// All that are in it. Lane, between steps.
   std::vector<PartitionId> partitions() const;
@@ -71,6 +70,7 @@ class QueueRebuild {
     QueueName name() const;
   };
 
+  Result<void> commit(ConsumeQueueFiles& queues);
   Target* find(const EntryHeader& header);
   void take(const LogScan::Found& found);
   void append(Target& to, const LogScan::Found& found);

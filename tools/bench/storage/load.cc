@@ -84,7 +84,7 @@ void Load::settle() {
       turn_if_told();
       sleep();
     }
-    if (std::exchange(chores, threads_->counts().chores) == chores && !store_->wants_write_out()) return;
+    if (std::exchange(chores, threads_->counts().chores) == chores && !store_->background().wants_write_out()) return;
   }
 }
 

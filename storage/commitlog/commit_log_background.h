@@ -1,0 +1,96 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "storage/commitlog/maintenance/checkpointer.h"
+#include "storage/commitlog/maintenance/dead_files.h"
+#include "storage/commitlog/maintenance/queue_repair.h"
+#include "storage/commitlog/maintenance/queue_trim.h"
+#include "storage/commitlog/maintenance/tag_backfill.h"
+#include "storage/commitlog/write/log_writer.h"
+#include "storage/concurrent_work.h"
+
+namespace braid::storage {
+
+/// The writer and the maintenance of a CommitLogStore. Each maintenance class decides when it has a task, and this
+/// class decides which task runs next. The threads are those of BackgroundWork; the other methods belong to the lane.
+class CommitLogBackground final : public BackgroundWork, private ConcurrentWork {
+ public:
+  /// The shard must outlive this object. Takes the freed files and the unchecked queues out of `recovered`.
+  CommitLogBackground(OpenShard& shard, RecoveredShard& recovered);
+
+  /// Prepares the first blocks, starts the writer and syncs the incarnation entry, which precedes all other appends.
+  Result<void> start(protocol::WallTime now);
+  /// See CommitLogStore::close().
+  Result<void> close();
+
+  /// The store reports its changes with these three. `waiting_before` is the queue's waiting_bytes() before the append.
+  void appended(const ShardPartition& partition, const EntryHeader& header, std::size_t waiting_before);
+  void start_moved(PartitionId partition, Offset from, Offset to, LogPosition entry_end) {
+    queue_trim_.trimmed(partition, from, to, entry_end);
+  }
+  void records_died() { dead_files_.look_again(); }
+
+  /// Starts a new log file soon, so that the active one can be freed. The closed file stays shorter than file_bytes().
+  void roll();
+  /// As LogFootprint::bytes.
+  std::int64_t log_bytes() const;
+  Checkpointer& checkpoints() { return checkpoints_; }
+  const Checkpointer& checkpoints() const { return checkpoints_; }
+  SpaceReserve& space_reserve() { return space_reserve_; }
+  QueueTags& queue_tags() { return tag_backfill_; }
+  QueueFormats& queue_formats() { return queue_formats_; }
+  QueueRepair& queue_repair() { return queue_repair_; }
+
+  Result<Step> write_out(protocol::Instant now) override { return writer_->step(now); }
+  std::optional<protocol::Instant> next_write_out() const override { return writer_->next_sync(); }
+  bool wants_write_out() const override { return shard_.progress.wants_write_out(); }
+  std::unique_ptr<Chore> next_chore(protocol::Instant now) override;
+  Result<void> finish(std::unique_ptr<Chore> chore) override;
+  ConcurrentWork* concurrent_work() override { return this; }
+
+ private:
+  void set_concurrent(bool enabled) override;
+  bool wants_background_sync() const override { return writer_->wants_background_sync(); }
+  Result<void> background_sync() override { return writer_->sync(); }
+  std::unique_ptr<Chore> next_allocation(protocol::Instant now) override;
+  bool allocates_concurrently() const;
+  std::unique_ptr<StoreChore> allocation_chore();
+
+  std::unique_ptr<StoreChore> choose_chore();
+  std::unique_ptr<StoreChore> removal_chore();
+  std::unique_ptr<StoreChore> slice_map_chore();
+  std::unique_ptr<StoreChore> checkpoint_chore();
+  void mark_idle(protocol::Instant now);
+
+  OpenShard& shard_;
+  std::unique_ptr<LogWriter> writer_;
+  SpaceReserve space_reserve_{shard_.files};
+  BlockSupply blocks_{shard_, space_reserve_};
+  QueueWriteOut queue_write_out_{shard_};
+  TagBackfill tag_backfill_{shard_.state, shard_.queues, queue_write_out_};
+  QueueRepair queue_repair_;
+  QueueFormats queue_formats_{
+      {shard_.files, shard_.state, shard_.geometry, shard_.identity.seed, shard_.options.queue_rebuild_step_bytes},
+      shard_.queues,
+      shard_.progress};
+  DeadFiles dead_files_;
+  QueueTrim queue_trim_{shard_.queues, shard_.state};
+  Checkpointer checkpoints_;
+  std::map<LogPosition, std::int64_t> skipped_bytes_;  // of the files that were rolled early since the open
+  bool is_concurrent_ = false;
+  const Chore* running_chore_ = nullptr;       // from next_chore()
+  const Chore* running_allocation_ = nullptr;  // from blocks_, on either thread
+  protocol::Instant now_{};                    // of the last next_chore
+  std::optional<protocol::Instant> retry_at_;  // the disk was full: nothing grows before
+
+  LogPosition idle_end_ = shard_.opened_at;
+  protocol::Instant idle_since_{};
+  LogPosition marked_end_ = shard_.opened_at;
+};
+
+}  // namespace braid::storage

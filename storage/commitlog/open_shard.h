@@ -1,0 +1,72 @@
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "storage/commitlog/format/identity.h"
+#include "storage/commitlog/read/log_reader.h"
+#include "storage/commitlog/recovery/recovery.h"
+#include "storage/commitlog/write/control_log.h"
+#include "storage/flush_policy.h"
+#include "storage/limits.h"
+
+namespace braid::storage {
+
+struct CommitLogOptions {
+  Identity new_store;  // ids, seed and file size of a store that is made; an existing one keeps its own
+  std::int64_t tail_bytes = std::int64_t{64} << 20;  // commitlog.tail.bytes
+  AsyncBounds bounds;
+  bool from_log_only = false;  // build everything derived anew
+  bool raises_epochs = true;   // after a torn tail; in a cluster only the metadata raises epochs
+  std::size_t open_queue_files_max = kOpenQueueFilesMax;
+
+  // Sizes that tests make small.
+  std::int64_t slab_bytes = kSlabBytes;
+  std::int64_t prepared_piece_bytes = kPreparedPieceBytes;
+  std::int64_t prepared_bytes_min = kPreparedBytesMin;
+  std::int64_t prepared_bytes_max = kPreparedBytesMax;
+  std::int64_t essential_bytes = kEssentialBytes;
+  std::size_t pooled_files_max = kPooledFilesMax;
+  std::int64_t checkpoint_interval_bytes = kCheckpointIntervalBytes;
+  std::size_t queue_memory_bytes = kQueueMemoryBytes;
+  std::size_t queue_round_bytes = kQueueRoundBytes;
+  std::size_t queues_checked_at_open = kQueuesCheckedAtOpenMax;
+  std::int64_t queue_rebuild_step_bytes = kQueueRebuildStepBytes;
+};
+
+/// The log and the queues of an open CommitLogStore, which its LogStore calls and its maintenance share. The members
+/// belong to the lane, except where their classes say otherwise.
+struct OpenShard {
+  /// The file system must outlive this object. Takes the state out of `recovered`.
+  OpenShard(FileSystem& directory, const CommitLogOptions& chosen, const Identity& stored, RecoveredShard& recovered)
+      : files(directory),
+        options(chosen),
+        identity(stored),
+        opened_at(recovered.end),
+        report(recovered.report),
+        state(std::move(recovered.state)) {}
+
+  FileSystem& files;
+  const CommitLogOptions options;
+  const Identity identity;
+  const LogGeometry geometry{identity.file_bytes};
+  const LogPosition opened_at;  // the end of the recovered log
+  RecoveryReport report;
+  ShardState state;
+  Tail tail{geometry, {options.slab_bytes, options.tail_bytes}};
+  LogProgress progress{opened_at};
+  LogRoom room{{geometry, options.tail_bytes, options.essential_bytes}, opened_at};
+  LogAppender appender{{geometry, identity.seed, state.incarnation() + 1}, tail, progress, room};
+  ControlLog control{appender, progress, state};
+  OpenFiles log_files{files, kOpenLogFilesMax};
+  OpenFiles queue_files{files, options.open_queue_files_max};
+  ConsumeQueueFiles queues{files, queue_files, "consumequeue"};
+  LogReader reader{
+      {geometry, identity.seed, std::min(geometry.entry_bytes_max(), identity.unsynced_bytes_max), opened_at},
+      tail,
+      log_files,
+      queues};
+};
+
+}  // namespace braid::storage
