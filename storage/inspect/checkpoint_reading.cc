@@ -33,7 +33,13 @@ std::string words_for(CheckpointFault fault) {
   return {};
 }
 
-SlotReading read_once(FileSystem& files, const InspectedPlace& place, const LogSource& source, int slot) {
+}  // namespace
+
+std::string slot_path(const InspectedPlace& place, int slot) {
+  return path_in(place.shard, "checkpoint/" + std::to_string(slot));
+}
+
+SlotReading read_slot(FileSystem& files, const InspectedPlace& place, const LogSource& source, int slot) {
   SlotReading reading;
   const auto file = files.open(slot_path(place, slot), {.mode = OpenMode::kRead});
   if (file.has_error() && is_missing(file.error())) return reading;
@@ -62,17 +68,6 @@ SlotReading read_once(FileSystem& files, const InspectedPlace& place, const LogS
   }
   reading.checkpoint.emplace(CheckpointReading{.slot = slot, .header = read.header, .state = *std::move(state)});
   return reading;
-}
-
-}  // namespace
-
-std::string slot_path(const InspectedPlace& place, int slot) {
-  return path_in(place.shard, "checkpoint/" + std::to_string(slot));
-}
-
-SlotReading read_slot(FileSystem& files, const InspectedPlace& place, const LogSource& source, int slot) {
-  SlotReading reading = read_once(files, place, source, slot);
-  return reading.fault.empty() ? std::move(reading) : read_once(files, place, source, slot);
 }
 
 std::optional<CheckpointReading> newest_checkpoint(FileSystem& files, const InspectedPlace& place,

@@ -29,7 +29,6 @@ struct SlotReading {
 
 /// Where a slot lies.
 std::string slot_path(const InspectedPlace& place, int slot);
-/// A slot that is being written looks damaged: it is then read once more.
 SlotReading read_slot(FileSystem& files, const InspectedPlace& place, const LogSource& source, int slot);
 /// The one that counts: whole, and not beyond the log's files. nullopt: none.
 std::optional<CheckpointReading> newest_checkpoint(FileSystem& files, const InspectedPlace& place,

@@ -23,6 +23,7 @@ struct InspectFinding {
   std::optional<std::int64_t> at = {};               // byte in that file
   std::optional<LogPosition> position = {};          // in the log
   std::optional<std::int64_t> bytes = std::nullopt;  // how many are concerned, where that is known
+  bool is_final = false;  // an answer about the captured state, which no later change of the files can have caused
 };
 
 /// Where it goes. Called by the thread that inspects; lines are without line feed and live as long as the call.
@@ -36,6 +37,16 @@ class InspectSink {
   virtual void note(std::string_view line) = 0;
   /// How far a long inspection has come.
   virtual void progress(std::string_view line) { static_cast<void>(line); }
+  /// Begins a part that is checked on its own, such as a file or a queue. Returns false if it is to be skipped.
+  virtual bool begin_part(std::string_view /*name*/) { return true; }
+};
+
+/// Discards rows, findings and notes.
+class SilentSink : public InspectSink {
+ public:
+  bool row(std::string_view) override { return true; }
+  bool finding(const InspectFinding&) override { return true; }
+  void note(std::string_view) override {}
 };
 
 struct InspectSummary {
@@ -61,6 +72,7 @@ class InspectOutput {
   void finding(const InspectFinding& finding);
   void note(std::string_view line) { sink_.note(line); }
   void progress(std::string_view line) { sink_.progress(line); }
+  bool begin_part(std::string_view name) { return sink_.begin_part(name); }
 
  private:
   const InspectFormat format_;

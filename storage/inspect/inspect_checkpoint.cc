@@ -11,9 +11,9 @@
 #include "protocol/base/printable.h"
 #include "storage/inspect/checkpoint_reading.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"
-#include "storage/inspect/read_only_files.h"
 
 namespace braid::storage {
 namespace {
@@ -171,26 +171,22 @@ void CheckpointTeller::removals(const ShardState& state) {
   }
 }
 
-}  // namespace
-
-InspectSummary inspect_checkpoint(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
-  ReadOnlyFiles seen(files, "");
-  InspectOutput out(format, sink);
-  const auto place = find_place(seen, path, out);
-  if (!place) return out.summary();
-  const auto source = open_log(seen, *place, out);
-  if (!source) return out.summary();
+void list_checkpoints(FileSystem& files, std::string_view path, InspectOutput& out) {
+  const auto place = find_place(files, path, out);
+  if (!place) return;
+  const auto source = open_log(files, *place, out);
+  if (!source) return;
 
   std::vector<SlotReading> slots;
   int counting = -1;
   for (int i = 0; i < 2; ++i) {
-    slots.push_back(read_slot(seen, *place, *source, i));
+    slots.push_back(read_slot(files, *place, *source, i));
     const SlotReading& slot = slots.back();
     const std::string where = slot_path(*place, i);
     if (!slot.fault.empty()) out.finding({.what = slot.fault, .path = where});
     if (!slot.checkpoint) continue;
     const CheckpointHeader& header = slot.checkpoint->header;
-    const bool is_beyond = is_beyond_log(seen, *place, *source, header.position);
+    const bool is_beyond = is_beyond_log(files, *place, *source, header.position);
     if (is_beyond)
       out.finding(
           {.what = "position " + std::to_string(header.position.value) + " lies beyond the end of the log: not used",
@@ -203,13 +199,19 @@ InspectSummary inspect_checkpoint(FileSystem& files, std::string_view path, Insp
   for (int i = 0; i < 2; ++i) teller.slot(i, slot_path(*place, i), slots[static_cast<std::size_t>(i)], i == counting);
   if (counting < 0) {
     out.note("no usable checkpoint: the next start builds the queues from the log");
-    return out.summary();
+    return;
   }
   const ShardState& state = slots[static_cast<std::size_t>(counting)].checkpoint->state;
   teller.partitions(state);
   teller.files(state);
   teller.removals(state);
-  return out.summary();
+}
+
+}  // namespace
+
+InspectSummary inspect_checkpoint(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
+  return inspect_directory(files, path, format, sink,
+                           [&](FileSystem& view, InspectOutput& out) { list_checkpoints(view, path, out); });
 }
 
 }  // namespace braid::storage

@@ -185,7 +185,7 @@ TEST_F(InspectCommitLog, LooksAgainWhereAnEntryWasBeingWritten) {
   store_.append(store_.named("orders"));
   int reads = 0;
   store_.files().observe([&](const MemoryCall& call) {
-    // Two are of the superblock, the third is the whole log so far.
+    // The search for the end of the log has already seen zeros where the entry is written.
     if (call.operation == Operation::kRead && call.path == kFirstLogFile && ++reads == 4) store_.write();
   });
   EXPECT_EQ(inspect().rows, whole + 1);

@@ -14,6 +14,7 @@
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/errors.h"
 #include "storage/inspect/inspect_compact_queue.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/read_only_files.h"
 
@@ -280,19 +281,16 @@ Result<ShardReading> load_shard_state(FileSystem& shard, const LogSource& source
   return read_shard(shard, {.identity = *source.identity}, existing, report);
 }
 
-}  // namespace
-
-InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path, std::string_view topic,
-                                       QueueId partition, const QueueInspection& options, InspectSink& sink) {
-  InspectOutput out(options.format, sink);
+void list_partition_queue(FileSystem& files, std::string_view path, std::string_view topic, QueueId partition,
+                          const QueueInspection& options, InspectOutput& out) {
   const auto place = find_place(files, path, out);
   const auto source = place ? open_log(files, *place, out) : std::nullopt;
-  if (!source) return out.summary();
+  if (!source) return;
   ReadOnlyFiles shard(files, place->shard);
   const auto reading = load_shard_state(shard, *source);
   if (reading.has_error()) {
     out.finding({.what = reading.error().message(), .path = place->shard});
-    return out.summary();
+    return;
   }
   const std::string number = std::to_string(partition.value);
   for (const auto& [id, stored] : reading->state.partitions()) {
@@ -303,16 +301,13 @@ InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path,
     } else {
       tell_queue(files, path_in(path_in(queues, stored.identity->name), number), stored.queue, options, out);
     }
-    return out.summary();
+    return;
   }
   out.finding({.what = "unknown partition " + protocol::printable(topic) + "-" + number});
-  return out.summary();
 }
 
-InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
-                                     InspectSink& sink) {
-  InspectOutput out(options.format, sink);
-  if (list_compact_files(files, path, options, out)) return out.summary();
+void list_queue_files(FileSystem& files, std::string_view path, const QueueInspection& options, InspectOutput& out) {
+  if (list_compact_files(files, path, options, out)) return;
   UnitTeller teller(options, out);
   const auto file =
       path.empty() ? Result<std::unique_ptr<File>>(file_error(EISDIR)) : files.open(path, {.mode = OpenMode::kRead});
@@ -325,13 +320,27 @@ InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, c
     const auto found = is_directory ? parts_of(files, path, out) : Result<std::vector<Part>>(file.error());
     if (found.has_error()) {
       out.finding({.what = found.error().message(), .path = std::string(path)});
-      return out.summary();
+      return;
     }
     teller.begin();
     for (const Part& part : *found) tell_part(files, part, options, teller, out);
   }
   teller.end();
-  return out.summary();
+}
+
+}  // namespace
+
+InspectSummary inspect_partition_queue(FileSystem& files, std::string_view path, std::string_view topic,
+                                       QueueId partition, const QueueInspection& options, InspectSink& sink) {
+  return inspect_directory(files, path, options.format, sink, [&](FileSystem& view, InspectOutput& out) {
+    list_partition_queue(view, path, topic, partition, options, out);
+  });
+}
+
+InspectSummary inspect_consume_queue(FileSystem& files, std::string_view path, const QueueInspection& options,
+                                     InspectSink& sink) {
+  return inspect_directory(files, path, options.format, sink,
+                           [&](FileSystem& view, InspectOutput& out) { list_queue_files(view, path, options, out); });
 }
 
 }  // namespace braid::storage

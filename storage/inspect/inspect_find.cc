@@ -11,6 +11,7 @@
 #include "storage/errors.h"
 #include "storage/index/key_lookup.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/inspect/stored_topic.h"
@@ -130,10 +131,7 @@ class KeySearch {
   bool complete_ = false;
 };
 
-}  // namespace
-
-InspectSummary inspect_find(FileSystem& files, const std::string& path, const FindOptions& options, InspectSink& sink) {
-  InspectOutput out(options.format, sink);
+void find_records(FileSystem& files, const std::string& path, const FindOptions& options, InspectOutput& out) {
   const std::string below = path_in(path, "shard-0");
   ReadOnlyFiles shard(files, files.list(below).has_value() ? below : path);
   const auto partitions = open_stored_topic(shard, options.topic);
@@ -148,7 +146,13 @@ InspectSummary inspect_find(FileSystem& files, const std::string& path, const Fi
       if (partition.queue >= options.from_partition && !search.search(partition)) break;
     if (out.summary().rows == 0) out.note("no record found");
   }
-  return out.summary();
+}
+
+}  // namespace
+
+InspectSummary inspect_find(FileSystem& files, const std::string& path, const FindOptions& options, InspectSink& sink) {
+  return inspect_directory(files, path, options.format, sink,
+                           [&](FileSystem& view, InspectOutput& out) { find_records(view, path, options, out); });
 }
 
 }  // namespace braid::storage

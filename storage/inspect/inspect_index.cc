@@ -7,6 +7,7 @@
 #include "protocol/records/record_batch.h"
 #include "storage/index/index_file_format.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
 
@@ -110,9 +111,9 @@ class IndexListing {
 
 InspectSummary inspect_index(FileSystem& files, const std::string& path, InspectFormat format, std::uint64_t rows_max,
                              InspectSink& sink) {
-  InspectOutput out(format, sink);
-  IndexListing(files, out, rows_max).list_path(path);
-  return out.summary();
+  return inspect_directory(files, path, format, sink, [&](FileSystem& view, InspectOutput& out) {
+    IndexListing(view, out, rows_max).list_path(path);
+  });
 }
 
 }  // namespace braid::storage

@@ -1,6 +1,5 @@
 #include "storage/inspect/inspect_partitions.h"
 
-#include <algorithm>
 #include <functional>
 
 #include "protocol/base/printable.h"
@@ -10,12 +9,10 @@
 #include "storage/inspect/record_place.h"
 #include "storage/layout/open_store.h"
 #include "storage/layout/overlay_file_system.h"
+#include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
-
-/// A running broker may create or delete files between the reads of the catalog and of a directory.
-constexpr int kOpenAttempts = 3;
 
 void report_files(const std::vector<FileFinding>& findings, const std::string& shard, InspectOutput& out) {
   for (const FileFinding& finding : findings) out.finding({.what = finding.text, .path = path_in(shard, finding.path)});
@@ -31,41 +28,18 @@ void report_open_error(const boost::system::error_code& error, const PartitionRe
 void with_recovered_store(FileSystem& files, const std::string& shard, InspectOutput& out,
                           const std::function<void(PartitionStore&, const PartitionReport&)>& use) {
   ReadOnlyFiles shard_files(files, shard);
-  for (int attempt = 1; attempt <= kOpenAttempts; ++attempt) {
-    OverlayFileSystem overlay(shard_files);
-    PartitionReport report;
-    const auto store = PartitionStore::open(overlay, {.io_threads = 0}, report);
-    if (store.has_value()) return use(**store, report);
-    if (attempt == kOpenAttempts) report_open_error(store.error(), report, shard, out);
-  }
-}
-
-void report_totals(const std::string& verb, const PartitionStore& store, InspectOutput& out) {
-  const std::vector<PartitionId> partitions = store.partitions();
-  std::size_t segments = 0;
-  for (const PartitionId partition : partitions) segments += store.segment_files(partition)->size();
-  const std::uint64_t findings = out.summary().findings;
-  if (out.format() == InspectFormat::kText)
-    return out.row(verb + " " + std::to_string(partitions.size()) + " partitions, " + std::to_string(segments) +
-                   " segments (" + std::to_string(store.footprint().bytes) +
-                   " bytes): " + (findings == 0 ? "no" : std::to_string(findings)) + " findings");
-  JsonRow row;
-  row.number("partitions", partitions.size());
-  row.number("log_files", segments);
-  row.number("bytes", store.footprint().bytes);
-  row.number("findings", findings);
-  out.row(row.line());
-}
-
-/// Whether a running broker has dropped the segment since the inspection began.
-bool was_dropped(FileSystem& shard_files, const Segment& segment) {
   OverlayFileSystem overlay(shard_files);
-  const auto entries = Catalog(overlay, 0).load();
-  const auto needs_it = [&](const CatalogEntry& entry) {
-    return !entry.removed && segment.log_path().starts_with(entry.directory + "/") &&
-           entry.spec.start < segment.info().end;
-  };
-  return entries.has_value() && std::ranges::none_of(*entries, needs_it);
+  PartitionReport report;
+  const auto store = PartitionStore::open(overlay, {.open_files_max = kOpenLogFilesMax, .io_threads = 0}, report);
+  if (store.has_error()) return report_open_error(store.error(), report, shard, out);
+  use(**store, report);
+}
+
+PartitionTotals totals_of(const PartitionStore& store) {
+  const std::vector<PartitionId> partitions = store.partitions();
+  PartitionTotals totals{.partitions = partitions.size(), .bytes = store.footprint().bytes};
+  for (const PartitionId partition : partitions) totals.segments += store.segment_files(partition)->size();
+  return totals;
 }
 
 void report_segment(const SegmentInfo& info, const std::string& path, InspectOutput& out) {
@@ -84,6 +58,20 @@ void report_segment(const SegmentInfo& info, const std::string& path, InspectOut
 }
 
 }  // namespace
+
+std::string totals_row(InspectFormat format, const std::string& verb, const PartitionTotals& totals,
+                       std::uint64_t findings) {
+  if (format == InspectFormat::kText)
+    return verb + " " + std::to_string(totals.partitions) + " partitions, " + std::to_string(totals.segments) +
+           " segments (" + std::to_string(totals.bytes) +
+           " bytes): " + (findings == 0 ? "no" : std::to_string(findings)) + " findings";
+  JsonRow row;
+  row.number("partitions", totals.partitions);
+  row.number("log_files", totals.segments);
+  row.number("bytes", totals.bytes);
+  row.number("findings", findings);
+  return row.line();
+}
 
 void report_partition(const PartitionView& view, const std::string& label, InspectOutput& out) {
   if (out.format() == InspectFormat::kText)
@@ -108,8 +96,8 @@ std::optional<std::string> find_partition_shard(FileSystem& files, std::string_v
   return std::nullopt;
 }
 
-void verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out) {
-  ReadOnlyFiles shard_files(files, shard);
+std::optional<PartitionTotals> verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out) {
+  std::optional<PartitionTotals> totals;
   with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& report) {
     report_files(report.repairs, shard, out);
     for (const FileFinding& tail : report.discarded)
@@ -119,14 +107,16 @@ void verify_partitions(FileSystem& files, const std::string& shard, InspectOutpu
       const std::shared_ptr<const SegmentList> segments = store.segment_files(partition);
       for (const auto& segment : *segments) {
         if (out.enough()) return;
-        out.progress(path_in(shard, segment->log_path()));
-        const std::vector<FileFinding> findings = segment->verify();
-        if (!findings.empty() && !was_dropped(shard_files, *segment)) report_files(findings, shard, out);
+        const std::string path = path_in(shard, segment->log_path());
+        if (!out.begin_part(path)) continue;
+        out.progress(path);
+        report_files(segment->verify(), shard, out);
       }
     }
     verify_relocated(files, shard, out);
-    report_totals("checked", store, out);
+    totals = totals_of(store);
   });
+  return totals;
 }
 
 void locate_in_segments(const SegmentList& segments, const std::string& shard, Offset offset, InspectOutput& out) {
@@ -172,7 +162,7 @@ void rebuild_partitions(FileSystem& files, InspectOutput& out) {
   if (store.has_error()) return report_open_error(store.error(), report, "", out);
   for (const FileFinding& finding : report.discarded) out.note(finding.path + ": " + finding.text);
   if (const auto closed = (*store)->close(); closed.has_error()) out.finding({.what = closed.error().message()});
-  report_totals("reindexed", **store, out);
+  out.row(totals_row(out.format(), "reindexed", totals_of(**store), out.summary().findings));
 }
 
 }  // namespace braid::storage

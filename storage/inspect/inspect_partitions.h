@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,11 +14,21 @@
 /// The inspect commands for the partition layout.
 namespace braid::storage {
 
+struct PartitionTotals {
+  std::size_t partitions = 0;
+  std::size_t segments = 0;
+  std::int64_t bytes = 0;
+};
+
+/// The last row of a verification or a rebuild.
+std::string totals_row(InspectFormat format, const std::string& verb, const PartitionTotals& totals,
+                       std::uint64_t findings);
+
 /// The shard's directory, if `path` is a data directory or a shard of the partition layout.
 std::optional<std::string> find_partition_shard(FileSystem& files, std::string_view path);
 
-/// Checks the catalog, every batch and every index entry. Never writes.
-void verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out);
+/// Checks the catalog, every batch and every index entry. Never writes. Returns nullopt if recovery fails.
+std::optional<PartitionTotals> verify_partitions(FileSystem& files, const std::string& shard, InspectOutput& out);
 /// Follows an offset to its segment, batch and record. Never writes.
 void locate_in_partitions(FileSystem& files, const std::string& shard, const WhereInspection& options,
                           InspectOutput& out);

@@ -60,17 +60,14 @@ void verify_relocated(FileSystem& files, const std::string& shard, InspectOutput
   const std::map<std::string, SegmentInfo> segments = list_relocated(files, shard, out);
   if (segments.empty()) return;
   FileCache cache(files, 1, OpenMode::kRead);
-  std::multimap<std::string, FileFinding> findings;
   for (const auto& [stem, info] : segments) {
-    out.progress(path_in(shard, stem));
-    for (FileFinding& finding : Segment(cache, path_in(shard, stem), info).verify())
-      findings.emplace(stem, std::move(finding));
+    const std::string path = path_in(shard, stem);
+    if (!out.begin_part(path)) continue;
+    out.progress(path);
+    for (const FileFinding& finding : Segment(cache, path, info).verify())
+      out.finding({.what = finding.text, .path = finding.path});
   }
   out.note("checked " + std::to_string(segments.size()) + " relocated segments");
-  if (findings.empty()) return;
-  const auto still_listed = list_relocated(files, shard, out);  // a running broker may have deleted some
-  for (const auto& [stem, finding] : findings)
-    if (still_listed.contains(stem)) out.finding({.what = finding.text, .path = finding.path});
 }
 
 bool locate_relocated(FileSystem& files, const std::string& shard, const WhereInspection& options, InspectOutput& out) {

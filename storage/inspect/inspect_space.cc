@@ -10,6 +10,7 @@
 
 #include "storage/cleaner/limits.h"
 #include "storage/cleaner/space_report.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"
 #include "storage/inspect/shard_snapshot.h"
@@ -117,21 +118,24 @@ void print_space_json(const SpaceReport& report, const std::string& shard, Inspe
   }
 }
 
-}  // namespace
-
-InspectSummary inspect_space(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
-  InspectOutput out(format, sink);
+void list_space(FileSystem& files, std::string_view path, InspectOutput& out) {
   const auto place = find_place(files, path, out);
-  if (!place) return out.summary();
+  if (!place) return;
   const auto snapshot = ShardSnapshot::open(files, place->shard);
   if (snapshot.has_error()) {
     out.finding({.what = snapshot.error().message(), .path = place->shard});
-  } else if (format == InspectFormat::kJson) {
+  } else if (out.format() == InspectFormat::kJson) {
     print_space_json(load_space((*snapshot)->store(), out), place->shard, out);
   } else {
     print_space_text(load_space((*snapshot)->store(), out), out);
   }
-  return out.summary();
+}
+
+}  // namespace
+
+InspectSummary inspect_space(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
+  return inspect_directory(files, path, format, sink,
+                           [&](FileSystem& view, InspectOutput& out) { list_space(view, path, out); });
 }
 
 }  // namespace braid::storage

@@ -9,6 +9,8 @@
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/topic_directory.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/inspect/inspect_directory.h"
+#include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/inspect_relocated.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/partition_search.h"
@@ -68,8 +70,9 @@ void OffsetTrail::follow() {
   if (options_.offset < sought->start)
     return fault("offset " + std::to_string(options_.offset.value) + " is below the log start");
   if (options_.offset >= sought->end)
-    return fault("offset " + std::to_string(options_.offset.value) + " is not written yet: the next one is " +
-                 std::to_string(sought->end.value));
+    return out_.finding({.what = "offset " + std::to_string(options_.offset.value) +
+                                 " is not written yet: the next one is " + std::to_string(sought->end.value),
+                         .is_final = true});
   if (const auto unit = settle_unit(*sought)) follow_unit(*sought, *unit);
 }
 
@@ -195,22 +198,25 @@ void OffsetTrail::judge_entry(const SoughtOffset& sought, const QueueUnit& unit,
   if (header.size_bytes != unit.size_bytes) bad("the sizes of the unit and the entry differ");
 }
 
+void follow_offset(FileSystem& files, std::string_view path, const WhereInspection& options, InspectOutput& out) {
+  if (const auto shard = find_partition_shard(files, path)) return locate_in_partitions(files, *shard, options, out);
+  const auto place = find_place(files, path, out);
+  if (!place) return;
+  const auto source = open_log(files, *place, out);
+  if (!source) return;
+  if (options.offset.value < 0 || options.offset.value >= kQueueOffsetEnd) {
+    out.finding({.what = "no queue has an offset " + std::to_string(options.offset.value)});
+    return;
+  }
+  if (!locate_relocated(files, place->shard, options, out)) OffsetTrail(files, *place, *source, options, out).follow();
+}
+
 }  // namespace
 
 InspectSummary inspect_where(FileSystem& files, std::string_view path, const WhereInspection& options,
                              InspectSink& sink) {
-  ReadOnlyFiles seen(files, "");
-  InspectOutput out(options.format, sink);
-  const auto place = find_place(seen, path, out);
-  if (!place) return out.summary();
-  const auto source = open_log(seen, *place, out);
-  if (!source) return out.summary();
-  if (options.offset.value < 0 || options.offset.value >= kQueueOffsetEnd) {
-    out.finding({.what = "no queue has an offset " + std::to_string(options.offset.value)});
-    return out.summary();
-  }
-  if (!locate_relocated(seen, place->shard, options, out)) OffsetTrail(seen, *place, *source, options, out).follow();
-  return out.summary();
+  return inspect_directory(files, path, options.format, sink,
+                           [&](FileSystem& view, InspectOutput& out) { follow_offset(view, path, options, out); });
 }
 
 }  // namespace braid::storage

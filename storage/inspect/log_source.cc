@@ -146,6 +146,11 @@ std::string LogSource::path_of(LogPosition position) const {
   return found == paths.end() ? path_in(folder, name_of(log_file_path(geometry.file_of(position)))) : found->second;
 }
 
+bool LogSource::was_deleted(FileSystem& files, LogPosition position) const {
+  const auto listed = paths.find(geometry.file_of(position));
+  return listed != paths.end() && is_missing(files.open(listed->second, {}).error());
+}
+
 InspectFinding LogSource::finding(std::string what, LogPosition position, std::optional<std::int64_t> bytes) const {
   return {.what = std::move(what),
           .path = path_of(position),
@@ -185,24 +190,27 @@ std::optional<LogSource> open_log(FileSystem& files, const InspectedPlace& place
   return source;
 }
 
-void check_superblock(FileSystem& files, const LogSource& source, LogPosition file, InspectOutput& out) {
+std::optional<InspectFinding> check_superblock(FileSystem& files, const LogSource& source, LogPosition file,
+                                               InspectOutput& out) {
   const auto opened = files.open(source.path_of(file), {.mode = OpenMode::kRead});
-  if (opened.has_error()) return;  // whoever reads the file says so
+  if (opened.has_error()) return std::nullopt;  // whoever reads the file says so
   const Superblock expected{source.store, file, source.geometry.file_bytes};
   const protocol::Bytes block = first_block(files, source.path_of(file));
   switch (judge_superblock(block, source.seed, expected)) {
     case SuperblockState::kOurs:
-      return;
+      break;
     case SuperblockState::kDamaged: {
       const bool is_blank = std::ranges::all_of(block, [](std::byte byte) { return byte == std::byte{0}; });
       const auto first = source.scan(files).at(LogPosition{file.value + kSuperblockBytes}).verdict;
       const bool has_entries = first == LogScan::Verdict::kEntry || first == LogScan::Verdict::kBadPayload;
-      if (is_blank && !has_entries) return out.note(source.path_of(file) + " is empty: it was just created");
-      return out.finding(source.finding("damaged superblock", file, kSuperblockBytes));
+      if (!is_blank || has_entries) return source.finding("damaged superblock", file, kSuperblockBytes);
+      out.note(source.path_of(file) + " is empty: it was just created");
+      break;
     }
     case SuperblockState::kForeign:
-      return out.finding(source.finding("superblock of another store, or of a newer program", file, kSuperblockBytes));
+      return source.finding("superblock of another store, or of a newer program", file, kSuperblockBytes);
   }
+  return std::nullopt;
 }
 
 }  // namespace braid::storage

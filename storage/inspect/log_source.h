@@ -33,11 +33,14 @@ struct LogSource {
   protocol::Uuid store;
   std::optional<Identity> identity = {};          // nullopt: lost
   std::map<LogPosition, std::string> paths = {};  // of the files that are there
-  std::string folder = {};                        // where a running broker creates further files
+  std::string folder = {};                        // of those files, and of any that are missing
 
   /// Over `files`; both outlive it.
   LogScan scan(FileSystem& files) const;
   std::string path_of(LogPosition position) const;
+  /// Whether the file of this position was listed and is gone now. A broker has freed it, and may be reusing its
+  /// blocks, so what was read from it means nothing.
+  bool was_deleted(FileSystem& files, LogPosition position) const;
   /// One of our log files at a position, for a finding: what, and where.
   InspectFinding finding(std::string what, LogPosition position, std::optional<std::int64_t> bytes = {}) const;
 };
@@ -46,6 +49,7 @@ struct LogSource {
 std::optional<LogSource> open_log(FileSystem& files, const InspectedPlace& place, InspectOutput& out);
 
 /// A finding when the superblock of the file that begins there is damaged, or another store's.
-void check_superblock(FileSystem& files, const LogSource& source, LogPosition file, InspectOutput& out);
+std::optional<InspectFinding> check_superblock(FileSystem& files, const LogSource& source, LogPosition file,
+                                               InspectOutput& out);
 
 }  // namespace braid::storage

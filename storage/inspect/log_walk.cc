@@ -13,9 +13,7 @@ namespace braid::storage {
 using Verdict = LogScan::Verdict;
 
 LogWalk::LogWalk(FileSystem& files, const LogSource& source, InspectOutput& out)
-    : files_(files), source_(source), out_(out) {
-  scan_.emplace(source_.scan(files_));
-}
+    : files_(files), source_(source), out_(out), scan_(source.scan(files)) {}
 
 void LogWalk::run(const Range& range, const Visit& visit) {
   std::optional<LogPosition> expected;
@@ -28,7 +26,14 @@ void LogWalk::run(const Range& range, const Visit& visit) {
       out_.note("no files from position " + std::to_string(expected->value) + " to " + std::to_string(file.value - 1) +
                 ": freed, or lost (run `verify` to find out)");
     expected = file_end;
-    check_superblock(files_, source_, file, out_);
+    if (!out_.begin_part(path)) {
+      told_end_ = file_end;
+      continue;
+    }
+    if (const auto finding = check_superblock(files_, source_, file, out_)) {
+      if (skip_if_deleted(file)) continue;
+      out_.finding(*finding);
+    }
     out_.progress(path);
     walk_file(file, range, visit);
   }
@@ -48,7 +53,7 @@ void LogWalk::walk_file(LogPosition file, const Range& range, const Visit& visit
     at = *next;
   }
   while (at < std::min(file_end, to) && !out_.enough()) {
-    const LogScan::Found found = look(at);
+    const LogScan::Found found = scan_.at(at);
     if (!is_good(found)) {
       const auto on = skip(at, found);
       if (!on) return;
@@ -57,12 +62,13 @@ void LogWalk::walk_file(LogPosition file, const Range& range, const Visit& visit
     }
     const LogPosition entry_end = found.header.end();
     if (found.verdict == Verdict::kBadPayload) {
+      if (skip_if_deleted(at)) return;
       const std::string what = payload_fault(found);
       if (!next_good(entry_end, file_end) && !goes_on_behind(at)) return tell_end(at);
       told_end_ = entry_end;
       out_.finding(source_.finding(what, at, found.header.size_bytes));
     }
-    const LogScan::Found again = found.verdict == Verdict::kBadPayload ? scan_->at(at) : found;
+    const LogScan::Found again = found.verdict == Verdict::kBadPayload ? scan_.at(at) : found;
     incarnation_ = std::max(incarnation_, found.header.incarnation);
     end_ = entry_end;
     stopped_ = !visit(again);
@@ -73,13 +79,7 @@ void LogWalk::walk_file(LogPosition file, const Range& range, const Visit& visit
 
 std::optional<LogPosition> LogWalk::skip(LogPosition bad, const LogScan::Found& found) {
   const LogPosition file_end = source_.geometry.next_file(bad);
-  if (found.verdict != Verdict::kMissing) {
-    const auto still_there = files_.open(source_.path_of(bad), {.mode = OpenMode::kRead});
-    if (still_there.has_error() && is_missing(still_there.error())) {
-      out_.note(source_.path_of(bad) + " was deleted during the scan");
-      return std::nullopt;
-    }
-  }
+  if (skip_if_deleted(bad)) return std::nullopt;
   const std::string what = words_for(bad, found.verdict);
   const auto on = next_good(LogPosition{bad.value + kEntryAlignmentBytes}, file_end);
   if (!on && !goes_on_behind(bad)) {
@@ -91,12 +91,11 @@ std::optional<LogPosition> LogWalk::skip(LogPosition bad, const LogScan::Found& 
   return on;
 }
 
-/// What is no entry at the first look may be one that was being written: the file is read again.
-LogScan::Found LogWalk::look(LogPosition at) {
-  const LogScan::Found found = scan_->at(at);
-  if (is_good(found) && found.verdict == Verdict::kEntry) return found;
-  scan_.emplace(source_.scan(files_));
-  return scan_->at(at);
+bool LogWalk::skip_if_deleted(LogPosition position) {
+  if (!source_.was_deleted(files_, position)) return false;
+  out_.note(source_.path_of(position) + " was deleted during the scan");
+  told_end_ = source_.geometry.next_file(position);
+  return true;
 }
 
 bool LogWalk::is_good(const LogScan::Found& found) const {
@@ -105,7 +104,7 @@ bool LogWalk::is_good(const LogScan::Found& found) const {
 }
 
 std::optional<LogPosition> LogWalk::next_good(LogPosition from, LogPosition to) {
-  while (const auto found = scan_->next(from, to)) {
+  while (const auto found = scan_.next(from, to)) {
     if (is_good(*found)) return found->header.position;
     from.value = found->header.position.value + kEntryAlignmentBytes;
   }
@@ -123,7 +122,7 @@ bool LogWalk::goes_on_behind(LogPosition bad) {
 void LogWalk::tell_end(LogPosition at) {
   reached_end_ = true;
   const LogPosition last = source_.geometry.next_file(source_.paths.rbegin()->first);
-  const auto torn_end = find_torn_tail(*scan_, at, last).end;
+  const auto torn_end = find_torn_tail(scan_, at, last).end;
   std::string line = "the log ends at position " + std::to_string(at.value);
   if (torn_end)
     line += "; " + std::to_string(torn_end->value - at.value) +

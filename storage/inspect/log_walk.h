@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 #include "storage/commitlog/read/log_scan.h"
 #include "storage/env/file_system.h"
@@ -42,7 +43,8 @@ class LogWalk {
   void tell_lost_end(const Range& range);
   /// Where to go on behind a place without an entry; nullopt: nowhere in this file.
   std::optional<LogPosition> skip(LogPosition bad, const LogScan::Found& found);
-  LogScan::Found look(LogPosition at);
+  /// If a broker has freed the file of this position, notes that, passes over the file and returns true.
+  bool skip_if_deleted(LogPosition position);
   bool is_good(const LogScan::Found& found) const;
   std::optional<LogPosition> next_good(LogPosition from, LogPosition to);
   /// A bad place is damage, not the log's end.
@@ -52,11 +54,11 @@ class LogWalk {
   FileSystem& files_;
   const LogSource& source_;
   InspectOutput& out_;
-  std::optional<LogScan> scan_;
+  LogScan scan_;
   std::uint32_t incarnation_ = 0;  // the greatest so far: a lower one is left from an earlier life
   LogPosition proven_;
   LogPosition end_;
-  LogPosition told_end_;  // of the last stretch that was told as damage
+  LogPosition told_end_;  // of the last stretch that was told as damage or passed over
   bool reached_end_ = false;
   bool stopped_ = false;
 };

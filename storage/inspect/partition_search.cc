@@ -9,12 +9,9 @@ namespace braid::storage {
 namespace {
 
 /// Damage elsewhere in the log is no answer to this question.
-class Silence final : public InspectSink {
+class Silence final : public SilentSink {
  public:
   explicit Silence(InspectOutput& out) : out_(out) {}
-  bool row(std::string_view) override { return true; }
-  bool finding(const InspectFinding&) override { return true; }
-  void note(std::string_view) override {}
   void progress(std::string_view line) override { out_.progress(line); }
 
  private:

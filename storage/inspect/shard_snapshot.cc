@@ -3,24 +3,23 @@
 #include <optional>
 
 #include "storage/errors.h"
+#include "storage/limits.h"
 
 namespace braid::storage {
 
 Result<std::unique_ptr<ShardSnapshot>> ShardSnapshot::open(FileSystem& files, std::string_view shard) {
-  constexpr int kAttempts = 3;  // a running broker may delete a file that recovery is about to read
-  for (int attempt = 1;; ++attempt) {
-    std::unique_ptr<ShardSnapshot> snapshot(new ShardSnapshot(files, shard));
-    const Result<void> recovered = snapshot->recover();
-    if (recovered.has_value()) return snapshot;
-    if (attempt == kAttempts) return recovered.error();
-  }
+  std::unique_ptr<ShardSnapshot> snapshot(new ShardSnapshot(files, shard));
+  TRY_DO(snapshot->recover());
+  return snapshot;
 }
 
 Result<void> ShardSnapshot::recover() {
   const std::optional<Layout> layout = detect_layout(overlay_);
   if (!layout) return make_error_code(StorageErrc::no_identity);
   OpenReport report;
-  TRY(opened_, open_store(overlay_, {.layout = *layout, .partition = {.io_threads = 0}}, report));
+  TRY(opened_,
+      open_store(overlay_, {.layout = *layout, .partition = {.open_files_max = kOpenLogFilesMax, .io_threads = 0}},
+                 report));
   TRY(store_, RelocatingStore::open(space_of(opened_, overlay_), *this));
   return protocol::ok();
 }

@@ -4,7 +4,6 @@
 #include <array>
 #include <cstddef>
 #include <optional>
-#include <utility>
 
 #include "protocol/base/printable.h"
 #include "protocol/records/record_scanner.h"
@@ -38,42 +37,26 @@ bool same(const QueueUnit& a, const QueueUnit& b) { return a.position == b.posit
 
 }  // namespace
 
-QueueVerification::QueueVerification(FileSystem& files, const LogSource& source, const std::string& shard, Read read,
+QueueVerification::QueueVerification(FileSystem& files, const LogSource& source, const std::string& shard,
                                      InspectOutput& out)
     : files_(files),
       source_(source),
       queues_(path_in(shard, "consumequeue")),
-      read_(std::move(read)),
       out_(out),
       log_files_(files, kOpenLogFilesMax) {}
 
 void QueueVerification::run(const ShardReading& reading) {
-  log_end_ = reading.end;
   for (const auto& [id, partition] : reading.state.partitions()) {
     if (out_.enough()) return;
     if (partition.identity->provisional) continue;  // nothing said that it exists: a finding of its own
+    if (!out_.begin_part(queue_path(*partition.identity))) continue;
     if (counts_.queues % kProgressQueues == 0)
       out_.progress("queue " + number(static_cast<std::int64_t>(counts_.queues)) + " of " +
                     std::to_string(reading.state.partitions().size()));
-    Findings findings = check_queue(partition);
+    for (const InspectFinding& finding : check_queue(partition)) out_.finding(finding);
     ++counts_.queues;
-    if (!findings.empty()) check_again(partition, std::move(findings));
   }
   note_stale_directories(reading.state);
-}
-
-/// A running store may have cut or removed the partition since its state was read.
-void QueueVerification::check_again(const ShardPartition& partition, Findings first) {
-  if (!stands_still_) {
-    const std::unique_ptr<ShardReading> now = read_();
-    stands_still_ = now == nullptr || now->end == log_end_;
-    if (!stands_still_) {
-      log_end_ = now->end;
-      const auto id = now->state.find(partition.identity->topic, partition.identity->queue);
-      first = id ? check_queue(*now->state.partition(*id)) : Findings();
-    }
-  }
-  for (const InspectFinding& finding : first) out_.finding(finding);
 }
 
 QueueVerification::Findings QueueVerification::check_queue(const ShardPartition& partition) {
@@ -242,6 +225,14 @@ void QueueVerification::check_memory(const ShardPartition& partition, Findings& 
 
 std::string QueueVerification::entry_fault(const PartitionIdentity& identity, Offset begin, Offset end,
                                            const QueueUnit& unit, std::optional<std::int64_t> timestamp_max) {
+  std::string fault = compare_with_entry(identity, begin, end, unit, timestamp_max);
+  if (!fault.empty() && kind_of(unit) == UnitKind::kEntry && source_.was_deleted(files_, LogPosition{unit.position}))
+    fault.clear();
+  return fault;
+}
+
+std::string QueueVerification::compare_with_entry(const PartitionIdentity& identity, Offset begin, Offset end,
+                                                  const QueueUnit& unit, std::optional<std::int64_t> timestamp_max) {
   if (unit.position == 0 && unit.size_bytes == 0) return "the records are lost";
   if (kind_of(unit) != UnitKind::kEntry) return "the unit does not point to an entry";
   const LogPosition position{unit.position};

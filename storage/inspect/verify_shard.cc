@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +10,8 @@
 #include "storage/commitlog/recovery/shard_reading.h"
 #include "storage/commitlog/recovery/torn_tail.h"
 #include "storage/inspect/checkpoint_reading.h"
+#include "storage/inspect/inspect_directory.h"
+#include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/inspect_relocated.h"
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/log_source.h"
@@ -33,21 +34,24 @@ struct LogCounts {
   std::int64_t bytes = 0;
 };
 
+struct ShardCounts {
+  LogCounts log;
+  QueueCounts queues;
+};
+
 class ShardVerification {
  public:
   ShardVerification(FileSystem& files, const InspectedPlace& place, const LogSource& source, InspectOutput& out)
       : files_(files), place_(place), source_(source), out_(out), shard_(files, place.shard) {}
 
-  void run();
+  ShardCounts run();
 
  private:
   bool check_slots();
   std::unique_ptr<ShardReading> read(RecoveryReport& report);
   void tell(const RecoveryReport& report);
   void check_files(const ShardReading& reading);
-  std::set<LogPosition> missing_files(const ShardReading& reading) const;
   void check_log(const ShardReading* reading);
-  void tell_counts(const QueueCounts& queues);
 
   FileSystem& files_;
   const InspectedPlace& place_;
@@ -58,7 +62,7 @@ class ShardVerification {
   LogCounts log_;
 };
 
-void ShardVerification::run() {
+ShardCounts ShardVerification::run() {
   std::unique_ptr<ShardReading> reading;
   if (place_.is_shard) {
     RecoveryReport report;
@@ -67,13 +71,9 @@ void ShardVerification::run() {
   }
   if (reading) check_files(*reading);
   check_log(reading.get());
-  const auto read_again = [this] {
-    RecoveryReport ignored;
-    return read(ignored);
-  };
-  QueueVerification queues(files_, source_, place_.shard, read_again, out_);
+  QueueVerification queues(files_, source_, place_.shard, out_);
   if (reading) queues.run(*reading);
-  tell_counts(queues.counts());
+  return {log_, queues.counts()};
 }
 
 /// Whether a checkpoint counts.
@@ -125,22 +125,11 @@ void ShardVerification::tell(const RecoveryReport& report) {
   }
 }
 
-/// Files below the checkpoint that it counts on. A running store may free one meanwhile: then a later look knows.
+/// Files below the checkpoint that it counts on.
 void ShardVerification::check_files(const ShardReading& reading) {
-  std::set<LogPosition> missing = missing_files(reading);
-  if (missing.empty()) return;
-  RecoveryReport ignored;
-  const auto now = read(ignored);
-  if (now) missing = missing_files(*now);
-  for (const LogPosition file : missing)
-    out_.finding(source_.finding("the log file is missing, and the log does not record its deletion", file));
-}
-
-std::set<LogPosition> ShardVerification::missing_files(const ShardReading& reading) const {
-  std::set<LogPosition> missing;
   for (const LogPosition file : reading.state.files())
-    if (file < source_.geometry.file_of(checkpoint_) && !source_.paths.contains(file)) missing.insert(file);
-  return missing;
+    if (file < source_.geometry.file_of(checkpoint_) && !source_.paths.contains(file))
+      out_.finding(source_.finding("the log file is missing, and the log does not record its deletion", file));
 }
 
 void ShardVerification::check_log(const ShardReading* reading) {
@@ -170,38 +159,56 @@ void ShardVerification::check_log(const ShardReading* reading) {
               " bytes: written during the scan, or torn; the next startup moves torn bytes aside");
 }
 
-void ShardVerification::tell_counts(const QueueCounts& queues) {
-  const std::uint64_t findings = out_.summary().findings;
-  if (out_.format() == InspectFormat::kJson) {
+std::string counts_row(InspectFormat format, const ShardCounts& counts, std::uint64_t findings) {
+  const auto& [log, queues] = counts;
+  if (format == InspectFormat::kJson) {
     JsonRow row;
-    row.number("log_files", log_.files);
-    row.number("entries", log_.entries);
-    row.number("batches", log_.batches);
-    row.number("bytes", log_.bytes);
+    row.number("log_files", log.files);
+    row.number("entries", log.entries);
+    row.number("batches", log.batches);
+    row.number("bytes", log.bytes);
     row.number("queues", queues.queues);
     row.number("units", queues.units);
     row.number("times", queues.times);
     row.number("findings", findings);
-    return out_.row(row.line());
+    return row.line();
   }
   const auto of = [](std::uint64_t count, const std::string& word) { return std::to_string(count) + " " + word; };
-  out_.row("checked " + of(log_.files, "log files, ") + of(log_.entries, "entries (") + of(log_.batches, "batches, ") +
-           std::to_string(log_.bytes) + " bytes), " + of(queues.queues, "queues, ") + of(queues.units, "units, ") +
-           of(queues.times, "page times: ") + (findings == 0 ? "no findings" : of(findings, "findings")));
+  return "checked " + of(log.files, "log files, ") + of(log.entries, "entries (") + of(log.batches, "batches, ") +
+         std::to_string(log.bytes) + " bytes), " + of(queues.queues, "queues, ") + of(queues.units, "units, ") +
+         of(queues.times, "page times: ") + (findings == 0 ? "no findings" : of(findings, "findings"));
+}
+
+/// A later pass skips what is settled, so `counts` keeps the largest that any pass has reached.
+void verify_commit_log(FileSystem& files, std::string_view path, std::optional<ShardCounts>& counts,
+                       InspectOutput& out) {
+  const auto place = find_place(files, path, out);
+  const auto source = place ? open_log(files, *place, out) : std::nullopt;
+  if (!source) return;
+  if (place->is_shard) verify_relocated(files, place->shard, out);
+  const ShardCounts checked = ShardVerification(files, *place, *source, out).run();
+  if (!counts) counts = checked;
+  if (checked.log.entries > counts->log.entries) counts->log = checked.log;
+  if (checked.queues.queues > counts->queues.queues) counts->queues = checked.queues;
 }
 
 }  // namespace
 
 InspectSummary verify_shard(FileSystem& files, std::string_view path, InspectFormat format, InspectSink& sink) {
-  ReadOnlyFiles seen(files, "");
-  InspectOutput out(format, sink);
-  const auto place = find_place(seen, path, out);
-  if (!place) return out.summary();
-  const auto source = open_log(seen, *place, out);
-  if (!source) return out.summary();
-  if (place->is_shard) verify_relocated(seen, place->shard, out);
-  ShardVerification(seen, *place, *source, out).run();
-  return out.summary();
+  std::optional<ShardCounts> counts;
+  std::optional<PartitionTotals> totals;
+  InspectSummary summary = inspect_directory(files, path, format, sink, [&](FileSystem& view, InspectOutput& out) {
+    if (const auto shard = find_partition_shard(view, path)) {
+      totals = verify_partitions(view, *shard, out);
+    } else {
+      verify_commit_log(view, path, counts, out);
+    }
+  });
+  if (!counts && !totals) return summary;
+  sink.row(totals ? totals_row(format, "checked", *totals, summary.findings)
+                  : counts_row(format, *counts, summary.findings));
+  ++summary.rows;
+  return summary;
 }
 
 }  // namespace braid::storage

@@ -9,7 +9,8 @@ namespace braid::storage {
 
 /// Checks all that a data directory or a shard's holds ("" is the root of `files`): identity, superblocks, every entry
 /// with its CRCs, both checkpoints, and every unit of every queue against its entry. Damage is a finding; the one row
-/// says how much was checked. Of a folder of log files or of one file only the log is checked.
+/// says how much was checked. Of a folder of log files or of one file only the log is checked. On the
+/// partition layout, it runs verify_partitions().
 ///
 /// A torn end of the log is no damage: the next start cuts it. Units beyond a queue's end are none either. Without a
 /// checkpoint that counts nothing says where queues end: they are built anew by the next start, and not checked.

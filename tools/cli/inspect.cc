@@ -15,9 +15,11 @@
 #include "protocol/base/printable.h"
 #include "storage/env/file_access.h"
 #include "storage/env/posix_file_system.h"
+#include "storage/inspect/directory_view.h"
 #include "storage/inspect/inspect_checkpoint.h"
 #include "storage/inspect/inspect_commit_log.h"
 #include "storage/inspect/inspect_consume_queue.h"
+#include "storage/inspect/inspect_directory.h"
 #include "storage/inspect/inspect_index.h"
 #include "storage/inspect/inspect_partitions.h"
 #include "storage/inspect/inspect_relocated.h"
@@ -110,28 +112,16 @@ Reach reach_of(const fs::path& path) {
   return {.root = root, .path = relative == "." ? std::string() : relative};
 }
 
-storage::InspectSummary look_at_partitions(const InspectOptions& options, storage::FileSystem& files,
-                                           const std::string& shard, storage::InspectOutput out) {
-  if (options.subject == Subject::kVerify) {
-    verify_partitions(files, shard, out);
-  } else if (options.subject == Subject::kWhere) {
-    locate_in_partitions(
-        files, shard,
-        {out.format(), options.topic, storage::QueueId{options.partition}, storage::Offset{options.offset}}, out);
-  } else {
-    out.finding(
-        {.what = "this command needs the commitlog layout, but the directory has the partition layout", .path = shard});
-  }
-  return out.summary();
-}
-
 storage::InspectSummary look(const InspectOptions& options, storage::FileSystem& files, const std::string& path,
                              storage::InspectFormat format, storage::InspectSink& sink) {
-  const bool depends_on_layout = options.subject != Subject::kFind && options.subject != Subject::kIndex &&
-                                 options.subject != Subject::kSpace && options.subject != Subject::kTransactions &&
-                                 options.subject != Subject::kGroups;
-  if (const auto shard = find_partition_shard(files, path); shard && depends_on_layout)
-    return look_at_partitions(options, files, *shard, {format, sink});
+  const bool needs_commit_log = options.subject == Subject::kCommitLog || options.subject == Subject::kConsumeQueue ||
+                                options.subject == Subject::kCheckpoint;
+  if (const auto shard = needs_commit_log ? find_partition_shard(files, path) : std::nullopt) {
+    storage::InspectOutput out(format, sink);
+    out.finding({.what = "this command needs the commitlog layout, but the directory has the partition layout",
+                 .path = *shard});
+    return out.summary();
+  }
   switch (options.subject) {
     case Subject::kCommitLog:
       return inspect_commit_log(files, path,
@@ -163,9 +153,13 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
     case Subject::kSpace:
       return inspect_space(files, path, format, sink);
     case Subject::kGroups:
-      return inspect_groups(files, path, {format, sink});
+      return inspect_directory(files, path, format, sink, [&](storage::FileSystem& view, storage::InspectOutput& out) {
+        inspect_groups(view, path, out);
+      });
     case Subject::kTransactions:
-      return inspect_transactions(files, path, options.topic, {format, sink});
+      return inspect_directory(files, path, format, sink, [&](storage::FileSystem& view, storage::InspectOutput& out) {
+        inspect_transactions(view, path, options.topic, out);
+      });
     case Subject::kVerify:
     case Subject::kRebuild:
       break;
@@ -235,7 +229,8 @@ bool concerns(const InspectOptions& options, const std::string& directory) {
   const std::string& topic = options.subject == Subject::kFind ? options.find.topic : options.topic;
   const auto files = storage::open_posix_file_system(directory + "/shard-0");
   if (topic.empty() || files.has_error()) return true;
-  const auto partitions = storage::open_stored_topic(**files, topic);
+  storage::DirectoryView view(**files, "");
+  const auto partitions = storage::open_stored_topic(view, topic);
   if (partitions.has_error()) return true;
   const bool names_partition = options.subject == Subject::kWhere || options.subject == Subject::kConsumeQueue;
   return std::ranges::any_of(*partitions, [&](const storage::ReadablePartition& each) {

@@ -190,15 +190,14 @@ void print_share_state(const storage::ReadablePartition& partition, storage::Ins
 
 }  // namespace
 
-storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::string& path,
-                                       storage::InspectOutput out) {
+void inspect_groups(storage::FileSystem& files, const std::string& path, storage::InspectOutput& out) {
   const std::string below = storage::path_in(path, "shard-0");
   storage::ReadOnlyFiles shard(files, files.list(below).has_value() ? below : path);
   const auto partitions = storage::open_stored_topic(shard, kOffsetsTopic);
   if (partitions.has_error()) {
     out.finding({.what = std::string("not a readable Braid data directory: ").append(partitions.error().message()),
                  .path = path});
-    return out.summary();
+    return;
   }
   protocol::RecordScanner scanner;
   for (const storage::ReadablePartition& partition : *partitions) {
@@ -213,11 +212,10 @@ storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::st
     out.finding(
         {.what = std::string("cannot read the state of share groups: ").append(state_partitions.error().message()),
          .path = path});
-    return out.summary();
+    return;
   }
   for (const storage::ReadablePartition& partition : *state_partitions) print_share_state(partition, out);
   if (out.summary().rows == 0) out.note("no groups");
-  return out.summary();
 }
 
 }  // namespace braid::broker

@@ -8,6 +8,6 @@
 namespace braid::broker {
 
 /// `braid inspect groups`: the groups, members and offsets that a coordinator would load from a data directory.
-storage::InspectSummary inspect_groups(storage::FileSystem& files, const std::string& path, storage::InspectOutput out);
+void inspect_groups(storage::FileSystem& files, const std::string& path, storage::InspectOutput& out);
 
 }  // namespace braid::broker

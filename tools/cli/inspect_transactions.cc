@@ -135,8 +135,8 @@ class TransactionReport {
 
 }  // namespace
 
-storage::InspectSummary inspect_transactions(storage::FileSystem& files, const std::string& path,
-                                             const std::string& topic, storage::InspectOutput out) {
+void inspect_transactions(storage::FileSystem& files, const std::string& path, const std::string& topic,
+                          storage::InspectOutput& out) {
   const std::string below = storage::path_in(path, "shard-0");
   storage::ReadOnlyFiles shard(files, files.list(below).has_value() ? below : path);
   const std::string_view name = topic.empty() ? kTransactionStateTopic : std::string_view(topic);
@@ -152,7 +152,6 @@ storage::InspectSummary inspect_transactions(storage::FileSystem& files, const s
     }
     if (out.summary().rows == 0) out.note(topic.empty() ? "no transactional ids" : "no open or aborted transactions");
   }
-  return out.summary();
 }
 
 }  // namespace braid::broker

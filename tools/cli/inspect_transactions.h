@@ -9,7 +9,7 @@ namespace braid::broker {
 
 /// `braid inspect transactions`: the state of every transactional id in a data directory, or with a topic, the open and
 /// aborted transactions of its partitions. Both come from the records alone.
-storage::InspectSummary inspect_transactions(storage::FileSystem& files, const std::string& path,
-                                             const std::string& topic, storage::InspectOutput out);
+void inspect_transactions(storage::FileSystem& files, const std::string& path, const std::string& topic,
+                          storage::InspectOutput& out);
 
 }  // namespace braid::broker
