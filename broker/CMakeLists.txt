@@ -95,7 +95,7 @@ set(folders
   metadata metadata/etcd
   peer replication/service cluster/service
   indexing
-  cleaner directories
+  directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   share/state share/members share/delivery
   mirror

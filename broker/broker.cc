@@ -1,31 +1,24 @@
 #include "broker/broker.h"
 
-#include <pthread.h>
-
-#include <algorithm>
-#include <boost/asio/co_spawn.hpp>
-#include <exception>
-#include <optional>
-#include <thread>
 #include <utility>
 
-#include "broker/broker_wiring.h"
-#include "broker/cluster/service/cluster_service.h"
+#include "broker/cluster_member.h"
 #include "broker/config/endpoint.h"
 #include "broker/config/excerpt.h"
-#include "broker/directories/directory_set.h"
 #include "broker/indexing/queue_format_service.h"
-#include "broker/limits.h"
 #include "broker/logging/log.h"
-#include "broker/net/addresses.h"
-#include "broker/partition/hosted_store.h"
-#include "broker/replication/service/replication_service.h"
+#include "broker/metadata/security_image.h"
+#include "broker/monitoring.h"
+#include "broker/net/network.h"
+#include "broker/node_parts.h"
 #include "broker/runtime/build_info.h"
-#include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
 #include "broker/runtime/service_state.h"
+#include "broker/runtime/spawn.h"
 #include "broker/runtime/thread_plan.h"
+#include "broker/security_startup.h"
+#include "broker/shutdown_sequence.h"
 
 namespace braid::broker {
 
@@ -43,173 +36,196 @@ BrokerFacts facts_from(const BrokerSettings& settings) {
 
 std::size_t usable_cpus() { return static_cast<std::size_t>(read_resource_limits().cpu_count); }
 
+ConnectionLimits altered_limits(const Config& altered) {
+  ConfigProblems none;  // it was checked when it was altered
+  return connection_limits(altered, none);
+}
+
+asio::awaitable<void> keep_result(asio::awaitable<std::string> step, std::shared_ptr<std::string> result) {
+  *result = co_await std::move(step);
+}
+
 }  // namespace
 
-Broker::Wiring::Wiring(BrokerSettings given_settings, const Config& given_config, Authentication& given_authentication,
-                       const protocol::Clock& given_clock)
-    : settings(std::move(given_settings)),
-      config(given_config),
-      authentication(given_authentication),
-      clock(given_clock),
-      facts(facts_from(settings)),
-      request_bytes(settings.request_bytes_max),
-      fetch_bytes(settings.fetch_bytes_max),
-      loops([this] {
-        std::vector<std::unique_ptr<Loop>> made(ThreadPlan::loop_count(settings.loop_count, usable_cpus()));
-        for (auto& loop : made) loop = std::make_unique<Loop>();
-        return made;
-      }()),
-      admission(settings.limits, raise_descriptor_limit() - segment_descriptors_max(settings.storage) -
-                                     MappedReads::extra_descriptors(loops.size()) -
-                                     kDescriptorsPerLoop * static_cast<std::int64_t>(loops.size())),
-      drain_timer(loops.front()->context()),
-      signals(loops.front()->context(), [this](int times) { asked_to_stop(times); }) {}
+/// Owns the parts of a broker, and starts them in order. Until run(), the calling thread acts as the lane. Functions
+/// that return a string return why the broker cannot start, or nothing.
+class Broker::Wiring {
+ public:
+  Wiring(BrokerSettings settings, const Config& config, Authentication& authentication, const protocol::Clock& clock)
+      : settings_(std::move(settings)), config_(config), authentication_(authentication), clock_(clock) {}
 
-Broker::Wiring::~Wiring() = default;
+  std::string open();
+  int run();
 
-/// Runs the first loop until the step returns its problem. Returns none if the broker is stopped first.
-std::string Broker::Wiring::run_startup_step(asio::awaitable<std::string> step) {
-  const auto problem = std::make_shared<std::optional<std::string>>();
-  asio::co_spawn(
-      loops.front()->context(), std::move(step),
-      [problem](const std::exception_ptr& /*none is thrown*/, std::string text) { *problem = std::move(text); });
-  while (!*problem && !stopping) {
-    if (loops.front()->context().run_one() == 0) return "the broker was forced to shut down";
-  }
-  return problem->value_or("");
-}
+ private:
+  /// These run the first loop until the step has ended, or until a signal asks for a stop.
+  std::string run_step(asio::awaitable<void> step);
+  std::string run_step(asio::awaitable<std::string> step);
 
-/// On the thread that will run the first loop: it acts as the lane until the broker serves.
-std::string Broker::Wiring::open_storage() {
-  const std::chrono::milliseconds patience(
-      std::min<std::int64_t>(config.integer("log.dir.failure.timeout.ms"), INT32_MAX));
-  auto surveyed = survey_directories(settings.storage.log_dirs, patience);
-  if (auto* problem = std::get_if<std::string>(&surveyed)) return std::move(*problem);
-  const DirectorySurvey& survey = std::get<DirectorySurvey>(surveyed);
-  const std::string& path = survey.metadata().path;
-  log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", path}});
-  auto opened = open_data_directory(path, settings.storage, clock, !config.list("cluster.etcd.endpoints").empty());
-  if (auto* problem = std::get_if<std::string>(&opened)) return std::move(*problem);
-  data = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
-  for (const std::string& finding : data->findings()) log(LogLevel::kWarning, "storage", finding);
-  if (std::string failure = open_relocated(path); !failure.empty()) return failure;
-  parts = std::make_unique<NodeParts>(
-      NodeParts::Surroundings{
-          .loop = loops.front()->context(),
-          .store = {relocating != nullptr ? *relocating : data->store(), data.get(), relocating.get()},
-          .config = config,
-          .clock = clock,
-          .authentication = authentication,
-          .facts = facts,
-          .request_bytes = request_bytes,
-          .fetch_bytes = fetch_bytes,
-          .worker_threads = ThreadPlan::worker_count(usable_cpus(), settings.storage.log_dirs.size())},
-      [this] { storage_failed(); });
-  HostedStore& store = parts->stores.metadata_store();
-  if (std::string problem = prepare_directories(survey); !problem.empty()) return problem;
-  parts->stores.start();
-  disk = std::make_unique<DiskMonitor>(parts->stores, store, data->activity(),
-                                       std::chrono::milliseconds(config.integer("disk.stall.timeout.ms")));
-  if (directories != nullptr) {
-    if (std::string problem = run_startup_step(directories->open()); !problem.empty() || stopping) return problem;
-  }
+  // The steps of open(), in this order.
+  std::string open_directories();
+  std::string load_metadata();
+  std::string apply_broker_config();
+  std::string start_services();
+  std::string open_listeners();
+  std::string join_cluster();
 
-  const std::string new_id = settings.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings.cluster_id;
-  if (std::string problem = start_metadata(new_id); !problem.empty() || stopping) return problem;
-  facts.cluster_id = parts->metadata.state().cluster_id();
-  if (!settings.cluster_id.empty() && settings.cluster_id != facts.cluster_id)
-    return "cluster.id=" + excerpt(settings.cluster_id) + ", but the data directory belongs to cluster " +
-           excerpt(facts.cluster_id);
-  take_altered(*parts->metadata.image()->broker);
-  while (limits_applied < limits_requested && !stopping) loops.front()->context().run_one();
-  parts->configs.on_broker_altered([this](const Config& altered) { take_altered(altered); });
-  if (data->files() != nullptr) parts->indexer.start(*data->files(), data->queue_tags());
-  queue_formats = std::make_unique<QueueFormatService>(parts->stores, parts->metadata);
-  parts->groups.start();
-  parts->transactions.runtime().start();
-  parts->share_coordinator.start();
-  parts->producer_expiry.start();
-  parts->renew_in_each_file(store);
-  if (relocating != nullptr)
-    cleaner = std::make_unique<LogCleaner>(parts->registry, parts->metadata, store, [this] { parts->renew(); });
-  if (directories != nullptr) directories->start_cleaning([this] { parts->renew(); });
+  void log_banner() const;
+
+  // Members are in the order of construction. The budgets and the stores outlive the loops, whose pending handlers
+  // hold memory shares and read plans. Whatever runs on a loop is destroyed before it.
+  const BrokerSettings settings_;
+  const Config& config_;
+  Authentication& authentication_;
+  const protocol::Clock& clock_;
+  BrokerFacts facts_ = facts_from(settings_);  // constant once it serves
+  ByteBudget request_bytes_{settings_.request_bytes_max};
+  ByteBudget fetch_bytes_{settings_.fetch_bytes_max};
+  OpenedDirectories opened_{posix_volumes(), settings_.storage, config_, clock_};
+  EventLoops loops_{ThreadPlan::loop_count(settings_.loop_count, usable_cpus())};
+  std::unique_ptr<NodeParts> parts_;
+  std::unique_ptr<QueueFormatService> queue_formats_;
+  std::unique_ptr<ClusterMember> cluster_;  // null on a single broker
+  Network network_{loops_, settings_};
+  ShutdownSequence shutdown_{loops_, network_, settings_.drain_max};
+  std::unique_ptr<Monitoring> monitoring_;
+};
+
+std::string Broker::Wiring::open() {
+  for (const auto step : {&Wiring::open_directories, &Wiring::load_metadata, &Wiring::apply_broker_config,
+                          &Wiring::start_services, &Wiring::open_listeners, &Wiring::join_cluster})
+    if (std::string problem = (this->*step)(); !problem.empty() || shutdown_.is_stopping()) return problem;
   return {};
 }
 
-/// What of the broker's own can be altered while it runs. On the first loop, which is the lane's and accepts.
-void Broker::Wiring::take_altered(const Config& altered) {
-  ConfigProblems none;  // it was checked when it was altered
-  asio::co_spawn(
-      loops.front()->context(), resolve_overrides(connection_limits(altered, none)),
-      [this, update = ++limits_requested](const std::exception_ptr& /*none is thrown*/, ConnectionLimits limits) {
-        if (update < limits_applied) return;
-        limits_applied = update;
-        admission.set_limits(std::move(limits));
-        for (const auto& listener : listeners) listener->resume();
-      });
-  parts->stores.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
+std::string Broker::Wiring::run_step(asio::awaitable<void> step) {
+  const auto done = std::make_shared<bool>(false);
+  spawn(loops_.first(), std::move(step), [done] { *done = true; });
+  while (!*done && !shutdown_.is_stopping()) {
+    if (loops_.first().run_one() == 0) return "the broker was forced to shut down";
+  }
+  return {};
 }
 
-std::string Broker::Wiring::open_relocated(const std::string& path) {
-  std::unique_ptr<storage::LayoutSpace> space = data->space();
-  if (space == nullptr) return {};
-  auto opened = storage::RelocatingStore::open(std::move(space), clock);
-  if (opened.has_error())
-    return "cannot load the catalog of relocated segments in " + path + ": " + opened.error().message() +
-           "; run `braid inspect verify` on the directory";
-  relocating = *std::move(opened);
+std::string Broker::Wiring::run_step(asio::awaitable<std::string> step) {
+  const auto problem = std::make_shared<std::string>();
+  const std::string interruption = run_step(keep_result(std::move(step), problem));
+  return problem->empty() ? interruption : *problem;
+}
+
+std::string Broker::Wiring::open_directories() {
+  if (std::string problem = opened_.open_metadata(); !problem.empty()) return problem;
+  parts_ = std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops_.first(),
+                                                               .store = parts_of(opened_.metadata()),
+                                                               .directories = opened_,
+                                                               .config = config_,
+                                                               .clock = clock_,
+                                                               .authentication = authentication_,
+                                                               .facts = facts_,
+                                                               .request_bytes = request_bytes_,
+                                                               .fetch_bytes = fetch_bytes_,
+                                                               .worker_threads = ThreadPlan::worker_count(
+                                                                   usable_cpus(), settings_.storage.log_dirs.size())},
+                                       [this] { shutdown_.storage_failed(); });
+  shutdown_.add(*parts_);
+  return run_step(parts_->directories.open());
+}
+
+std::string Broker::Wiring::load_metadata() {
+  const std::string new_id = settings_.cluster_id.empty() ? protocol::to_text(random_uuid()) : settings_.cluster_id;
+  if (parts_->metadata.clustered()) {
+    cluster_ = std::make_unique<ClusterMember>(
+        *parts_, [this] { shutdown_.force("forced shutdown: another process has registered with this node.id"); });
+    shutdown_.add(*cluster_);
+  }
+  std::string problem =
+      run_step(cluster_ != nullptr ? cluster_->start_metadata(new_id) : parts_->metadata.start(new_id));
+  if (!problem.empty() || shutdown_.is_stopping()) return problem;
+  facts_.cluster_id = parts_->metadata.state().cluster_id();
+  if (!settings_.cluster_id.empty() && settings_.cluster_id != facts_.cluster_id)
+    return "cluster.id=" + excerpt(settings_.cluster_id) + ", but the data directory belongs to cluster " +
+           excerpt(facts_.cluster_id);
   return {};
+}
+
+/// Applies the settings that can be altered while the broker runs, now and after each change.
+std::string Broker::Wiring::apply_broker_config() {
+  const auto apply = [this](const Config& altered) {
+    parts_->stores.set_producer_expiration(altered.integer("producer.id.expiration.ms"));
+    return network_.set_limits(altered_limits(altered));
+  };
+  std::string problem = run_step(apply(*parts_->metadata.image()->broker));
+  parts_->configs.on_broker_altered([this, apply](const Config& altered) { spawn(loops_.first(), apply(altered)); });
+  return problem;
+}
+
+std::string Broker::Wiring::start_services() {
+  parts_->indexer.start(*opened_.metadata().files, opened_.metadata().queue_tags());
+  queue_formats_ = std::make_unique<QueueFormatService>(parts_->stores, parts_->metadata);
+  parts_->groups.start();
+  parts_->transactions.runtime().start();
+  parts_->share_coordinator.start();
+  parts_->producer_expiry.start();
+  parts_->renew_in_each_file(parts_->stores.metadata_store());
+  parts_->directories.start_cleaning([this] { parts_->renew(); });
+  return run_step(start_authentication(authentication_, parts_->metadata));
+}
+
+std::string Broker::Wiring::open_listeners() {
+  if (std::string problem = network_.open(parts_->node, facts_); !problem.empty()) return problem;
+  monitoring_ = std::make_unique<Monitoring>(
+      Monitoring::Sources{settings_, loops_, *parts_, network_, shutdown_, cluster_.get()});
+  return monitoring_->open();
+}
+
+std::string Broker::Wiring::join_cluster() {
+  if (cluster_ == nullptr) return {};
+  std::string problem = run_step(cluster_->register_broker());
+  if (problem.empty() && !shutdown_.is_stopping())
+    cluster_->start(loops_, [this](bool serves) { network_.set_serving(serves); });
+  return problem;
 }
 
 void Broker::Wiring::log_banner() const {
+  const auto image = parts_->metadata.image();
   log(LogLevel::kInfo, "broker", "Braid " + std::string(version()),
       {{"commit", std::string(revision())},
-       {"node.id", std::to_string(settings.node_id)},
-       {"cluster.id", facts.cluster_id},
-       {"storage.layout", settings.storage_layout},
-       {"flush.mode", std::string(parts->metadata.image()->broker->text("flush.mode"))},
-       {"loops", std::to_string(loops.size())},
-       {"topics", std::to_string(parts->metadata.image()->by_name.size())},
-       {"partitions", std::to_string(parts->metadata.image()->partition_count)}});
-  for (const auto& listener : listeners) {
-    const AdvertisedAddress& address = facts.address_for(listener->name());
+       {"node.id", std::to_string(settings_.node_id)},
+       {"cluster.id", facts_.cluster_id},
+       {"storage.layout", settings_.storage_layout},
+       {"flush.mode", std::string(image->broker->text("flush.mode"))},
+       {"loops", std::to_string(loops_.size())},
+       {"topics", std::to_string(image->by_name.size())},
+       {"partitions", std::to_string(image->partition_count)}});
+  for (const auto& listener : network_.listeners()) {
+    const AdvertisedAddress& address = facts_.address_for(listener->name());
     log(LogLevel::kInfo, "broker", "clients connect to " + host_and_port(address.host, address.port),
         {{"listener", address.listener}, {"bound", listener->bound_address()}});
   }
-  for (const auto& server : http)
-    log(LogLevel::kInfo, "http", "monitoring at " + server->url(),
-        {{"paths", "/healthz /readyz /metrics /public_metrics"}});
-  if (!http.empty() && explorer_pages->enabled())
-    log(LogLevel::kInfo, "http", "explorer at " + http.front()->url() + "/");
 }
 
 int Broker::Wiring::run() {
-  log_banner();
-  apply_quotas();
-  parts->mirror.start();
-  if (directories != nullptr) directories->resume_moves();
-  if (cluster != nullptr) {
-    disk->on_sample([this] {
-      cluster->report_disk(disk_state());
-      replication->report_full(full_stores());
-      if (serving == cluster->has_withdrawn()) set_serving(!serving);
-    });
+  if (shutdown_.is_stopping()) {
+    log(LogLevel::kInfo, "broker", "stopped during startup");
+    return 0;
   }
-  for (const auto& listener : listeners) listener->start();
-  for (const auto& server : http) server->start();
-  std::vector<std::jthread> threads;
-  for (std::size_t i = 1; i < loops.size(); ++i) threads.emplace_back([&loop = *loops[i]] { loop.run(); });
-  for (std::jthread& thread : threads)
-    static_cast<void>(::pthread_setname_np(thread.native_handle(), "braid-loop"));  // only for profiling
-  // Tools that start a broker wait for these words of Kafka's.
-  log(LogLevel::kInfo, "broker",
-      "[BrokerLifecycleManager id=" + std::to_string(settings.node_id) + "] Transitioning from RECOVERY to RUNNING");
-  report_service_state(ServiceState::kReady);
-  loops.front()->run();
-  threads.clear();
-  request_bytes.end_waiting();
-  fetch_bytes.end_waiting();
-  close_storage();
+  log_banner();
+  monitoring_->start();
+  ClientQuotas& quotas = parts_->quotas;
+  quotas.update(parts_->metadata.image()->security->quotas);
+  parts_->metadata.listen([&quotas](const MetadataChange& change) { quotas.update(change.after.security->quotas); });
+  parts_->mirror.start();
+  parts_->directories.placement().resume_moves();
+  network_.start();
+  loops_.run([this] {
+    // Tools that start a broker wait for these words of Kafka's.
+    log(LogLevel::kInfo, "broker",
+        "[BrokerLifecycleManager id=" + std::to_string(settings_.node_id) + "] Transitioning from RECOVERY to RUNNING");
+    report_service_state(ServiceState::kReady);
+  });
+  request_bytes_.end_waiting();
+  fetch_bytes_.end_waiting();
+  const int exit_code = shutdown_.close_storage();
   log(LogLevel::kInfo, "broker", "stopped", {{"exit_code", std::to_string(exit_code)}});
   return exit_code;
 }
@@ -219,19 +235,7 @@ Broker::Broker(BrokerSettings settings, const Config& config, Authentication& au
     : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock)) {}
 Broker::~Broker() = default;
 
-std::string Broker::open() {
-  if (std::string problem = wiring_->open_storage(); !problem.empty() || wiring_->stopping) return problem;
-  if (std::string problem = wiring_->open_authentication(); !problem.empty() || wiring_->stopping) return problem;
-  wiring_->open_sets();
-  if (std::string problem = wiring_->open_listeners(); !problem.empty()) return problem;
-  if (std::string problem = wiring_->open_http(); !problem.empty() || wiring_->cluster == nullptr) return problem;
-  return wiring_->join_cluster();
-}
-
-int Broker::run() {
-  if (!wiring_->stopping) return wiring_->run();
-  log(LogLevel::kInfo, "broker", "stopped during startup");
-  return 0;
-}
+std::string Broker::open() { return wiring_->open(); }
+int Broker::run() { return wiring_->run(); }
 
 }  // namespace braid::broker

@@ -30,7 +30,7 @@ class Broker {
   int run();
 
  private:
-  struct Wiring;
+  class Wiring;
   const std::unique_ptr<Wiring> wiring_;
 };
 

@@ -6,6 +6,7 @@
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/directories/directory_set.h"
 #include "broker/indexing/indexer.h"
 #include "broker/mirror/mirror.h"
 #include "broker/partition/producer_expiry.h"
@@ -26,6 +27,7 @@ struct NodeParts {
   struct Surroundings {
     boost::asio::io_context& loop;  // the lane's
     StoreParts store;               // holds the metadata
+    OpenedDirectories& directories;
     const Config& config;
     const protocol::Clock& clock;
     const Authentication& authentication;
@@ -63,6 +65,7 @@ struct NodeParts {
   ShareSessions share_sessions;
   ProducerExpiry producer_expiry;
   Mirror mirror;
+  DirectorySet directories;
   Node node;
 
  private:

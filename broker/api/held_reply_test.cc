@@ -99,7 +99,7 @@ TEST_F(HeldReplyTest, TimesOutWhereThereWasNoErrorAndAnswersOnce) {
   EXPECT_TRUE(answers_->all.empty());
   run_until([&] { return !answers_->all.empty(); });
   EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kRequestTimedOut}));
-  stores_.start();
+  stores_.metadata_store().start();
   bool reached = false;
   const LogPosition later = create(2);
   boost::asio::co_spawn(loop_, stores_.metadata_store().reached(storage::Durability::kSynced, later),
@@ -111,7 +111,7 @@ TEST_F(HeldReplyTest, TimesOutWhereThereWasNoErrorAndAnswersOnce) {
 
 TEST_F(HeldReplyTest, IsAnsweredInTimeWhenTheLogIsDurable) {
   wait_for(create(1), 600'000);
-  stores_.start();
+  stores_.metadata_store().start();
   run_until([&] { return !answers_->all.empty(); });
   EXPECT_EQ(errors_in(answers_->all[0]), (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kNone}));
   stores_.stop();
@@ -126,7 +126,7 @@ TEST_F(HeldReplyTest, AnEarlierPlaceInTheLogIsAwaitedBehindALaterOne) {
                         [&](const std::exception_ptr&, bool good) { reached = good; });
   loop_.run_one();
   EXPECT_FALSE(reached);
-  stores_.start();
+  stores_.metadata_store().start();
   run_until([&] { return reached; });
   EXPECT_EQ(answers_->all.size(), 1U);
   stores_.stop();

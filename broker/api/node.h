@@ -17,6 +17,7 @@ namespace braid::broker {
 class Authentication;
 class Authorizer;
 class ClientQuotas;
+class DirectoryPlacement;
 class FetchSessions;
 class GroupCoordinator;
 class Indexer;
@@ -41,6 +42,7 @@ struct Node {
   StoreSet& stores;
   PartitionRegistry& registry;
   MetadataLog& metadata;
+  DirectoryPlacement& placement;
   Topics& topics;
   Configs& configs;
   ProducerIds& producer_ids;

@@ -34,7 +34,6 @@ struct ConnectionSettings {
 
 /// Where and how records are kept. Immutable.
 struct StorageSettings {
-  bool in_memory = false;
   std::vector<std::string> log_dirs;
   std::int64_t file_bytes = 0;  // of a new store's log files
   std::int64_t tail_bytes = 0;

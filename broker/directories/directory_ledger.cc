@@ -4,15 +4,16 @@
 #include <utility>
 
 #include "broker/logging/log.h"
+#include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
+#include "broker/partition/stored_partitions.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 
 boost::asio::awaitable<void> DirectoryLedger::lock() {
-  while (locked_) co_await stores_.lane().moved();
-  locked_ = true;
+  while (!try_lock()) co_await stores_.lane().moved();
 }
 
 void DirectoryLedger::unlock() {
@@ -20,12 +21,15 @@ void DirectoryLedger::unlock() {
   stores_.lane().wake_moved();
 }
 
-DirectoryLedger::DirectoryLedger(StoreSet& stores, storage::FileSystem& files, storage::DirectoryRecord loaded)
-    : stores_(stores), files_(files), record_(std::move(loaded)) {
+DirectoryLedger::DirectoryLedger(StoreSet& stores, const std::optional<storage::DirectoryRecord>& loaded)
+    : stores_(stores),
+      record_(loaded.value_or(storage::DirectoryRecord{})),
+      writer_(loaded ? std::make_unique<Workers>(1) : nullptr) {
   for (const auto& [key, id] : record_.partitions) ++counts_[id];
 }
 
 std::optional<storage::DirectoryId> DirectoryLedger::find(const Key& key) const {
+  if (!has_file() && find_stored(stores_.metadata_store(), key.first, key.second)) return record_.self;
   const auto found = record_.partitions.find(key);
   return found == record_.partitions.end() ? std::nullopt : std::optional(found->second);
 }
@@ -51,6 +55,7 @@ void DirectoryLedger::forget_directory(const storage::DirectoryId& id) {
 }
 
 void DirectoryLedger::place(const Key& key, const storage::DirectoryId& id) {
+  if (!has_file()) return;
   if (const auto before = find(key)) --counts_[*before];
   record_.partitions[key] = id;
   if (const auto move = record_.moves.find(key); move != record_.moves.end() && move->second == id) end_move(key);
@@ -79,8 +84,9 @@ boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::save() {
   if (!std::exchange(changed_, false)) co_return protocol::ok();
   const storage::DirectoryRecord snapshot = record_;
   protocol::Result<void> saved = protocol::ok();
-  const auto write = [&] { saved = storage::save_directory_record(files_, snapshot); };
-  co_await writer_.finish(stores_.lane().loop(), write);
+  storage::FileSystem& files = *stores_.metadata_store().parts().directory->files;
+  const auto write = [&] { saved = storage::save_directory_record(files, snapshot); };
+  co_await writer_->finish(stores_.lane().loop(), write);
   if (saved.has_value()) co_return saved;
   changed_ = true;
   if (saved.error() == make_error_code(storage::StorageErrc::failed)) {

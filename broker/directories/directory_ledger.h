@@ -3,8 +3,10 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "broker/partition/store_set.h"
 #include "broker/runtime/workers.h"
@@ -15,13 +17,17 @@ namespace braid::broker {
 /// The durable record of a broker's directories and of the partitions in each. A partition is recorded only after it is
 /// durable in its directory, and served only after it is recorded. So a recorded partition that cannot be found is
 /// missing, and one without a record has never had records. Lane only.
+///
+/// A broker that has only ever had one directory writes no file. Its store serves as the record: a partition is
+/// recorded in the directory with the id zero exactly if the store has it.
 class DirectoryLedger {
  public:
   using Key = storage::DirectoryRecord::PartitionName;
 
-  /// `files` belongs to the metadata store. The references must outlive this object.
-  DirectoryLedger(StoreSet& stores, storage::FileSystem& files, storage::DirectoryRecord loaded);
+  /// The stores must outlive this object. `loaded` is the content of the file, if there is one.
+  DirectoryLedger(StoreSet& stores, const std::optional<storage::DirectoryRecord>& loaded);
 
+  bool has_file() const { return writer_ != nullptr; }
   const storage::DirectoryRecord& record() const { return record_; }
   std::optional<storage::DirectoryId> find(const Key& key) const;
   std::size_t partition_count(const storage::DirectoryId& id) const;
@@ -30,6 +36,7 @@ class DirectoryLedger {
 
   /// One coroutine at a time may change partitions and their records.
   boost::asio::awaitable<void> lock();
+  bool try_lock() { return !std::exchange(locked_, true); }
   void unlock();
 
   // These take effect in memory at once.
@@ -44,18 +51,17 @@ class DirectoryLedger {
   void begin_move(const Key& key, const storage::DirectoryId& target);
   void end_move(const Key& key);
 
-  /// Makes the changes durable. The caller holds the lock. After an error the file is unchanged, or else the metadata
-  /// store has failed.
+  /// Writes the changes to the file, which must exist. The caller holds the lock. After an error the file is unchanged,
+  /// or else the metadata store has failed.
   boost::asio::awaitable<protocol::Result<void>> save();
 
  private:
   StoreSet& stores_;
-  storage::FileSystem& files_;
   storage::DirectoryRecord record_;
   std::map<storage::DirectoryId, std::size_t> counts_;
   bool changed_ = false;
   bool locked_ = false;
-  Workers writer_{1};  // the broker's workers may all be stuck on another disk
+  const std::unique_ptr<Workers> writer_;  // the broker's workers may all be stuck on another disk
 };
 
 }  // namespace braid::broker

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <utility>
 
 #include "broker/directories/limits.h"
@@ -11,14 +10,12 @@
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/limits.h"
-#include "broker/metadata/local_replicas.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "storage/errors.h"
-#include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {
 namespace {
@@ -27,25 +24,14 @@ namespace asio = boost::asio;
 using protocol::Result;
 using storage::StorageErrc;
 
-bool is_assigned_in(const MetadataImage& image, const ReplicaPlacement::Key& key) {
-  const TopicImage* const topic = image.find(key.first);
-  return topic != nullptr && image.hosts(*topic, key.second, image.node_id);
-}
-
 /// A store that has failed is about to go offline, which changes what there is to do.
 bool is_worth_retrying(const boost::system::error_code& error) {
   return error == make_error_code(StorageErrc::not_yet) || error == make_error_code(StorageErrc::failed);
 }
 
-/// Consumers and share groups detect the loss by a leader epoch above the ones they know. A single broker kept those
-/// only in the lost log, where each crash added one, so a count of seconds is certain to be higher.
-Result<void> start_epoch_after_loss(HostedStore& store, const ReplicaPlacement::Key& key, protocol::WallTime now,
+Result<void> start_epoch_after_loss(HostedStore& store, const PartitionName& key, protocol::WallTime now,
                                     StorePositions& positions) {
-  constexpr std::int64_t kSecondsUntil2020 = 1'577'836'800;
-  constexpr std::int64_t kEpochMin = 1 << 20;  // for a clock that is not set
-  constexpr std::int64_t kEpochMax = 2'000'000'000;
-  const storage::LeaderEpoch epoch{
-      static_cast<std::int32_t>(std::clamp(now.milliseconds / 1000 - kSecondsUntil2020, kEpochMin, kEpochMax))};
+  const storage::LeaderEpoch epoch = epoch_after_loss(now);
   const auto stored = find_stored(store, key.first, key.second);
   if (!stored) return make_error_code(StorageErrc::unknown_partition);
   if (const auto known = store.log().view(*stored).epochs; !known.empty() && known.back().epoch >= epoch)
@@ -67,38 +53,23 @@ std::size_t internal_partition_count(const MetadataImage& image, const Directory
   return count;
 }
 
-bool has_other_leader(const MetadataImage& image, const ReplicaPlacement::Key& key) {
-  const PartitionState* const state = image.find(key.first)->partitions.find(key.second);
-  return state != nullptr && state->phase != PartitionPhase::kElecting && state->leader != image.node_id;
-}
-
-/// The end offset of a stored copy. Leader epochs do not order copies, because recovery can add one to a partial copy.
-std::optional<std::int64_t> reach_of(HostedStore& store, const ReplicaPlacement::Key& key) {
-  const auto stored = find_stored(store, key.first, key.second);
-  if (!stored) return std::nullopt;
-  return store.log().view(*stored).end.value;
-}
-
 }  // namespace
 
 DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
-                                       DirectoryLedger& ledger, std::set<storage::DirectoryId> lost)
+                                       DirectoryLedger& ledger, const std::set<storage::DirectoryId>& lost)
     : registry_(registry),
       metadata_(metadata),
-      replicas_(metadata.applied().replicas()),
       ledger_(ledger),
-      lost_(std::move(lost)),
+      lost_(lost),
       offline_(registry, metadata, [this](const Key& key) { enqueue(key); }),
       mover_(registry, metadata, workers, ledger,
              [this](const Key& key) {
-               has_leftovers_ = true;
+               has_spare_copies_ = true;
                enqueue(key);
              }),
       work_(registry.lane().loop()) {
-  replicas_.use_placement(*this);
+  metadata.applied().use_replicas(*this);
 }
-
-bool DirectoryPlacement::is_assigned(const Key& key) const { return is_assigned_in(*metadata_.image(), key); }
 
 void DirectoryPlacement::enqueue(const Key& key) {
   pending_.insert(key);
@@ -106,7 +77,7 @@ void DirectoryPlacement::enqueue(const Key& key) {
 }
 
 void DirectoryPlacement::store_opened() {
-  has_leftovers_ = true;
+  has_spare_copies_ = true;
   for (const Key& key : offline_.keys()) pending_.insert(key);
   for (const auto& entry : ledger_.record().partitions)
     if (loaded_ && !is_assigned(entry.first)) pending_.insert(entry.first);
@@ -137,31 +108,37 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   const auto image = metadata_.image();
   for (const auto& topic : image->by_id)
     for (std::int32_t index = 0; index < topic->partition_count; ++index)
-      if (image->hosts(*topic, index, image->node_id)) pending_.emplace(topic->id, index);
+      if (image->hosts(*topic, index, image->node_id)) pending_.emplace_hint(pending_.end(), topic->id, index);
   for (const auto& entry : ledger_.record().partitions) pending_.insert(entry.first);
   loaded_ = true;
-  const Result<void> done = co_await reconciled();
-  if (done.has_error()) co_return done;
+  const Result<storage::LogPosition> done = co_await reconciled();
+  if (done.has_error()) co_return done.error();
   started_ = true;
   if (const std::size_t count = registry_.offline()->size(); count > 0)
     log(LogLevel::kError, "storage", "partitions are offline, because their directory is offline or lacks them",
         {{"partitions", std::to_string(count)}});
   spawn(registry_.lane().loop(), work());
-  co_return done;
+  co_return protocol::ok();
 }
 
-void DirectoryPlacement::update(const Key& key) {
-  Partition* const partition = registry_.find(key.first, key.second);
-  const bool assigned = is_assigned(key);
-  if (assigned ? partition != nullptr : partition == nullptr && !ledger_.find(key)) return;
-  // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
-  if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
-  enqueue(key);
+void DirectoryPlacement::update(const MetadataChange& change) {
+  for (const TopicChange& topic : change.topics)
+    if (topic.after != nullptr) registry_.set_settings(topic.after->id, topic.after->settings);
+  const bool was_idle = pending_.empty();
+  for (const Key& key : changed_partitions(change)) {
+    Partition* const partition = find(key);
+    if (is_assigned_in(change.after, key) ? partition != nullptr : partition == nullptr && !ledger_.find(key)) continue;
+    // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
+    if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
+    pending_.insert(pending_.end(), key);
+  }
+  if (was_idle && !pending_.empty() && !ledger_.has_file()) reconcile_without_waiting();
+  if (!pending_.empty()) work_.fire();
 }
 
 asio::awaitable<void> DirectoryPlacement::work() {
   while (!registry_.lane().failed()) {
-    const Result<void> done = co_await reconciled();
+    const Result<storage::LogPosition> done = co_await reconciled();
     if (done.has_error())
       warn_once("metadata", "cannot create or remove a partition; retrying", {{"cause", done.error().message()}});
     if (done.has_error() || !postponed_.empty()) {
@@ -173,13 +150,13 @@ asio::awaitable<void> DirectoryPlacement::work() {
   }
 }
 
-asio::awaitable<Result<void>> DirectoryPlacement::reconciled() {
-  if (!loaded_ || (pending_.empty() && !has_leftovers_ && !reconciling_)) co_return protocol::ok();
+asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
+  if (!loaded_ || (pending_.empty() && !has_spare_copies_ && !reconciling_)) co_return end_position_;
   co_await ledger_.lock();
   reconciling_ = true;
   const Keys keys = std::exchange(pending_, {});
   Result<void> done = protocol::ok();
-  if (!keys.empty() || has_leftovers_) done = co_await reconcile(keys);
+  if (!keys.empty() || has_spare_copies_) done = co_await reconcile(keys);
   while (is_worth_retrying(done.error()) && !registry_.lane().failed()) {
     co_await registry_.lane().moved();
     done = co_await reconcile(keys);
@@ -188,112 +165,83 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconciled() {
   reconciling_ = false;
   if (moves_allowed_) mover_.resume();  // a partition or a directory may have returned
   ledger_.unlock();
-  co_return done;
+  if (done.has_error()) co_return done.error();
+  co_return end_position_;
+}
+
+/// Only for the partitions of the current change, whose listeners run next and so need no separate announcement. What
+/// fails is left to reconcile().
+void DirectoryPlacement::reconcile_without_waiting() {
+  if (!ledger_.try_lock()) return;
+  Keys keys = std::exchange(pending_, {});
+  Round round{.durable = metadata_.image()};
+  Result<void> done = remove_unassigned(keys, round);
+  if (done.has_value()) {
+    find_unplaced(round);
+    done = create(round);
+    serve(open_recorded(round));
+  }
+  if (done.has_error()) pending_.merge(keys);
+  ledger_.unlock();
 }
 
 asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
-  // No other store may act on metadata that a power loss could take back.
-  const auto durable = metadata_.image();
-  HostedStore& metadata_store = registry_.stores().metadata_store();
-  const bool synced = co_await metadata_store.reached(storage::Durability::kSynced, metadata_store.appended_end());
-  if (!synced) co_return make_error_code(StorageErrc::failed);
-  Keys deleted;
-  Keys remaining;
-  for (const Key& key : keys) (is_assigned_in(*durable, key) || is_assigned(key) ? remaining : deleted).insert(key);
-  Result<void> done = remove_unassigned(deleted);
-  if (done.has_value() && has_leftovers_) done = remove_leftovers(*durable);  // frees their space and names
-  if (done.has_error()) co_return done;
-  co_await forget_deleted(std::move(deleted));
-
-  std::vector<Key> unplaced;
-  for (const Key& key : remaining) {
-    if (!is_assigned_in(*durable, key) || !is_assigned(key) || find(key) != nullptr) continue;
-    prefer_newest_copy(*durable, key);
-    if (must_create(key)) unplaced.push_back(key);
+  Round round{.durable = metadata_.image()};
+  if (ledger_.has_file()) {
+    // No other store may act on metadata that a power loss could take back.
+    HostedStore& metadata_store = registry_.stores().metadata_store();
+    const bool synced = co_await metadata_store.reached(storage::Durability::kSynced, metadata_store.appended_end());
+    if (!synced) co_return make_error_code(StorageErrc::failed);
   }
-  // Should such a directory turn up again, it is then refused instead of being cleared of its partitions.
-  for (const storage::DirectoryId& id : lost_)
-    if (ledger_.partition_count(id) == 0) ledger_.forget_directory(id);
-  done = co_await create_all(std::move(unplaced));
-  std::vector<Partition*> opened = open_recorded(remaining);  // also those that did not have to be created
-  co_await serve(std::move(opened));
-  if (done.has_value() && has_leftovers_) {
-    done = remove_leftovers(*durable);  // the spare copies of what is open now
-    has_leftovers_ = done.has_error();
+  Result<void> done = remove_unassigned(keys, round);
+  if (done.has_error()) co_return done;
+  co_await forget_deleted(std::move(round.deleted));
+  find_unplaced(round);
+  done = create(round);
+  while (done.error() == make_error_code(StorageErrc::not_yet) && !registry_.lane().failed()) {
+    co_await registry_.lane().moved();
+    done = create(round);
+  }
+  if (ledger_.has_file()) {
+    const Result<void> recorded = co_await record_created(round);
+    if (recorded.has_error()) done = recorded;
+  }
+  metadata_.applied().announce_late_replicas(serve(open_recorded(round)));
+  if (done.has_value() && has_spare_copies_) {
+    done = spare_copies_.remove(*round.durable);  // those of what is open now
+    has_spare_copies_ = done.has_error();
   }
   co_return done;
 }
 
-Result<void> DirectoryPlacement::remove_unassigned(const Keys& keys) {
-  for (const Key& key : keys) {
-    if (Partition* const partition = registry_.find(key.first, key.second)) {
-      TRY_DO(registry_.remove(*partition));
+/// Removals come first, because they free space and names.
+Result<void> DirectoryPlacement::remove_unassigned(const Keys& keys, Round& round) {
+  const auto image = metadata_.image();
+  for (const Key& key : keys)
+    (is_assigned_in(*round.durable, key) || is_assigned_in(*image, key) ? round.assigned : round.deleted)
+        .push_back(key);
+  for (const Key& key : round.deleted) {
+    if (Partition* const partition = find(key)) {
+      const HostedStore& store = partition->store();
+      TRY(const storage::LogPosition position, registry_.remove(*partition));
+      note_position(store, position);
     } else if (ledger_.find(key)) {
-      has_leftovers_ = true;
+      has_spare_copies_ = true;
     }
     if (metadata_.clustered()) ledger_.erase(key);  // see forget_deleted() otherwise
     offline_.erase(key);
   }
+  if (has_spare_copies_) return spare_copies_.remove(*round.durable);
   return protocol::ok();
 }
 
-/// Deletes what moves, interrupted creations and deletions during an outage have left in the stores.
-Result<void> DirectoryPlacement::remove_leftovers(const MetadataImage& durable) {
-  for (const LogDirectory& directory : registry_.stores().directories()) {
-    HostedStore* const store = directory.store;
-    if (store == nullptr || store->failed()) continue;
-    for (const storage::PartitionId stored : store->log().partitions()) {
-      const storage::PartitionView view = store->log().view(stored);
-      const Key key{view.topic, view.queue.value};
-      const Partition* const partition = find(key);
-      // A copy of a partition that is not open may be all that is left of it.
-      if (partition != nullptr ? &partition->store() == store : is_assigned_in(durable, key) || is_assigned(key))
-        continue;
-      if (mover_.copy_target(key) == store || keeps_unknown(directory, view) || keeps_newer(directory, view)) continue;
-      if (view.end > view.start)
-        log(LogLevel::kInfo, "storage", "deleting a partition that the metadata does not place in this directory",
-            {{"topic_id", protocol::to_text(key.first)},
-             {"partition", std::to_string(key.second)},
-             {"end_offset", std::to_string(view.end.value)},
-             {"directory", directory.path}});
-      store->tell_writer_soon();
-      TRY_DO(store->log().remove(stored));
-    }
-  }
-  return protocol::ok();
+void DirectoryPlacement::note_position(const HostedStore& store, storage::LogPosition position) {
+  if (&store == &registry_.stores().metadata_store()) end_position_ = std::max(end_position_, position);
 }
 
-/// A single broker's metadata can go back in time without its other directories, when it is restored from a backup.
-bool DirectoryPlacement::keeps_unknown(const LogDirectory& directory, const storage::PartitionView& view) {
-  const Key key{view.topic, view.queue.value};
-  if (metadata_.clustered() || directory.id == ledger_.record().self || ledger_.find(key) || view.start == view.end)
-    return false;
-  if (unknown_.insert(key).second)
-    log(LogLevel::kError, "storage",
-        "keeping a partition that the metadata does not know; the metadata directory may be older than this one",
-        {{"topic", std::string(view.name)}, {"partition", std::to_string(key.second)}, {"directory", directory.path}});
-  return true;
-}
-
-/// prefer_newest_copy() cannot see a directory that comes online after the partition was opened.
-bool DirectoryPlacement::keeps_newer(const LogDirectory& directory, const storage::PartitionView& view) {
-  const Key key{view.topic, view.queue.value};
-  const Partition* const served = find(key);
-  if (served == nullptr || served->has_other_replicas()) return false;
-  if (view.end > served->view().end && newer_copies_.emplace(key, directory.id).second)
-    log(LogLevel::kError, "storage",
-        "keeping a copy of a partition that is newer than the one in use; stop its producers and restart the broker, "
-        "which then deletes the shorter copy",
-        {{"topic", std::string(view.name)},
-         {"partition", std::to_string(key.second)},
-         {"end_offset", std::to_string(view.end.value)},
-         {"directory", directory.path}});
-  return newer_copies_.contains({key, directory.id});
-}
-
-/// A single broker records a deleted partition until it is durably gone, so that keeps_unknown() never takes it for a
+/// A single broker records a deleted partition until it is durably gone, so that SpareCopies never takes it for a
 /// new one. The partitions must have been removed from all online stores.
-asio::awaitable<void> DirectoryPlacement::forget_deleted(Keys keys) {
+asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) {
   const auto is_away = [this](const storage::DirectoryId& id) {
     return ledger_.store_of(id) == nullptr && !lost_.contains(id);
   };
@@ -316,27 +264,17 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(Keys keys) {
   }
 }
 
-/// For an assigned replica that is not open. A restored record does not know of later moves. With other replicas, the
-/// recorded copy catches up instead.
-void DirectoryPlacement::prefer_newest_copy(const MetadataImage& durable, const Key& key) {
-  const std::optional<storage::DirectoryId> id = ledger_.find(key);
-  HostedStore* const recorded = id ? ledger_.store_of(*id) : nullptr;
-  const PartitionState* const state = durable.find(key.first)->partitions.find(key.second);
-  if (recorded == nullptr || (state != nullptr && state->replicas.size() > 1)) return;
-  auto best = reach_of(*recorded, key);
-  // Beside a missing original, the target of a move may hold only a part.
-  if (!best && ledger_.record().moves.contains(key)) return;
-  for (const LogDirectory& directory : registry_.stores().directories()) {
-    if (directory.store == nullptr || directory.store->failed() || mover_.copy_target(key) == directory.store) continue;
-    const auto reach = reach_of(*directory.store, key);
-    if (reach <= best) continue;
-    best = reach;
-    ledger_.place(key, directory.id);
-    log(LogLevel::kWarning, "storage", "using a copy of a partition that is newer than the recorded one",
-        {{"topic", durable.find(key.first)->name},
-         {"partition", std::to_string(key.second)},
-         {"directory", directory.path}});
+void DirectoryPlacement::find_unplaced(Round& round) {
+  const auto image = metadata_.image();
+  for (const Key& key : round.assigned) {
+    if (find(key) != nullptr || !is_assigned_in(*round.durable, key) || !is_assigned_in(*image, key)) continue;
+    spare_copies_.prefer_newest(*round.durable, key);
+    if (must_create(key)) round.unplaced.push_back(key);
   }
+  std::ranges::reverse(round.unplaced);
+  // Should such a directory turn up again, it is then refused instead of being cleared of its partitions.
+  for (const storage::DirectoryId& id : lost_)
+    if (ledger_.partition_count(id) == 0) ledger_.forget_directory(id);
 }
 
 /// For an assigned replica that is not open. One whose records are gone is created again only on the operator's word,
@@ -356,39 +294,41 @@ bool DirectoryPlacement::must_create(const Key& key) {
   return false;
 }
 
-const LogDirectory* DirectoryPlacement::choose_directory(const TopicImage& topic, const Key& key) const {
+const LogDirectory& DirectoryPlacement::choose_directory(const TopicImage& topic, const Key& key) const {
   StoreSet& stores = registry_.stores();
   const LogDirectory* const home = stores.directory_of(stores.metadata_store());
+  if (stores.directories().size() == 1) return *home;
   const auto image = metadata_.image();
   std::vector<const LogDirectory*> candidates;
   for (const LogDirectory& directory : stores.directories()) {
     if (directory.store == nullptr || directory.store->failed()) continue;
     // At startup, what a broker had before it gained directories stays where it is.
-    if (!started_ && find_stored(*directory.store, key.first, key.second)) return &directory;
+    if (!started_ && find_stored(*directory.store, key.first, key.second)) return directory;
     candidates.push_back(&directory);
   }
   // Groups and transactions then depend on no disk that the broker could do without.
-  if (is_internal_topic(topic.name) || candidates.empty()) return home;
+  if (is_internal_topic(topic.name) || candidates.empty()) return *home;
   // Most partitions of the internal topics are idle.
   const std::size_t internal = internal_partition_count(*image, ledger_, home->id);
   const auto load = [&](const LogDirectory* directory) {
     const auto space = directory->store->log().reserve(kPlacementProbeBytes, storage::Purpose::kProduce);
-    return std::tuple(space.error() == make_error_code(StorageErrc::disk_full), is_cordoned(*image, directory->path),
-                      ledger_.partition_count(directory->id) - (directory == home ? internal : 0));
+    return DirectoryLoad{
+        .is_full = space.error() == make_error_code(StorageErrc::disk_full),
+        .is_cordoned = is_cordoned(*image, directory->path),
+        .partition_count = ledger_.partition_count(directory->id) - (directory == home ? internal : 0)};
   };
-  return std::ranges::min(candidates, {}, load);
+  return *std::ranges::min(candidates, {}, load);
 }
 
 /// Stops at the first error, with the rest in `unplaced`.
-Result<void> DirectoryPlacement::create(std::vector<Key>& unplaced, std::vector<Key>& placed,
-                                        StorePositions& positions) {
+Result<void> DirectoryPlacement::create(Round& round) {
   const auto image = metadata_.image();
-  for (; !unplaced.empty(); unplaced.pop_back()) {
-    const Key key = unplaced.back();
+  for (; !round.unplaced.empty(); round.unplaced.pop_back()) {
+    const Key key = round.unplaced.back();
     if (!is_assigned_in(*image, key)) continue;
     const TopicImage& topic = *image->find(key.first);
     if (registry_.lane().failed()) return make_error_code(StorageErrc::failed);
-    const LogDirectory& directory = *choose_directory(topic, key);
+    const LogDirectory& directory = choose_directory(topic, key);
     HostedStore& store = *directory.store;
     store.tell_writer_soon();
     const auto found = find_stored(store, key.first, key.second);
@@ -396,45 +336,38 @@ Result<void> DirectoryPlacement::create(std::vector<Key>& unplaced, std::vector<
     if (!found || started_) {
       TRY(const storage::Created created,
           store.log().create({key.first, topic.name, storage::QueueId{key.second}, first_offset(topic, key.second)}));
-      positions.add(store, created.end_position);
+      round.positions.add(store, created.end_position);
+      note_position(store, created.end_position);
     }
     if (emptied_.contains(key))
-      TRY_DO(start_epoch_after_loss(store, key, registry_.lane().clock().wall_now(), positions));
+      TRY_DO(start_epoch_after_loss(store, key, registry_.lane().clock().wall_now(), round.positions));
     ledger_.place(key, directory.id);
-    placed.push_back(key);
+    round.created.push_back(key);
   }
   return protocol::ok();
 }
 
-asio::awaitable<Result<void>> DirectoryPlacement::create_all(std::vector<Key> unplaced) {
-  std::ranges::reverse(unplaced);
-  std::vector<Key> placed;
-  StorePositions positions;
-  Result<void> done = create(unplaced, placed, positions);
-  while (done.error() == make_error_code(StorageErrc::not_yet) && !registry_.lane().failed()) {
-    co_await registry_.lane().moved();
-    done = create(unplaced, placed, positions);
-  }
-  const StoreMask failed = co_await positions.synced();
+asio::awaitable<Result<void>> DirectoryPlacement::record_created(Round& round) {
+  const StoreMask failed = co_await round.positions.synced();
   Result<void> saved = make_error_code(StorageErrc::failed);
   if (failed == 0) saved = co_await ledger_.save();
   if (saved.has_value()) {
-    created_.insert(placed.begin(), placed.end());
-    for (const Key& key : placed) emptied_.erase(key);
-    co_return done;
+    for (const Key& key : round.created) emptied_.erase(key);
+    co_return saved;
   }
-  for (const Key& key : placed) ledger_.erase(key);
-  has_leftovers_ = has_leftovers_ || !placed.empty();
   // The record of a deletion can wait for space.
-  if (!placed.empty() || registry_.lane().failed()) done = saved;
-  co_return done;
+  if (round.created.empty() && !registry_.lane().failed()) co_return protocol::ok();
+  for (const Key& key : round.created) ledger_.erase(key);
+  round.created.clear();
+  has_spare_copies_ = true;
+  co_return saved;
 }
 
-std::vector<Partition*> DirectoryPlacement::open_recorded(const Keys& keys) {
+/// Also opens the partitions that did not have to be created.
+std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
   const auto image = metadata_.image();
-  const Keys created = std::exchange(created_, {});
   std::vector<Partition*> opened;
-  for (const Key& key : keys) {
+  for (const Key& key : round.assigned) {
     const std::optional<storage::DirectoryId> id = ledger_.find(key);
     if (!id || find(key) != nullptr) continue;
     if (!is_assigned_in(*image, key)) {
@@ -447,37 +380,38 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Keys& keys) {
       if (!offline_.contains(key)) offline_.set_away(key);
       continue;
     }
-    // At startup the broker's registration accounts for a crash.
-    const bool is_damaged = store->parts().directory->lost_synced_data();
-    if ((started_ || is_damaged) && !created.contains(key) &&
-        !offline_.may_return(key, is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned))
-      continue;
+    // At startup the broker's registration accounts for a crash, and for the damage of its only directory.
+    if (ledger_.has_file() && !std::ranges::binary_search(round.created, key)) {
+      const bool is_damaged = store->parts().directory->lost_synced_data;
+      const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
+      if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
+    }
     const TopicImage& topic = *image->find(key.first);
     opened.push_back(&registry_.open(*store, *stored, topic.name, topic.settings));
   }
   return opened;
 }
 
-/// Does not suspend while a partition is open without its producers, because requests could find it.
-asio::awaitable<void> DirectoryPlacement::serve(std::vector<Partition*> opened) {
+/// Requests could find an open partition, so it gets its producers at once or is closed again. Returns the topics of
+/// the partitions that stay open.
+std::set<protocol::Uuid> DirectoryPlacement::serve(std::vector<Partition*> opened) {
   if (started_ && !opened.empty()) {
-    for (HostedStore* const store : registry_.stores().all()) {
-      std::vector<Partition*> own = opened;
-      std::erase_if(own, [&](const Partition* partition) { return &partition->store() != store; });
-      if (own.empty()) continue;
-      const auto patience = ProducerKeeper::Patience::kWaits;
-      for (Partition* const unready : store->producer_keeper().restore(own, registry_.lane().age_now(), patience)) {
-        postponed_.emplace(unready->topic().id, unready->place().index);
-        std::erase(opened, unready);
-        registry_.close(*unready);
-        work_.fire();
-      }
+    for (Partition* const unready : registry_.try_restore_producers(ProducerKeeper::Patience::kWaits)) {
+      if (std::erase(opened, unready) == 0) continue;
+      postponed_.emplace(unready->topic().id, unready->place().index);
+      registry_.close(*unready);
+      work_.fire();
     }
-    co_await registry_.restore_producers();
   }
-  for (const Partition* const partition : opened) offline_.erase({partition->topic().id, partition->place().index});
-  replicas_.opened(opened);
+  metadata_.applied().note_opening_epochs(opened);
+  std::set<protocol::Uuid> topics;
+  for (Partition* const partition : opened) {
+    offline_.erase({partition->topic().id, partition->place().index});
+    topics.insert(partition->topic().id);
+    registry_.announce(*partition);
+  }
   offline_.publish();
+  return topics;
 }
 
 }  // namespace braid::broker

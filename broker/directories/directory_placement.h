@@ -1,83 +1,90 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <memory>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "broker/directories/directory_ledger.h"
 #include "broker/directories/offline_replicas.h"
 #include "broker/directories/replica_mover.h"
-#include "broker/metadata/replica_placement.h"
+#include "broker/directories/spare_copies.h"
+#include "broker/metadata/local_replicas.h"
 
 namespace braid::broker {
 
-class LocalReplicas;
-
-/// Keeps the partitions of several directories equal to the replicas that the metadata assigns to this broker. A new
-/// replica goes to the directory with the fewest partitions. One that is recorded in a directory is opened there or not
-/// at all. Lane only.
-class DirectoryPlacement final : public ReplicaPlacement {
+/// Keeps the partitions in a broker's directories equal to the replicas that the metadata assigns to it. A new replica
+/// goes to the directory with the fewest partitions. One that is recorded in a directory is opened there or not at all.
+/// Lane only.
+///
+/// It works in rounds, each of which removes, creates and opens partitions. If the ledger has a file, a round waits for
+/// fsyncs between these steps. Otherwise it needs no wait, and shares the fsync of the metadata that caused it.
+class DirectoryPlacement final : public LocalReplicas {
  public:
   /// The references must outlive this object. The partitions of the `lost` directories are created anew.
   DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, DirectoryLedger& ledger,
-                     std::set<storage::DirectoryId> lost);
+                     const std::set<storage::DirectoryId>& lost);
+
+  boost::asio::awaitable<protocol::Result<void>> open() override;
+  void update(const MetadataChange& change) override;
+  boost::asio::awaitable<protocol::Result<storage::LogPosition>> reconciled() override;
 
   /// Opens the partitions of a directory that has come online.
   void store_opened();
   /// Closes the partitions of a store that has failed.
   void store_failed(const HostedStore& store);
+  /// Starts to move the partition in the background, or cancels its move if it is in `target` already.
+  void move(const Partition& partition, HostedStore& target);
   /// Once the broker is about to serve: continues the moves that an earlier process left unfinished.
   void resume_moves();
+  const ReplicaMover& mover() const { return mover_; }
   OfflineReplicas& offline() { return offline_; }
 
-  boost::asio::awaitable<protocol::Result<void>> open() override;
-  void update(const Key& key) override;
-  boost::asio::awaitable<protocol::Result<void>> reconciled() override;
-  const Partition* find(const Key& key) const override { return registry_.find(key.first, key.second); }
-  void move(const Partition& partition, HostedStore& target) override;
-  std::optional<FutureReplica> future_replica(const Partition& partition) const override {
-    return mover_.future_replica(partition);
-  }
-  bool is_being_copied(const Partition& partition) const override {
-    return mover_.copy_target({partition.topic().id, partition.place().index}) != nullptr;
-  }
-
  private:
+  using Key = PartitionName;
   using Keys = std::set<Key>;
+  struct Round {
+    std::shared_ptr<const MetadataImage> durable;  // the metadata that the round may act on
+    std::vector<Key> deleted = {};
+    std::vector<Key> assigned = {};
+    std::vector<Key> unplaced = {};  // in descending order
+    std::vector<Key> created = {};   // in ascending order
+    StorePositions positions = {};   // of the creations
+  };
 
-  bool is_assigned(const Key& key) const;
+  bool is_assigned(const Key& key) const { return is_assigned_in(*metadata_.image(), key); }
+  Partition* find(const Key& key) const { return registry_.find(key.first, key.second); }
   void enqueue(const Key& key);
   boost::asio::awaitable<void> work();
+  void reconcile_without_waiting();
   boost::asio::awaitable<protocol::Result<void>> reconcile(const Keys& keys);
-  protocol::Result<void> remove_unassigned(const Keys& keys);
-  protocol::Result<void> remove_leftovers(const MetadataImage& durable);
-  bool keeps_unknown(const LogDirectory& directory, const storage::PartitionView& view);
-  bool keeps_newer(const LogDirectory& directory, const storage::PartitionView& view);
-  boost::asio::awaitable<void> forget_deleted(Keys keys);
-  void prefer_newest_copy(const MetadataImage& durable, const Key& key);
+
+  // The steps of a round, in this order.
+  protocol::Result<void> remove_unassigned(const Keys& keys, Round& round);
+  boost::asio::awaitable<void> forget_deleted(std::vector<Key> keys);
+  void find_unplaced(Round& round);
+  protocol::Result<void> create(Round& round);
+  boost::asio::awaitable<protocol::Result<void>> record_created(Round& round);
+  std::vector<Partition*> open_recorded(const Round& round);
+  std::set<protocol::Uuid> serve(std::vector<Partition*> opened);
+
   bool must_create(const Key& key);
-  protocol::Result<void> create(std::vector<Key>& unplaced, std::vector<Key>& placed, StorePositions& positions);
-  const LogDirectory* choose_directory(const TopicImage& topic, const Key& key) const;
-  boost::asio::awaitable<protocol::Result<void>> create_all(std::vector<Key> unplaced);
-  std::vector<Partition*> open_recorded(const Keys& keys);
-  boost::asio::awaitable<void> serve(std::vector<Partition*> opened);
+  const LogDirectory& choose_directory(const TopicImage& topic, const Key& key) const;
+  void note_position(const HostedStore& store, storage::LogPosition position);
 
   PartitionRegistry& registry_;
   MetadataLog& metadata_;
-  LocalReplicas& replicas_;
   DirectoryLedger& ledger_;
-  const std::set<storage::DirectoryId> lost_;
+  const std::set<storage::DirectoryId>& lost_;
   OfflineReplicas offline_;
   ReplicaMover mover_;
+  SpareCopies spare_copies_{registry_, metadata_, ledger_, mover_};
   Keys pending_;
-  Keys created_;    // in the current round
-  Keys emptied_;    // of a single broker: their records are lost, and they are not recorded anew yet
-  Keys postponed_;  // their queues are being rebuilt
-  Keys unknown_;    // reported by keeps_unknown()
-  std::set<std::pair<Key, storage::DirectoryId>> newer_copies_;  // reported by keeps_newer()
+  Keys emptied_;                       // of a single broker: their records are lost, and they are not recorded anew yet
+  Keys postponed_;                     // their queues are being rebuilt
+  storage::LogPosition end_position_;  // of the last creation or removal in the metadata store
   Trigger work_;
-  bool has_leftovers_ = true;
+  bool has_spare_copies_ = true;
   bool loaded_ = false;  // the metadata is complete
   bool reconciling_ = false;
   bool started_ = false;

@@ -4,16 +4,17 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/runtime/random_uuid.h"
 
 namespace braid::broker {
 namespace {
 
-std::set<storage::DirectoryId> lost_directories(const Config& config, const storage::DirectoryRecord& record) {
+std::set<storage::DirectoryId> lost_directories(const Config& config,
+                                                const std::optional<storage::DirectoryRecord>& record) {
+  if (!record) return {};
   const auto listed = config.list("log.dirs.lost");
   std::set<storage::DirectoryId> lost;
-  for (const auto& [id, path] : record.paths)
-    if (id != record.self && std::ranges::count(listed, protocol::to_text(id)) > 0) lost.insert(id);
+  for (const auto& [id, path] : record->paths)
+    if (id != record->self && std::ranges::count(listed, protocol::to_text(id)) > 0) lost.insert(id);
   if (lost.size() < listed.size())
     log(LogLevel::kWarning, "storage", "log.dirs.lost lists an id that no secondary directory has; it is ignored");
   return lost;
@@ -21,33 +22,39 @@ std::set<storage::DirectoryId> lost_directories(const Config& config, const stor
 
 }  // namespace
 
-std::variant<storage::DirectoryRecord, std::string> record_metadata_directory(const SurveyedDirectory& found,
-                                                                              storage::FileSystem& files) {
-  storage::DirectoryRecord record = found.record;
-  protocol::Result<void> done = protocol::ok();
-  if (found.kind != SurveyedDirectory::Kind::kMember) {
-    record.self = record.metadata = random_uuid();
-    record.paths.emplace(record.self, found.path);
-    done = storage::save_directory_record(files, record);
-  }
-  if (done.has_value()) done = storage::raise_to_multi_directory_format(files);
-  if (done.has_error()) return "cannot prepare " + found.path + " for further directories: " + done.error().message();
-  return record;
+DirectorySet::DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
+                           OpenedDirectories& opened, const Config& config)
+    : config_(config),
+      lost_(lost_directories(config, opened.record())),
+      ledger_(registry.stores(), opened.record()),
+      placement_(registry, metadata, workers, ledger_, lost_),
+      context_{.registry = registry,
+               .metadata = metadata,
+               .ledger = ledger_,
+               .mover = placement_.mover(),
+               .opened = opened,
+               .lost = lost_,
+               .stall_timeout = std::chrono::milliseconds(config.integer("disk.stall.timeout.ms"))} {
+  const DirectorySurvey& survey = opened.survey();
+  list_directories(survey);
+  forget_unused();
+  context_.on_opened = [this](HostedStore& store) {
+    if (on_store_opened_) on_store_opened_(store);
+    placement_.store_opened();
+  };
+  registry.stores().on_failure([this](const HostedStore& store) {
+    if (context_.registry.lane().failed()) return;
+    for (Directory& directory : directories_)
+      if (directory.entry().store == &store) directory.went_offline();
+    placement_.store_failed(store);
+  });
+  directories_.emplace_back(context_, survey.metadata_index);
+  for (std::size_t index = 0; index < survey.directories.size(); ++index)
+    if (index != survey.metadata_index) directories_.emplace_back(context_, index);
 }
 
-DirectorySet::DirectorySet(const Surroundings& of, const DirectorySurvey& survey, storage::DirectoryRecord record)
-    : config_(of.config),
-      ledger_(of.registry.stores(), *of.registry.stores().metadata_store().parts().directory->files(),
-              std::move(record)),
-      context_{.registry = of.registry,
-               .metadata = of.metadata,
-               .ledger = ledger_,
-               .opened = of.opened,
-               .settings = of.settings,
-               .lost = lost_directories(of.config, ledger_.record()),
-               .stall_timeout = std::chrono::milliseconds(of.config.integer("disk.stall.timeout.ms"))},
-      placement_(of.registry, of.metadata, of.workers, ledger_, context_.lost) {
-  StoreSet& stores = of.registry.stores();
+void DirectorySet::list_directories(const DirectorySurvey& survey) {
+  StoreSet& stores = context_.registry.stores();
   const storage::DirectoryRecord& own = ledger_.record();
   stores.directories().clear();
   for (const SurveyedDirectory& found : survey.directories) {
@@ -56,20 +63,6 @@ DirectorySet::DirectorySet(const Surroundings& of, const DirectorySurvey& survey
   }
   stores.directories()[survey.metadata_index] = {survey.metadata().path, own.self, &stores.metadata_store()};
   ledger_.set_path(own.self, survey.metadata().path);
-  forget_unused();
-
-  context_.on_opened = [this](HostedStore& store) {
-    if (on_store_opened_) on_store_opened_(store);
-    placement_.store_opened();
-  };
-  stores.on_failure([this](const HostedStore& store) {
-    if (context_.registry.lane().failed()) return;
-    for (SecondaryDirectory& secondary : secondaries_)
-      if (secondary.directory().store == &store) secondary.went_offline();
-    placement_.store_failed(store);
-  });
-  for (std::size_t index = 0; index < survey.directories.size(); ++index)
-    if (index != survey.metadata_index) secondaries_.emplace_back(context_, index);
 }
 
 /// A directory without partitions is forgotten when the operator has removed or replaced it.
@@ -77,7 +70,7 @@ void DirectorySet::forget_unused() {
   const std::vector<LogDirectory>& configured = context_.registry.stores().directories();
   const auto paths = ledger_.record().paths;
   for (const auto& [id, path] : paths) {
-    if (std::ranges::count(configured, id, &LogDirectory::id) > 0 || context_.lost.contains(id)) continue;
+    if (std::ranges::count(configured, id, &LogDirectory::id) > 0 || lost_.contains(id)) continue;
     const auto successor = std::ranges::find(configured, path, &LogDirectory::path);
     if (successor != configured.end() && successor->id.unset()) continue;  // it may only be unmounted
     if (ledger_.partition_count(id) == 0) {
@@ -92,46 +85,51 @@ void DirectorySet::forget_unused() {
   }
 }
 
-boost::asio::awaitable<std::string> DirectorySet::open() {
+boost::asio::awaitable<void> DirectorySet::open() {
   LaneServices& lane = context_.registry.lane();
-  const std::chrono::milliseconds timeout(
-      std::min<std::int64_t>(config_.integer("log.dir.failure.timeout.ms"), INT32_MAX));
-  const protocol::Instant deadline = lane.clock().now() + timeout;
-  while (!std::ranges::all_of(secondaries_, &SecondaryDirectory::was_tried)) {
+  const protocol::Instant deadline = lane.clock().now() + directory_failure_timeout(config_);
+  while (!std::ranges::all_of(directories_, &Directory::was_tried)) {
     static_cast<void>(co_await lane.moved_by(deadline));
     if (lane.clock().now() < deadline) continue;
     log(LogLevel::kWarning, "storage", "a data directory is not open yet; its partitions are offline until it is");
     break;
   }
-  co_return std::string{};
 }
 
 void DirectorySet::on_store_opened(std::function<void(HostedStore&)> listener) {
   on_store_opened_ = std::move(listener);
-  for (const SecondaryDirectory& secondary : secondaries_)
-    if (secondary.directory().store != nullptr) on_store_opened_(*secondary.directory().store);
+  for (const Directory& directory : directories_)
+    if (directory.entry().store != nullptr) on_store_opened_(*directory.entry().store);
 }
 
 void DirectorySet::start_cleaning(std::function<void()> rewrite_internal) {
   context_.rewrite_internal = std::move(rewrite_internal);
-  for (SecondaryDirectory& secondary : secondaries_) secondary.start_cleaning();
+  for (Directory& directory : directories_) directory.start_cleaning();
+}
+
+/// Only the metadata directory's state counts otherwise, because any other directory goes offline when it hangs.
+DiskState DirectorySet::disk_state() const {
+  const DiskState state = directories_.front().monitor()->state();
+  const auto has_space = [](const Directory& each) { return each.is_in_state(DiskState::kHealthy); };
+  return state == DiskState::kFull && std::ranges::any_of(directories_, has_space) ? DiskState::kHealthy : state;
+}
+
+StoreMask DirectorySet::full_stores() const {
+  if (!ledger_.has_file()) return 0;
+  StoreMask full = 0;
+  for (const Directory& directory : directories_)
+    if (directory.is_in_state(DiskState::kFull)) full |= directory.entry().store->mask();
+  return full;
 }
 
 void DirectorySet::stop_cleaning() {
-  for (SecondaryDirectory& secondary : secondaries_) secondary.stop_cleaning();
+  for (Directory& directory : directories_) directory.stop_cleaning();
 }
 
+/// The metadata directory closes last.
 bool DirectorySet::close() {
   bool closed_all = true;
-  for (const SecondaryDirectory& secondary : secondaries_) {
-    const LogDirectory& directory = secondary.directory();
-    if (directory.store == nullptr) continue;
-    const std::string problem = directory.store->parts().directory->close();
-    if (problem.empty()) continue;
-    log(LogLevel::kError, "storage", "a data directory could not be closed: " + problem,
-        {{"directory", directory.path}});
-    closed_all = false;
-  }
+  for (auto next = directories_.rbegin(); next != directories_.rend(); ++next) closed_all = next->close() && closed_all;
   return closed_all;
 }
 

@@ -3,48 +3,38 @@
 #include <boost/asio/awaitable.hpp>
 #include <functional>
 #include <list>
-#include <memory>
-#include <string>
-#include <variant>
+#include <set>
+#include <utility>
 
+#include "broker/directories/directory.h"
 #include "broker/directories/directory_placement.h"
-#include "broker/directories/secondary_directory.h"
 
 namespace braid::broker {
 
-/// Makes the open metadata directory part of a set, unless it is already, and returns its record. Its store must not be
-/// started yet. The text says why that failed.
-std::variant<storage::DirectoryRecord, std::string> record_metadata_directory(const SurveyedDirectory& found,
-                                                                              storage::FileSystem& files);
-
-/// Everything that a broker with several data directories has in addition. Lane only.
+/// The data directories of a broker, one or several, and the placement of partitions in them. Lane only.
 class DirectorySet {
  public:
-  /// All of it must outlive the set.
-  struct Surroundings {
-    PartitionRegistry& registry;
-    MetadataLog& metadata;
-    Workers& workers;
-    OpenedDirectories& opened;
-    const StorageSettings& settings;
-    const Config& config;
-  };
+  /// Starts the metadata store, and begins to open the other directories. The metadata must not be started yet. The
+  /// references must outlive this object.
+  DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, OpenedDirectories& opened,
+               const Config& config);
 
-  /// Precedes the start of the metadata. `record` is the metadata directory's.
-  DirectorySet(const Surroundings& of, const DirectorySurvey& survey, storage::DirectoryRecord record);
-
-  /// Opens the secondary directories in parallel. One that takes longer than log.dir.failure.timeout.ms comes online
-  /// later. Returns why the broker cannot start, or nothing.
-  boost::asio::awaitable<std::string> open();
-  /// The listener is called for each secondary store that is open, and each that opens later, before it is read.
+  /// Waits for the directories to open. One that takes longer than log.dir.failure.timeout.ms comes online later.
+  boost::asio::awaitable<void> open();
+  /// The listener is called for each store that is open, and each that opens later, before it is read.
   void on_store_opened(std::function<void(HostedStore&)> listener);
+  /// The listener is called periodically, to read disk_state() and full_stores().
+  void on_sample(std::function<void()> listener) { context_.on_sample = std::move(listener); }
   /// Once the metadata is loaded. See LogCleaner for the argument.
   void start_cleaning(std::function<void()> rewrite_internal);
-  /// In a cluster, once this process is registered.
-  void start_reporting() { placement_.offline().start_reporting(); }
-  /// Once the broker is about to serve.
-  void resume_moves() { placement_.resume_moves(); }
-  const std::list<SecondaryDirectory>& secondaries() const { return secondaries_; }
+
+  DirectoryPlacement& placement() { return placement_; }
+  /// The metadata directory comes first.
+  const std::list<Directory>& all() const { return directories_; }
+  /// The state of the broker as a whole, which is full only if all its online directories are.
+  DiskState disk_state() const;
+  /// Empty for a broker that has only ever had one directory, for which disk_state() is enough.
+  StoreMask full_stores() const;
 
   /// At shutdown, before the stores stop.
   void stop_cleaning();
@@ -52,14 +42,16 @@ class DirectorySet {
   bool close();
 
  private:
+  void list_directories(const DirectorySurvey& survey);
   void forget_unused();
 
   const Config& config_;
+  const std::set<storage::DirectoryId> lost_;
   DirectoryLedger ledger_;
-  SecondaryDirectory::Context context_;
   DirectoryPlacement placement_;
+  Directory::Context context_;
   std::function<void(HostedStore&)> on_store_opened_;
-  std::list<SecondaryDirectory> secondaries_;
+  std::list<Directory> directories_;
 };
 
 }  // namespace braid::broker

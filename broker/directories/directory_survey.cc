@@ -10,7 +10,6 @@
 
 #include "broker/directories/limits.h"
 #include "broker/runtime/system_clock.h"
-#include "storage/env/posix_file_system.h"
 #include "storage/errors.h"
 #include "storage/layout/open_store.h"
 
@@ -20,11 +19,11 @@ namespace {
 using SurveyedKind = SurveyedDirectory::Kind;
 
 std::vector<SurveyedDirectory> survey_in_parallel(const std::vector<std::string>& paths,
-                                                  std::chrono::milliseconds timeout) {
-  if (paths.size() == 1) return {survey_directory(paths.front())};
+                                                  std::chrono::milliseconds timeout, Volumes& volumes) {
+  if (paths.size() == 1) return {survey_directory(volumes, paths.front())};
   std::vector<std::future<SurveyedDirectory>> results;
   for (const std::string& path : paths) {
-    std::packaged_task<SurveyedDirectory()> task([path] { return survey_directory(path); });
+    std::packaged_task<SurveyedDirectory()> task([&volumes, path] { return survey_directory(volumes, path); });
     results.push_back(task.get_future());
     std::thread(std::move(task)).detach();  // a hung disk may never let it end
   }
@@ -122,19 +121,17 @@ std::string choose_metadata_directory(DirectorySurvey& survey) {
 
 }  // namespace
 
-SurveyedDirectory survey_directory(const std::string& path) {
-  const auto files = storage::open_posix_file_system(path + "/shard-0");
+SurveyedDirectory survey_directory(Volumes& volumes, const std::string& path) {
+  const auto files = volumes.open(path + "/shard-0");
   if (files.has_error() && storage::is_missing(files.error())) return {.path = path, .kind = SurveyedKind::kEmpty};
   if (files.has_error()) return {.path = path, .problem = files.error().message()};
   auto record = storage::load_directory_record(**files);
   if (record.has_error()) {
-    std::error_code ignored;
     const bool is_corrupt = record.error() == make_error_code(storage::StorageErrc::corrupt);
     return {.path = path,
             .problem = is_corrupt ? "shard-0/directories is missing or corrupt; restore it from a backup"
                                   : record.error().message(),
-            .needs_record =
-                is_corrupt || std::filesystem::exists(path + "/shard-0/" + storage::kDirectoryRecordPath, ignored)};
+            .needs_record = is_corrupt || volumes.exists(path + "/shard-0/" + storage::kDirectoryRecordPath)};
   }
   if (*record) return {.path = path, .kind = SurveyedKind::kMember, .record = **std::move(record)};
   if (const auto listed = (*files)->list(""); listed.has_error())
@@ -143,8 +140,8 @@ SurveyedDirectory survey_directory(const std::string& path) {
 }
 
 std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<std::string>& paths,
-                                                              std::chrono::milliseconds timeout) {
-  DirectorySurvey survey{.directories = survey_in_parallel(paths, timeout)};
+                                                              std::chrono::milliseconds timeout, Volumes& volumes) {
+  DirectorySurvey survey{.directories = survey_in_parallel(paths, timeout, volumes)};
   const SurveyedDirectory& first = survey.directories.front();
   // Opening a lone directory explains better what is wrong with it.
   if (paths.size() == 1 && first.kind == SurveyedKind::kUnusable && !first.needs_record) return survey;
@@ -152,6 +149,10 @@ std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<
   if (std::string problem = find_alias(survey.directories); !problem.empty()) return problem;
   if (std::string problem = choose_metadata_directory(survey); !problem.empty()) return problem;
   return survey;
+}
+
+std::chrono::milliseconds directory_failure_timeout(const Config& config) {
+  return std::chrono::milliseconds(std::min<std::int64_t>(config.integer("log.dir.failure.timeout.ms"), INT32_MAX));
 }
 
 }  // namespace braid::broker

@@ -7,6 +7,8 @@
 #include <variant>
 #include <vector>
 
+#include "broker/config/config.h"
+#include "broker/directories/volumes.h"
 #include "storage/layout/directory_record.h"
 
 namespace braid::broker {
@@ -28,7 +30,7 @@ struct SurveyedDirectory {
 };
 
 /// Waits for the disk, and changes nothing.
-SurveyedDirectory survey_directory(const std::string& path);
+SurveyedDirectory survey_directory(Volumes& volumes, const std::string& path);
 
 struct DirectorySurvey {
   std::vector<SurveyedDirectory> directories;  // in the order of log.dirs
@@ -42,6 +44,10 @@ struct DirectorySurvey {
 /// Looks at all paths in parallel. One of several that does not respond within the timeout counts as unusable. The text
 /// says why no broker may start on these directories.
 std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<std::string>& paths,
-                                                              std::chrono::milliseconds timeout);
+                                                              std::chrono::milliseconds timeout,
+                                                              Volumes& volumes = posix_volumes());
+
+/// The value of log.dir.failure.timeout.ms.
+std::chrono::milliseconds directory_failure_timeout(const Config& config);
 
 }  // namespace braid::broker

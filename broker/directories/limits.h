@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace braid::broker {
 
@@ -25,5 +26,26 @@ inline constexpr std::chrono::seconds kMoveProgressInterval{10};
 
 /// A directory that cannot take a write of this size gets no new partitions.
 inline constexpr std::size_t kPlacementProbeBytes = 4096;
+
+/// How often a disk is checked for being full or hung.
+inline constexpr std::chrono::milliseconds kDiskSampleInterval{250};
+
+/// A disk counts as full once it has refused space for this long. Deleting files often ends a shorter refusal.
+inline constexpr std::chrono::seconds kDiskFullDelay{1};
+/// The sizes of trial reservations. A full disk needs the larger one, so that it does not return for a single batch.
+inline constexpr std::size_t kDiskProbeBytes = std::size_t{4} << 10;
+inline constexpr std::size_t kDiskRecoveryProbeBytes = std::size_t{1} << 20;
+
+/// A system call may exceed disk.stall.timeout.ms by the time that its bytes take at 2 MB/s, and by this multiple of
+/// the recent fsync time. No call may take more than kStallTimeoutsMax times the timeout.
+inline constexpr std::int64_t kSlowDiskBytesPerMs = 2000;
+inline constexpr int kSlowSyncFactor = 4;
+inline constexpr int kStallTimeoutsMax = 10;
+
+/// A disk counts as healthy again this long after a fault. The time doubles with each fault that follows another within
+/// kDiskAlarmMemory.
+inline constexpr std::chrono::seconds kDiskAlarmHoldMin{1};
+inline constexpr std::chrono::seconds kDiskAlarmHoldMax{60};
+inline constexpr std::chrono::minutes kDiskAlarmMemory{5};
 
 }  // namespace braid::broker

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "broker/cluster/controller/leadership.h"
+#include "broker/directories/placement_rules.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/metadata/replica_placement.h"
 #include "broker/runtime/trigger.h"
 
 namespace braid::broker {
@@ -17,7 +17,7 @@ namespace braid::broker {
 /// that others take over, and it lets a replica return only after the metadata says what it may have lost. Lane only.
 class OfflineReplicas {
  public:
-  using Key = ReplicaPlacement::Key;
+  using Key = PartitionName;
   using Readmitted = std::function<void(const Key&)>;
 
   /// The references must outlive this object. `readmitted` is called when may_return() has become true.

@@ -63,7 +63,7 @@ Result<const Partition*> PartitionCopy::unchanged_source() const {
   return original;
 }
 
-ReplicaPlacement::FutureReplica PartitionCopy::progress() const {
+FutureReplica PartitionCopy::progress() const {
   const Partition* const original = source();
   if (original == nullptr || target_.failed()) return {&target_};
   return {&target_, copy_ ? target_.log().view(*copy_).size_bytes : 0,

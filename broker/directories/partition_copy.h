@@ -6,11 +6,18 @@
 #include <optional>
 #include <utility>
 
-#include "broker/metadata/replica_placement.h"
+#include "broker/directories/placement_rules.h"
 #include "broker/partition/partition_registry.h"
 #include "broker/runtime/workers.h"
 
 namespace braid::broker {
+
+/// The copy that will replace a replica when its move completes.
+struct FutureReplica {
+  const HostedStore* store = nullptr;
+  std::int64_t size_bytes = 0;
+  std::int64_t lag = 0;  // in offsets
+};
 
 /// Copies a partition that is in use into another store, with its offsets, leader epochs and producer state. The
 /// coroutines fail with stale_read if records were truncated, compacted or deleted meanwhile, so that the copy must
@@ -20,13 +27,13 @@ class PartitionCopy {
   /// The registry and the workers must outlive this object.
   PartitionCopy(PartitionRegistry& registry, Workers& workers, const Partition& original, HostedStore& destination);
 
-  const ReplicaPlacement::Key& key() const { return key_; }
+  const PartitionName& key() const { return key_; }
   HostedStore& target() const { return target_; }
   /// Null if the partition is no longer served from its original place.
   Partition* source() const;
   /// Whether the last step reached the end that the log had when the step began.
   bool has_caught_up() const { return caught_up_; }
-  ReplicaPlacement::FutureReplica progress() const;
+  FutureReplica progress() const;
 
   /// Copies the next records, and returns their size.
   boost::asio::awaitable<protocol::Result<std::size_t>> step();
@@ -53,7 +60,7 @@ class PartitionCopy {
 
   PartitionRegistry& registry_;
   Workers& workers_;
-  const ReplicaPlacement::Key key_;
+  const PartitionName key_;
   HostedStore& origin_;
   const storage::PartitionId original_;
   HostedStore& target_;

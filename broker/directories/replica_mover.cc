@@ -43,12 +43,12 @@ void ReplicaMover::start(const Key& key, HostedStore& target) {
   if (!std::exchange(running_, true)) spawn(registry_.lane().loop(), run());
 }
 
-std::optional<ReplicaPlacement::FutureReplica> ReplicaMover::future_replica(const Partition& partition) const {
+std::optional<FutureReplica> ReplicaMover::future_replica(const Partition& partition) const {
   const auto wanted = wanted_.find({partition.topic().id, partition.place().index});
   if (wanted == wanted_.end() || wanted->second == &partition.store()) return std::nullopt;
   if (copy_target(wanted->first) == wanted->second) return copy_->progress();
   const storage::PartitionView view = partition.view();
-  return ReplicaPlacement::FutureReplica{wanted->second, 0, view.end.value - view.start.value};
+  return FutureReplica{wanted->second, 0, view.end.value - view.start.value};
 }
 
 const HostedStore* ReplicaMover::copy_target(const Key& key) const {

@@ -18,7 +18,7 @@ namespace braid::broker {
 /// moves that were requested, so they outlast a restart or an offline directory. Lane only.
 class ReplicaMover {
  public:
-  using Key = ReplicaPlacement::Key;
+  using Key = PartitionName;
   /// Called after each move, whatever its outcome, to delete the copy that is not in use.
   using Ended = std::function<void(const Key&)>;
 
@@ -27,9 +27,10 @@ class ReplicaMover {
                Ended ended)
       : registry_(registry), metadata_(metadata), workers_(workers), ledger_(ledger), ended_(std::move(ended)) {}
 
-  // As in ReplicaPlacement.
+  /// See DirectoryPlacement::move().
   void move(const Partition& partition, HostedStore& target);
-  std::optional<ReplicaPlacement::FutureReplica> future_replica(const Partition& partition) const;
+  /// Nothing unless the partition is being moved or waits for its turn.
+  std::optional<FutureReplica> future_replica(const Partition& partition) const;
   /// Starts the ledger's moves whose partitions are open and whose targets are online.
   void resume();
   /// The store that the partition is being copied to now, or null.

@@ -3,9 +3,8 @@
 #include <algorithm>
 #include <memory>
 
-#include "broker/cleaner/log_cleaner.h"
+#include "broker/directories/directory.h"
 #include "broker/partition/data_directory.h"
-#include "broker/partition/disk_monitor.h"
 
 namespace braid::broker {
 namespace {
@@ -56,18 +55,18 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
 
 }  // namespace
 
-void add_directory(const LogDirectory& directory, const DiskMonitor* monitor, const LogCleaner* cleaner,
-                   MetricsSnapshot& snapshot) {
+void add_directory(const Directory& directory, MetricsSnapshot& snapshot) {
   DirectoryFigures& own = snapshot.directories.emplace_back();
-  own.path = directory.path;
-  if (directory.store == nullptr) return;
-  const LogFigures figures = directory.store->figures();
-  const storage::LogFootprint footprint = directory.store->parts().directory->footprint();
+  own.path = directory.entry().path;
+  const HostedStore* const store = directory.entry().store;
+  if (store == nullptr) return;
+  const LogFigures figures = store->figures();
+  const storage::LogFootprint footprint = store->parts().directory->layout.footprint();
   own.online = true;
-  own.disk = monitor->state();
+  own.disk = directory.monitor()->state();
   own.size_bytes = footprint.bytes;
   own.written = figures.progress.written;
-  if (cleaner != nullptr) own.cleaner = cleaner->status();
+  if (directory.cleaner() != nullptr) own.cleaner = directory.cleaner()->status();
 
   add_log_figures(figures, snapshot.log);
   if (snapshot.directories.size() == 1) {
@@ -76,7 +75,7 @@ void add_directory(const LogDirectory& directory, const DiskMonitor* monitor, co
     add_log_footprint(footprint, snapshot.footprint);
   }
   snapshot.disk = std::max(snapshot.disk, own.disk);
-  snapshot.disk_stall = std::max(snapshot.disk_stall, monitor->stall());
+  snapshot.disk_stall = std::max(snapshot.disk_stall, directory.monitor()->stall());
   if (own.cleaner != nullptr)
     snapshot.cleaner = snapshot.cleaner == nullptr ? own.cleaner : with_status(*snapshot.cleaner, *own.cleaner);
 }

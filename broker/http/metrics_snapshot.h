@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -17,7 +18,7 @@
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
 #include "broker/metrics/sent_bytes.h"
-#include "broker/partition/disk_health.h"
+#include "broker/partition/disk_state.h"
 #include "broker/partition/log_figures.h"
 #include "broker/partition/topic_counters.h"
 #include "storage/cleaner/cleaner.h"
@@ -135,7 +136,7 @@ struct MetricsSnapshot {
   std::size_t offline_replicas = 0;
   LogFigures log;  // this and the next four cover all online directories
   DiskState disk = DiskState::kHealthy;
-  DiskHealth::Duration disk_stall{0};
+  std::chrono::nanoseconds disk_stall{0};
   storage::LogFootprint footprint;
   std::shared_ptr<const storage::CleanerStatus> cleaner;  // null without a data directory
   std::int64_t partition_bytes = 0;                       // of the log's files: what belongs to a partition

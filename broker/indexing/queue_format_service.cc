@@ -80,7 +80,7 @@ void QueueFormatService::configure() {
   image_ = metadata_.image();
   configured_stores_ = stores_.all().size();
   DataDirectory* const directory = stores_.metadata_store().parts().directory;
-  if (directory != nullptr && directory->partition_store() != nullptr) return warn_of_partition_layout(*image_);
+  if (directory != nullptr && directory->layout.partition != nullptr) return warn_of_partition_layout(*image_);
   const std::set<storage::TopicId> compact = compact_queue_topics(*image_);
   for (storage::QueueFormats* const formats : open_queue_formats(stores_)) formats->configure(compact);
 }

@@ -26,15 +26,7 @@ std::vector<TopicChange> topic_changes(const MetadataImage& before, const Metada
 }  // namespace
 
 AppliedMetadata::AppliedMetadata(PartitionRegistry& registry, const Config& broker)
-    : registry_(registry),
-      empty_(broker),
-      state_(empty_),
-      image_(state_.image()),
-      partition_(registry),
-      replicas_(std::make_unique<LocalReplicas>(
-          registry, state_, [this](const std::set<protocol::Uuid>& ids) { announce_late_replicas(ids); })) {}
-
-AppliedMetadata::~AppliedMetadata() = default;
+    : registry_(registry), empty_(broker), state_(empty_), image_(state_.image()), partition_(registry) {}
 
 asio::awaitable<Result<void>> AppliedMetadata::load() {
   StoredMetadata found(empty_);
@@ -104,8 +96,19 @@ void AppliedMetadata::publish(MetadataExtent extent) {
   for (const MetadataListener& listener : listeners_) listener(change);
 }
 
+void AppliedMetadata::note_opening_epochs(std::span<Partition* const> opened) {
+  Epochs epochs;
+  for (const Partition* const partition : opened)
+    if (partition->leader_epoch().value > 0)
+      epochs.emplace(std::pair(partition->topic().id, partition->place().index), partition->leader_epoch().value);
+  if (epochs.empty()) return;
+  const auto earlier = epochs_.load();
+  epochs.insert(earlier->begin(), earlier->end());
+  epochs_.publish(std::make_shared<const Epochs>(std::move(epochs)));
+}
+
 void AppliedMetadata::announce_late_replicas(const std::set<protocol::Uuid>& ids) {
-  if (!started_) return;
+  if (!started_ || ids.empty()) return;
   const auto current = state_.image();
   const std::vector<TopicChange> topics = topic_changes(*current, *current, ids);
   for (const MetadataListener& listener : listeners_) listener({*current, *current, topics});

@@ -1,9 +1,12 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,18 +21,22 @@ namespace braid::broker {
 class LocalReplicas;
 
 /// The metadata that this broker has applied: its state, its published image, its records on the local disk and the
-/// replicas that follow from it. A back end feeds it. Everything but image() runs on the lane.
+/// replicas that follow from it. A back end feeds it. Everything runs on the lane unless it says otherwise.
 class AppliedMetadata {
  public:
+  using Epochs = std::map<std::pair<protocol::Uuid, std::int32_t>, std::int32_t>;
+
   /// The registry must outlive this object.
   AppliedMetadata(PartitionRegistry& registry, const Config& broker);
-  ~AppliedMetadata();
 
+  /// Precedes startup. The replicas must stay alive while the lane runs.
+  void use_replicas(LocalReplicas& local) { replicas_ = &local; }
   /// The first step of startup: reads the local metadata partition.
   boost::asio::awaitable<protocol::Result<void>> load();
   /// The last step of startup. No replica is touched and no listener called before it. Returns a problem, or nothing.
   boost::asio::awaitable<std::string> open_replicas();
 
+  /// Any thread.
   std::shared_ptr<const MetadataImage> image() const { return image_.load(); }
   const MetadataState& state() const { return tentative_ != nullptr ? *tentative_ : state_; }
   const MetadataState& empty_state() const { return empty_; }
@@ -41,6 +48,14 @@ class AppliedMetadata {
   void set_backend_available(bool available) { backend_available_ = available; }
   LocalReplicas& replicas() { return *replicas_; }
   void listen(MetadataListener listener) { listeners_.push_back(std::move(listener)); }
+
+  /// As in PartitionRegistry. Any thread.
+  std::shared_ptr<const PartitionRegistry::Keys> offline_replicas() const { return registry_.offline(); }
+  /// The leader epochs above 0 that replicas had when they were opened. Any thread.
+  std::shared_ptr<const Epochs> opening_epochs() const { return epochs_.load(); }
+  void note_opening_epochs(std::span<Partition* const> opened);
+  /// Tells the listeners of replicas of these topics that were opened after the change that assigned them.
+  void announce_late_replicas(const std::set<protocol::Uuid>& ids);
 
   /// On a single broker: appends a decision as one batch and applies it. Fails like HostedStore::reserve().
   protocol::Result<storage::LogPosition> append(const MetadataDecision& decision);
@@ -57,7 +72,6 @@ class AppliedMetadata {
 
  private:
   void publish(MetadataExtent extent);
-  void announce_late_replicas(const std::set<protocol::Uuid>& ids);
   void compact();
 
   PartitionRegistry& registry_;
@@ -68,7 +82,8 @@ class AppliedMetadata {
   Published<MetadataImage> image_;
   std::optional<ClusterMembership> membership_;
   MetadataPartition partition_;
-  const std::unique_ptr<LocalReplicas> replicas_;
+  LocalReplicas* replicas_ = nullptr;
+  Published<Epochs> epochs_{std::make_shared<const Epochs>()};
   std::vector<MetadataListener> listeners_;
   bool started_ = false;
   bool copying_ = false;

@@ -4,7 +4,6 @@
 
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/local_backend.h"
-#include "broker/metadata/local_replicas.h"
 
 namespace braid::broker {
 
@@ -33,7 +32,7 @@ const MetadataState& MetadataLog::state() const { return applied_->state(); }
 const Partition& MetadataLog::log() const { return applied_->stored().partition(); }
 
 std::int32_t MetadataLog::leader_epoch(const protocol::Uuid& topic, std::int32_t partition) const {
-  const auto epochs = applied_->replicas().opening_epochs();
+  const auto epochs = applied_->opening_epochs();
   if (epochs->empty()) return 0;
   const auto current = image();
   const TopicImage* const named = current->find(topic);

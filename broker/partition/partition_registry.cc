@@ -82,17 +82,21 @@ boost::asio::awaitable<void> PartitionRegistry::restore_producers() {
   while (!unrestored_.empty() && !lane_.failed()) {
     const auto patience =
         lane_.clock().now() < end ? ProducerKeeper::Patience::kWaits : ProducerKeeper::Patience::kGoesOn;
-    const std::vector<Partition*> waiting = std::exchange(unrestored_, {});
-    for (HostedStore* const store : stores_.all()) {
-      std::vector<Partition*> own;
-      for (Partition* const partition : waiting)
-        if (&partition->store() == store) own.push_back(partition);
-      if (own.empty()) continue;
-      own = store->producer_keeper().restore(own, lane_.age_now(), patience);
-      unrestored_.insert(unrestored_.end(), own.begin(), own.end());
-    }
-    if (!unrestored_.empty()) co_await lane_.moved();
+    if (!try_restore_producers(patience).empty()) co_await lane_.moved();
   }
+}
+
+std::vector<Partition*> PartitionRegistry::try_restore_producers(ProducerKeeper::Patience patience) {
+  const std::vector<Partition*> waiting = std::exchange(unrestored_, {});
+  for (HostedStore* const store : stores_.all()) {
+    std::vector<Partition*> own;
+    for (Partition* const partition : waiting)
+      if (&partition->store() == store) own.push_back(partition);
+    if (own.empty()) continue;
+    own = store->producer_keeper().restore(own, lane_.age_now(), patience);
+    unrestored_.insert(unrestored_.end(), own.begin(), own.end());
+  }
+  return unrestored_;
 }
 
 void PartitionRegistry::announce(Partition& partition) {

@@ -12,6 +12,7 @@
 
 #include "broker/partition/lane_services.h"
 #include "broker/partition/partition.h"
+#include "broker/partition/producer_keeper.h"
 #include "broker/runtime/published.h"
 #include "protocol/base/result.h"
 #include "storage/log_store.h"
@@ -54,6 +55,8 @@ class PartitionRegistry {
   /// Restores the producer state of all opened partitions. Waits for the disk, and for at most kQueueRebuildWaitMax
   /// for queues that are being rebuilt.
   boost::asio::awaitable<void> restore_producers();
+  /// One attempt of restore_producers(), which does not suspend. Returns the partitions that still have to wait.
+  std::vector<Partition*> try_restore_producers(ProducerKeeper::Patience patience);
   /// Tells the leadership listeners of a partition that was opened after startup.
   void announce(Partition& partition);
   /// Fails with not_yet (retry later), disk_full, failed or partition_exists.

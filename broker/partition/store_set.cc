@@ -33,10 +33,6 @@ const LogDirectory* StoreSet::directory_of(const HostedStore& store) const {
   return found == directories_.end() ? nullptr : &*found;
 }
 
-void StoreSet::start() {
-  for (HostedStore* const store : all_) store->start();
-}
-
 void StoreSet::stop() {
   lane_.deadlines().stop();
   for (HostedStore* const store : all_) store->stop();

@@ -17,10 +17,10 @@
 
 namespace braid::broker {
 
-class DataDirectory;
 class HostedStore;
 class LaneServices;
 class ReplicationHooks;
+struct DataDirectory;
 
 /// A set of stores, with one bit for each HostedStore::index().
 using StoreMask = std::uint64_t;
@@ -29,7 +29,7 @@ inline constexpr std::size_t kHostedStoresMax = 64;
 /// An open store. All of it must outlive the StoreSet and the loops.
 struct StoreParts {
   storage::LogStore& log;
-  DataDirectory* directory = nullptr;              // null in tests
+  DataDirectory* directory = nullptr;              // null for a store in memory
   storage::RelocatingStore* relocation = nullptr;  // the same object as `log`; null for a store in memory
 };
 
@@ -72,8 +72,6 @@ class StoreSet {
   /// Null if the store has failed.
   const LogDirectory* directory_of(const HostedStore& store) const;
 
-  /// Starts the stores that have been added so far.
-  void start();
   /// No append follows. Waits for the disks.
   void stop();
   /// The listener is called once for each store that fails, after its waiters have been notified.

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <boost/asio/awaitable.hpp>
 #include <cstdint>
 #include <optional>
 
@@ -12,8 +11,6 @@ namespace braid::broker {
 
 std::optional<storage::PartitionId> find_stored(const HostedStore& store, const storage::TopicId& topic,
                                                 std::int32_t index);
-/// Removes the partitions that were not opened. Fails with disk_full or failed.
-boost::asio::awaitable<protocol::Result<void>> remove_unopened(PartitionRegistry& registry, HostedStore& store);
 /// The tag hashes in the partition's store. Null if the layout has no ConsumeQueues.
 storage::QueueTags* queue_tags_of(const Partition& partition);
 /// The size of one log file, which no batch may exceed.

@@ -25,7 +25,6 @@ TestMetadata::TestMetadata(storage::LogStore& store, MemoryEtcdServer* server, c
     : config(metadata_test_config(server != nullptr, options)),
       stores(lane, {store}, config.integer("producer.id.expiration.ms"), [] {}),
       metadata(registry, config) {
-  stores.start();
   if (server == nullptr) return;
   etcd = std::make_unique<MemoryEtcd>(*server);
   history = std::make_unique<EtcdHistory>(*etcd, cluster_settings(config), options.limits);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/directories/directory_set.h"
 #include "broker/metadata/etcd/etcd_backend.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/partition/store_set.h"
@@ -43,11 +44,14 @@ struct TestMetadata {
 
   Config config;
   SystemClock clock;
+  OpenedDirectories opened{posix_volumes(), {}, config, clock};
   Loop loop;
   LaneServices lane{loop.context(), clock};
   StoreSet stores;
   PartitionRegistry registry{stores};
   MetadataLog metadata;
+  Workers workers{1};
+  DirectorySet directories{registry, metadata, workers, opened, config};
   std::unique_ptr<MemoryEtcd> etcd;  // these three are null on a single broker
   std::unique_ptr<EtcdHistory> history;
   std::unique_ptr<EtcdBackend> backend;

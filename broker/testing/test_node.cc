@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/partition/store_set.h"
+#include "broker/runtime/spawn.h"
 #include "protocol/messages/header_request.h"
 
 namespace braid::broker {
@@ -16,6 +17,20 @@ Config config_of(const std::vector<std::pair<std::string, std::string>>& setting
   Config config;
   for (const auto& [key, value] : settings) config.set({key, value, ConfigOrigin::kCommandLine, "test"});
   return config;
+}
+
+StorageSettings small_storage(const Config& config) {
+  const auto paths = config.list("log.dirs");
+  return {.log_dirs = std::vector<std::string>(paths.begin(), paths.end()),
+          .file_bytes = 4 << 20,
+          .tail_bytes = 1 << 20,
+          .flush_interval = std::chrono::milliseconds(500),
+          .flush_bytes = 1 << 20};
+}
+
+StoreParts open_metadata_store(OpenedDirectories& opened) {
+  protocol::check(opened.open_metadata().empty(), "the metadata directory opens");
+  return parts_of(opened.metadata());
 }
 
 }  // namespace
@@ -30,12 +45,15 @@ class TestNode::Sink final : public ReplySink {
   std::vector<std::uint64_t> effects;
 };
 
-TestNode::TestNode(const Settings& settings, storage::LogStore* store)
+TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes)
     : config_(config_of(settings)),
+      opened_(volumes != nullptr ? *volumes : posix_volumes(), small_storage(config_), config_, clock_),
       request_bytes_(static_cast<std::size_t>(config_.integer("queued.max.request.bytes"))),
       fetch_bytes_(static_cast<std::size_t>(config_.integer("fetch.memory.bytes"))),
       parts_({.loop = loop_,
-              .store = {store != nullptr ? *store : own_store_},
+              .store = volumes != nullptr ? open_metadata_store(opened_)
+                                          : StoreParts{store != nullptr ? *store : own_store_},
+              .directories = opened_,
               .config = config_,
               .clock = clock_,
               .authentication = authentication_,
@@ -49,7 +67,9 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
   facts_.node_id = 1;
   facts_.cluster_id = "test-cluster";
   facts_.addresses = {{"PLAINTEXT", "host", 9092}};
-  parts_.stores.start();
+  bool has_opened = false;
+  spawn(loop_, parts_.directories.open(), [&] { has_opened = true; });
+  run_until([&] { return has_opened; });
   std::optional<std::string> problem;
   boost::asio::co_spawn(loop_, parts_.metadata.start(facts_.cluster_id),
                         [&](const std::exception_ptr&, std::string text) { problem = std::move(text); });
@@ -59,10 +79,13 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store)
     parts_.groups.start();
     parts_.transactions.runtime().start();
     parts_.share_coordinator.start();
+    parts_.directories.start_cleaning([this] { parts_.renew(); });
+    parts_.directories.placement().resume_moves();
   });
 }
 
 TestNode::~TestNode() {
+  parts_.directories.stop_cleaning();
   parts_.workers.stop();
   parts_.stores.stop();
 }

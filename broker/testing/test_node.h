@@ -25,7 +25,9 @@ class TestNode {
   using Settings = std::vector<std::pair<std::string, std::string>>;
   explicit TestNode(const Settings& settings = {}) : TestNode(settings, nullptr) {}
   /// On a store that outlives it, so that a second node can be started on what a first one left.
-  TestNode(const Settings& settings, storage::LogStore* store);
+  TestNode(const Settings& settings, storage::LogStore* store) : TestNode(settings, store, nullptr) {}
+  /// On the directories of log.dirs, with small log files. The volumes must outlive it.
+  TestNode(const Settings& settings, Volumes& volumes) : TestNode(settings, nullptr, &volumes) {}
   ~TestNode();
   TestNode(const TestNode&) = delete;
   TestNode& operator=(const TestNode&) = delete;
@@ -54,13 +56,16 @@ class TestNode {
  private:
   class Sink;
 
+  TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes);
+
   Config config_;
-  // What is left in the loop at its end still holds shares of these.
+  SystemClock clock_;
+  // What is left in the loop at its end still refers to these.
+  OpenedDirectories opened_;
   ByteBudget request_bytes_;
   ByteBudget fetch_bytes_;
   boost::asio::io_context loop_;
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> has_work_{loop_.get_executor()};
-  SystemClock clock_;
   Authentication authentication_{clock_};
   BrokerFacts facts_;
   storage::MemoryStore own_store_;

@@ -34,7 +34,7 @@ ORDER = {
                "transport", "security/sasl", "client", "security/acl", "security/quota",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
-               "peer", "replication/service", "cluster/service", "indexing", "cleaner", "directories",
+               "peer", "replication/service", "cluster/service", "indexing", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
                "mirror",

@@ -16,7 +16,7 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/metadata/local_replicas.h"
+#include "broker/directories/directory_placement.h"
 #include "broker/partition/store_set.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
 
@@ -51,7 +51,7 @@ ErrorCode begin_move(Node& node, const MetadataImage& image, const TopicImage* t
   if (partition == nullptr) return ErrorCode::kReplicaNotAvailable;
   if (&partition->store() != target->store && is_cordoned(image, target->path))
     return ErrorCode::kInvalidReplicaAssignment;
-  if (ReplicaPlacement* const placement = placement_of(node.metadata)) placement->move(*partition, *target->store);
+  node.placement.move(*partition, *target->store);
   return ErrorCode::kNone;
 }
 
@@ -71,9 +71,8 @@ boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Alter
       });
     }
   }
-  if (ReplicaPlacement* const placement = placement_of(node.metadata); placement != nullptr && authorized)
-    static_cast<void>(
-        co_await placement->reconciled());  // the moves have begun anyway; a failure is logged and retried
+  // The moves have begun anyway; a failure is logged and retried.
+  if (authorized) static_cast<void>(co_await node.placement.reconciled());
   AlterReplicaLogDirsResponse response;
   response.results = all;
   request->reply(response);

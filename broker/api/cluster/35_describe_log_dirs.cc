@@ -14,7 +14,7 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/metadata/local_replicas.h"
+#include "broker/directories/directory_placement.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/volume_space.h"
@@ -34,7 +34,7 @@ using ToldPartition = DescribeLogDirsResponse::DescribeLogDirsPartition;
 /// Collects the replicas of the requested partitions by directory.
 class Listing {
  public:
-  explicit Listing(Node& serving) : node_(serving), placement_(placement_of(serving.metadata)) {}
+  explicit Listing(Node& serving) : node_(serving) {}
 
   void add(const TopicImage& topic, std::int32_t index) {
     const Partition* const partition = node_.registry.find(topic.id, index);
@@ -42,7 +42,7 @@ class Listing {
     ToldPartition& told = add_to(&partition->store(), topic, index);
     told.partition_size = partition->view().size_bytes;
     if (const HostedReplica* const replica = partition->replica()) told.offset_lag = replica->lag();
-    const auto future = placement_ == nullptr ? std::nullopt : placement_->future_replica(*partition);
+    const auto future = node_.placement.mover().future_replica(*partition);
     if (!future) return;
     ToldPartition& copy = add_to(future->store, topic, index);
     copy.partition_size = future->size_bytes;
@@ -76,7 +76,6 @@ class Listing {
   }
 
   Node& node_;
-  const ReplicaPlacement* const placement_;
   std::map<const HostedStore*, Directory> directories_;
 };
 

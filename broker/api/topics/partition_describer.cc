@@ -5,7 +5,6 @@
 #include "broker/api/broker_address.h"
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/metadata/applied_metadata.h"
-#include "broker/metadata/local_replicas.h"
 
 namespace braid::broker {
 namespace {
@@ -26,7 +25,7 @@ PartitionDescriber::PartitionDescriber(MetadataLog& metadata, const MetadataImag
       image_(image),
       listener_(listener),
       offline_(offline),
-      local_offline_(metadata.applied().replicas().offline()) {
+      local_offline_(metadata.applied().offline_replicas()) {
   if (local_offline_->empty()) return;
   sole_replica_offline_.error = protocol::ErrorCode::kLeaderNotAvailable;
   sole_replica_offline_.replicas = sole_replica_offline_.offline = {protocol::BrokerId{image.node_id}};

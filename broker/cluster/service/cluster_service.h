@@ -9,7 +9,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/cluster/service/controller_role.h"
-#include "broker/partition/disk_health.h"
+#include "broker/partition/disk_state.h"
 
 namespace braid::broker {
 

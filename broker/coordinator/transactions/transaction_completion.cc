@@ -52,7 +52,7 @@ MarkerWrite TransactionLog::markers_of(const TransactionMetadata& prepared) cons
 }
 
 void TransactionLog::complete(std::string_view id, TransactionMetadata prepared) {
-  if (shared_.appends_are_ordered() && is_available() && !spans_stores(shared_.metadata, partition(), prepared)) {
+  if (shared_.appends_are_ordered() && is_available() && !shared_.stores.spans_stores(partition(), prepared)) {
     // The prepare record, the markers and the complete record share one fsync.
     std::vector<TransactionTarget> targets = targets_of(prepared);
     MarkerWrite markers = markers_of(prepared);
@@ -73,7 +73,7 @@ asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<Transaction
        backoff = std::min(2 * backoff, kMarkerBackoffMax)) {
     const protocol::Instant deadline = self->lane().clock().now() + kTransactionCommitTimeout;
     if (undecided != ErrorCode::kNone)
-      undecided = co_await self->durable_by(deadline, has_several_stores(self->shared_.metadata));
+      undecided = co_await self->durable_by(deadline, self->shared_.stores.has_several());
     if (undecided == ErrorCode::kNone) {
       markers.targets = pending;
       pending = co_await self->deliver(markers);

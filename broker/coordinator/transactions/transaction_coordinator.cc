@@ -53,6 +53,7 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerW
                                 kTransactionCommitTimeout.count() / 2)),
       shared_{
           .metadata = with.metadata,
+          .stores = TransactionStores(with.registry, with.metadata),
           .markers = MarkerWriter(with.registry, with.metadata, std::move(marker_appended)),
           .peers = TransactionPeers(with.registry.lane(), with.peers),
           .timeout_interval = std::chrono::milliseconds(
@@ -74,7 +75,7 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
   const protocol::Instant until = deadline();
   TransactionInput input;
   bool has_waited = false;
-  bool has_synced_records = !has_several_stores(shared_.metadata);
+  bool has_synced_records = !shared_.stores.has_several();
   while (true) {
     const auto access = co_await runtime_.access(id, until);
     if (access.log == nullptr) co_return Outcome{access.error};
@@ -98,13 +99,13 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::decide(
     }
     if (decision.next && decision.next->is_prepared() && decision.next->commits() &&
         !std::exchange(has_synced_records, true)) {
-      const StorePositions records = unsynced_elsewhere(shared_.metadata, log, *decision.next);
+      const StorePositions records = shared_.stores.unsynced_elsewhere(log, *decision.next);
       const StoreMask failed = co_await records.synced();
       if (failed != 0) co_return Outcome{ErrorCode::kCoordinatorNotAvailable};
       continue;
     }
     const TransactionMetadata* const latest = decision.next ? &*decision.next : input.current;
-    const bool is_spread = latest != nullptr && spans_stores(shared_.metadata, log, *latest);
+    const bool is_spread = latest != nullptr && shared_.stores.spans_stores(log, *latest);
     const bool needs_fsync =
         is_spread || (decision.next && commits_without_fsync(log) && ends_in_synced_topic(*decision.next));
     if (decision.next && !access.log->write(id, *std::move(decision.next)))

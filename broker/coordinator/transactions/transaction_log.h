@@ -15,6 +15,7 @@
 
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/coordinator/transactions/transaction_peers.h"
+#include "broker/coordinator/transactions/transaction_stores.h"
 #include "broker/runtime/timer.h"
 
 namespace braid::broker {
@@ -31,6 +32,7 @@ struct TransactionCounters {
 /// What the logs of the transaction coordinator share.
 struct TransactionContext {
   MetadataLog& metadata;
+  TransactionStores stores;
   MarkerWriter markers;
   TransactionPeers peers;
   std::chrono::milliseconds timeout_interval;

@@ -40,7 +40,7 @@ std::size_t directory_number(const ExplorerSources& sources, const Partition& pa
 
 storage::CommitLogStore* commit_log_of(const HostedStore& store) {
   DataDirectory* const directory = store.parts().directory;
-  return dynamic_cast<storage::CommitLogStore*>(directory != nullptr ? &directory->store() : &store.log());
+  return dynamic_cast<storage::CommitLogStore*>(directory != nullptr ? &directory->layout.store() : &store.log());
 }
 
 const Partition* ExplorerSources::find(const TopicImage& topic, std::int64_t index) const {
@@ -61,7 +61,7 @@ std::vector<StoredSegment> ExplorerSources::segments(const TopicImage& topic, co
       found.push_back({stem + storage::kLogSuffix, segment.info, true, open});
     }
   }
-  if (auto* const partition_logs = store.directory != nullptr ? store.directory->partition_store() : nullptr) {
+  if (auto* const partition_logs = store.directory != nullptr ? store.directory->layout.partition.get() : nullptr) {
     const auto list = partition_logs->segment_files(partition.place().stored);
     for (const auto& segment : *list)
       found.push_back({segment->log_path(), segment->info(), false, [segment] { return segment; }});

@@ -1,4 +1,4 @@
-#include "broker/partition/disk_simulation.h"
+#include "broker/directories/disk_simulation.h"
 
 #include <future>
 #include <utility>

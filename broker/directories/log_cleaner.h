@@ -9,6 +9,7 @@
 #include <string>
 #include <thread>
 
+#include "broker/directories/replica_mover.h"
 #include "broker/logging/log_rate.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/partition/partition_registry.h"
@@ -21,7 +22,7 @@ namespace braid::broker {
 class LogCleaner final : private storage::CleanerHost {
  public:
   /// The references must outlive this object. The metadata must have been loaded.
-  LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, HostedStore& store,
+  LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const ReplicaMover& mover, HostedStore& store,
              std::function<void()> rewrite_internal);
   ~LogCleaner() override;
 
@@ -53,6 +54,7 @@ class LogCleaner final : private storage::CleanerHost {
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
+  const ReplicaMover& mover_;
   HostedStore& store_;
   const std::function<void()> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();

@@ -1,10 +1,12 @@
-#include "broker/partition/disk_monitor.h"
+#include "broker/directories/disk_monitor.h"
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
+#include "broker/directories/limits.h"
 #include "broker/logging/log.h"
-#include "broker/partition/disk_limits.h"
+#include "broker/partition/data_directory.h"
 #include "broker/partition/log_figures.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -13,9 +15,9 @@
 
 namespace braid::broker {
 
-DiskMonitor::DiskMonitor(StoreSet& stores, HostedStore& store, const storage::DiskActivity* activity,
-                         std::chrono::milliseconds stall_timeout)
-    : stores_(stores), store_(store), activity_(activity), health_(stall_timeout) {
+DiskMonitor::DiskMonitor(StoreSet& stores, HostedStore& store, std::chrono::milliseconds stall_timeout,
+                         std::function<void()> on_sample)
+    : stores_(stores), store_(store), health_(stall_timeout), on_sample_(std::move(on_sample)) {
   spawn(lane_.loop(), run());
 }
 
@@ -28,7 +30,7 @@ boost::asio::awaitable<void> DiskMonitor::run() {
     const protocol::Instant now = lane_.clock().now();
     health_.observe(sample(), now - std::exchange(sampled_at, now));
     if (state() != before) log_state();
-    if (listener_) listener_();
+    on_sample_();
   }
 }
 
@@ -38,10 +40,11 @@ DiskHealth::Sample DiskMonitor::sample() {
   const std::size_t probe_bytes = std::min(is_full ? kDiskRecoveryProbeBytes : kDiskProbeBytes,
                                            static_cast<std::size_t>(store_.log().file_bytes() / 4));
   const LogFigures figures = store_.figures();
+  const DataDirectory* const data = store_.parts().directory;
   const DiskHealth::Sample taken{
       .appended = figures.appended,
       .progress = figures.progress,
-      .activity = activity_ != nullptr ? activity_->sample() : storage::DiskActivity::Sample{},
+      .activity = data != nullptr ? data->activity->sample() : storage::DiskActivity::Sample{},
       .has_queued_work = store_.log().background().wants_write_out() || stores_.room_is_awaited(store_.mask()),
       .for_records = probe(std::max(probe_bytes, refused_bytes_), storage::Purpose::kProduce),
       .for_metadata = probe(kDiskProbeBytes, storage::Purpose::kEssential)};

@@ -4,9 +4,8 @@
 #include <chrono>
 #include <cstddef>
 #include <functional>
-#include <utility>
 
-#include "broker/partition/disk_health.h"
+#include "broker/directories/disk_health.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
 
@@ -16,12 +15,10 @@ namespace braid::broker {
 /// lane, and must stay alive while the lane runs.
 class DiskMonitor {
  public:
-  /// The arguments must outlive this object. `activity` is null for a store in memory.
-  DiskMonitor(StoreSet& stores, HostedStore& store, const storage::DiskActivity* activity,
-              std::chrono::milliseconds stall_timeout);
+  /// The references must outlive this object. `on_sample` is called after every sample.
+  DiskMonitor(StoreSet& stores, HostedStore& store, std::chrono::milliseconds stall_timeout,
+              std::function<void()> on_sample);
 
-  /// `listener` is called after every sample.
-  void on_sample(std::function<void()> listener) { listener_ = std::move(listener); }
   DiskState state() const { return health_.state(); }
   DiskHealth::Duration stall() const { return health_.stall(); }
 
@@ -34,9 +31,8 @@ class DiskMonitor {
   StoreSet& stores_;
   HostedStore& store_;
   LaneServices& lane_ = stores_.lane();
-  const storage::DiskActivity* const activity_;
   DiskHealth health_;
-  std::function<void()> listener_;
+  const std::function<void()> on_sample_;
   std::size_t refused_bytes_ = 0;  // the largest refused write, until it would fit
 };
 

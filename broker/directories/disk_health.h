@@ -3,17 +3,11 @@
 #include <chrono>
 #include <cstdint>
 
+#include "broker/partition/disk_state.h"
 #include "storage/env/disk_activity.h"
 #include "storage/log_store.h"
 
 namespace braid::broker {
-
-enum class DiskState : std::uint8_t {
-  kHealthy,
-  kFull,        // records are refused; deletions and metadata still fit
-  kUnwritable,  // so full that nothing can be written
-  kHung,
-};
 
 /// Decides from periodic samples whether a store's disk is full or hung. It has no clock and does no I/O.
 /// docs/decisions/disk_health.md explains the rules.

@@ -1,5 +1,5 @@
 // The real directory on this machine's disk, as a broker opens it.
-#include "broker/partition/data_directory.h"
+#include "broker/directories/opened_directories.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -39,7 +39,7 @@ class DataDirectoryTest : public testing::Test {
     settings.tail_bytes = 1 << 20;
     settings.flush_interval = std::chrono::milliseconds(500);
     settings.flush_bytes = 1 << 20;
-    return open_data_directory(root_ + "/data", settings, clock_);
+    return open_data_directory(posix_volumes(), root_ + "/data", settings, clock_);
   }
   static std::string problem(const Opened& opened) {
     const auto* text = std::get_if<std::string>(&opened);
@@ -49,7 +49,7 @@ class DataDirectoryTest : public testing::Test {
   void make() {
     const Opened opened = open();
     ASSERT_EQ(problem(opened), "");
-    ASSERT_EQ(std::get<0>(opened)->close(), "");
+    ASSERT_TRUE(std::get<0>(opened)->layout.close().has_value());
   }
   /// Every file's bytes by its path, and nothing for each directory.
   std::map<std::string, std::string> content() const {

@@ -1,11 +1,11 @@
-#include "broker/partition/disk_health.h"
+#include "broker/directories/disk_health.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <functional>
 
-#include "broker/partition/disk_limits.h"
+#include "broker/directories/limits.h"
 
 namespace braid::broker::disk_health_test {
 

@@ -1,4 +1,4 @@
-#include "broker/cleaner/log_cleaner.h"
+#include "broker/directories/log_cleaner.h"
 
 #include <pthread.h>
 
@@ -9,7 +9,6 @@
 
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
-#include "broker/metadata/local_replicas.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
@@ -17,10 +16,11 @@
 
 namespace braid::broker {
 
-LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, HostedStore& store,
-                       std::function<void()> rewrite_internal)
+LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const ReplicaMover& mover,
+                       HostedStore& store, std::function<void()> rewrite_internal)
     : registry_(registry),
       metadata_(metadata),
+      mover_(mover),
       store_(store),
       rewrite_internal_(std::move(rewrite_internal)),
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
@@ -90,8 +90,7 @@ storage::CleanerSettings LogCleaner::settings() {
 std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const storage::PartitionKey& key) {
   const Partition* const partition = find(key);
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
-  const ReplicaPlacement* const placement = placement_of(metadata_);
-  if (placement != nullptr && placement->is_being_copied(*partition)) return std::nullopt;
+  if (mover_.copy_target({key.topic, key.queue.value}) != nullptr) return std::nullopt;
   const storage::Offset stable_end = std::max(partition->last_stable_offset(), partition->view().start);
   if (!is_internal_topic(partition->topic().name))
     return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};

@@ -1,8 +1,8 @@
-#include "broker/partition/disk_health.h"
+#include "broker/directories/disk_health.h"
 
 #include <algorithm>
 
-#include "broker/partition/disk_limits.h"
+#include "broker/directories/limits.h"
 
 namespace braid::broker {
 namespace {

@@ -1,0 +1,103 @@
+#include "broker/cluster_member.h"
+
+#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <memory>
+#include <utility>
+
+#include "broker/cluster/service/clean_shutdown.h"
+#include "broker/logging/log.h"
+#include "broker/runtime/thread_plan.h"
+#include "broker/security/sasl/authentication.h"
+
+namespace braid::broker {
+
+namespace asio = boost::asio;
+
+namespace {
+
+storage::FileSystem& files_of(const HostedStore& store) { return *store.parts().directory->files; }
+
+/// A directory without the mark of the others may have been restored from a backup.
+BrokerEpoch common_clean_shutdown_epoch(StoreSet& stores) {
+  const BrokerEpoch epoch = load_clean_shutdown_epoch(files_of(stores.metadata_store()));
+  for (const LogDirectory& directory : stores.directories()) {
+    if (epoch == 0 || directory.store == nullptr || directory.store->log().partitions().empty()) continue;
+    if (load_clean_shutdown_epoch(files_of(*directory.store)) == epoch) continue;
+    log(LogLevel::kWarning, "cluster",
+        "a data directory lacks the mark of the last clean shutdown, so this start counts as one after a crash",
+        {{"directory", directory.path}});
+    return 0;
+  }
+  return epoch;
+}
+
+}  // namespace
+
+ClusterMember::ClusterMember(NodeParts& parts, std::function<void()> superseded)
+    : parts_(parts),
+      replication_(parts.registry, parts.metadata, parts.workers, parts.mapped_reads, parts.peers,
+                   parts.node.facts.node_id, &files_of(parts.stores.metadata_store())),
+      service_(parts.lane, parts.metadata,
+               std::make_unique<EtcdClient>(parts.lane.loop(), cluster_settings(parts.node.config).etcd_endpoints,
+                                            parts.node.authentication.etcd_tls()),
+               std::move(superseded)) {
+  parts.directories.on_store_opened([this](HostedStore& store) {
+    replication_.damage_watch().observe(*store.parts().relocation, store.parts().directory->lost_synced_data);
+  });
+}
+
+asio::awaitable<std::string> ClusterMember::start_metadata(std::string cluster_id_if_new) {
+  const auto is_damaged = [](const HostedStore* store) { return store->parts().directory->lost_synced_data; };
+  return service_.start_metadata(std::move(cluster_id_if_new), std::ranges::any_of(parts_.stores.all(), is_damaged));
+}
+
+asio::awaitable<std::string> ClusterMember::register_broker() {
+  std::vector<Endpoint> endpoints;
+  endpoints.reserve(parts_.node.facts.addresses.size());
+  for (const AdvertisedAddress& address : parts_.node.facts.addresses)
+    endpoints.push_back({address.listener, address.host, address.port});
+  return service_.register_broker(std::move(endpoints), common_clean_shutdown_epoch(parts_.stores));
+}
+
+void ClusterMember::start(EventLoops& loops, std::function<void(bool)> set_serving) {
+  replication_.on_contacts(
+      [this](const PeerContacts& contacts) { service_.report_peers(contacts.silent(), contacts.is_isolated()); });
+  const auto next_stream_loop = [&loops, count = std::size_t{0}]() mutable -> asio::io_context& {
+    return loops[ThreadPlan::other_loop(count++, loops.size())];
+  };
+  replication_.start(service_.epoch(), next_stream_loop,
+                     [this](BrokerId peer, BrokerEpoch epoch) { service_.peer_down(peer, epoch); });
+  parts_.directories.placement().offline().start_reporting();
+  parts_.directories.on_sample([this, notify = std::move(set_serving)] {
+    service_.report_disk(parts_.directories.disk_state());
+    replication_.report_full(parts_.directories.full_stores());
+    notify(!service_.has_withdrawn());
+  });
+  // With a block of ids in hand, new idempotent producers can start while etcd is down.
+  asio::co_spawn(loops.first(), parts_.producer_ids.reserve_block(), asio::detached);
+}
+
+std::vector<std::string_view> ClusterMember::unready_reasons() {
+  return service_.unready_reasons([this, full = parts_.directories.full_stores()](const ReplicaKey& key) {
+    const Partition* const partition = parts_.registry.find(key.topic, key.index);
+    return partition != nullptr && (partition->store().mask() & full) != 0;
+  });
+}
+
+bool ClusterMember::hands_over() const {
+  return service_.epoch() != 0 && parts_.node.config.boolean("controlled.shutdown.enable");
+}
+
+void ClusterMember::mark_clean_shutdown() const {
+  if (std::ranges::any_of(parts_.stores.all(), &HostedStore::failed)) return;
+  for (const HostedStore* const store : parts_.stores.all()) {
+    const auto recorded = record_clean_shutdown(files_of(*store), service_.epoch());
+    if (recorded.has_error())
+      log(LogLevel::kWarning, "cluster", "cannot record the clean shutdown, so it counts as a crash",
+          {{"cause", recorded.error().message()}});
+  }
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,53 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <chrono>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/cluster/service/cluster_service.h"
+#include "broker/http/metrics_snapshot.h"
+#include "broker/node_parts.h"
+#include "broker/replication/service/replication_service.h"
+#include "broker/runtime/event_loops.h"
+
+namespace braid::broker {
+
+/// What a member of a cluster has in addition to a single broker. It connects membership and replication with each
+/// other and with the data directories. Lane only.
+class ClusterMember {
+ public:
+  /// The parts must outlive this object, and their metadata must not be started. See ClusterService for `superseded`.
+  ClusterMember(NodeParts& parts, std::function<void()> superseded);
+
+  // Startup, in this order. The coroutines return why the broker cannot start, or nothing.
+
+  boost::asio::awaitable<std::string> start_metadata(std::string cluster_id_if_new);
+  /// The listeners are bound, so their ports are known, but they do not accept yet.
+  boost::asio::awaitable<std::string> register_broker();
+  /// `set_serving` is called periodically, with false while the broker has withdrawn from the cluster.
+  void start(EventLoops& loops, std::function<void(bool)> set_serving);
+
+  std::vector<std::string_view> unready_reasons();
+  void add_to(MetricsSnapshot& snapshot) const { snapshot.replication.traffic = replication_.traffic(); }
+
+  // Shutdown, in this order.
+
+  /// Whether hand_over() applies: the broker is registered, and controlled shutdown is enabled.
+  bool hands_over() const;
+  boost::asio::awaitable<void> hand_over(std::chrono::milliseconds timeout) { return service_.hand_over(timeout); }
+  boost::asio::awaitable<void> leave() { return service_.leave(); }
+  /// After the workers have stopped, and before the stores do.
+  void close() { replication_.close(); }
+  /// After the stores are closed.
+  void mark_clean_shutdown() const;
+
+ private:
+  NodeParts& parts_;
+  ReplicationService replication_;
+  ClusterService service_;
+};
+
+}  // namespace braid::broker

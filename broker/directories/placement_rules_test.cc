@@ -1,0 +1,52 @@
+#include "broker/directories/placement_rules.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <vector>
+
+namespace braid::broker::placement_rules_test {
+namespace {
+
+const protocol::Uuid kTopic = protocol::uuid_from_halves(1, 2);
+
+/// A count of 0 stands for a topic that does not exist.
+std::vector<PartitionName> changed(std::int32_t count_before, std::int32_t count_after) {
+  const auto topic = [](std::int32_t count) -> MetadataImage::TopicPointer {
+    if (count == 0) return nullptr;
+    auto made = std::make_shared<TopicImage>();
+    made->id = kTopic;
+    made->partition_count = count;
+    return made;
+  };
+  const MetadataImage image;
+  const TopicChange change{topic(count_before), topic(count_after)};
+  return changed_partitions({image, image, {&change, 1}});
+}
+
+TEST(PlacementRules, AChangeNamesOnlyThePartitionsThatItAddsOrDeletes) {
+  using Names = std::vector<PartitionName>;
+  EXPECT_EQ(changed(0, 2), (Names{{kTopic, 0}, {kTopic, 1}}));
+  EXPECT_EQ(changed(2, 3), (Names{{kTopic, 2}}));
+  EXPECT_EQ(changed(1, 0), (Names{{kTopic, 0}}));
+  EXPECT_EQ(changed(2, 2), Names{});
+}
+
+TEST(PlacementRules, AFullDirectoryComesAfterACordonedOneAndThatAfterABusyOne) {
+  const DirectoryLoad idle;
+  const DirectoryLoad busy{.partition_count = 1000};
+  const DirectoryLoad cordoned{.is_cordoned = true};
+  const DirectoryLoad full{.is_full = true};
+  EXPECT_TRUE(idle < busy);
+  EXPECT_TRUE(busy < cordoned);
+  EXPECT_TRUE(cordoned < full);
+}
+
+TEST(PlacementRules, TheEpochAfterALossCountsSecondsWithinItsBounds) {
+  EXPECT_EQ(epoch_after_loss({1'677'836'800'000}).value, 100'000'000);
+  EXPECT_EQ(epoch_after_loss({0}).value, 1 << 20);
+  EXPECT_EQ(epoch_after_loss({9'000'000'000'000}).value, 2'000'000'000);
+}
+
+}  // namespace
+}  // namespace braid::broker::placement_rules_test

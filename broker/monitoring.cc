@@ -1,0 +1,108 @@
+#include "broker/monitoring.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/http/directory_figures.h"
+#include "broker/http/store_figures.h"
+#include "broker/limits.h"
+#include "broker/logging/log.h"
+#include "broker/metadata/applied_metadata.h"
+#include "broker/runtime/process_figures.h"
+#include "broker/runtime/spawn.h"
+#include "broker/security/sasl/authentication.h"
+
+namespace braid::broker {
+
+namespace asio = boost::asio;
+
+namespace {
+
+asio::awaitable<HttpReply> route_http(Explorer& explorer, StatusPages& pages, bool metrics_need_login,
+                                      const HttpRequest& request) {
+  if (Explorer::handles(request)) co_return co_await explorer.respond(request);
+  if (metrics_need_login && !is_health_check(request)) {
+    std::optional<HttpReply> rejection = co_await explorer.require_login(request);
+    if (rejection) co_return *std::move(rejection);
+  }
+  co_return co_await pages.answer(request.target);
+}
+
+}  // namespace
+
+std::string Monitoring::open() {
+  Node& node = of_.parts.node;
+  if (!of_.settings.http) return {};
+  auto bound = listen(of_.loops.first(), of_.settings.http->listener, kHttpBacklog);
+  if (auto* problem = std::get_if<std::string>(&bound)) {
+    if (of_.settings.http->asked_for) return std::move(*problem);
+    // Several brokers on one machine are no fault of theirs, and none was told to serve there.
+    log(LogLevel::kWarning, "http", *problem + "; set http.listener to serve metrics elsewhere");
+    return {};
+  }
+  const bool on_loopback = std::ranges::all_of(
+      std::get<Acceptors>(bound), [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
+  explorer_ = std::make_unique<Explorer>(ExplorerSources{node}, on_loopback);
+  pages_ = std::make_unique<StatusPages>(static_cast<StatusSource&>(*this), of_.loops.first(), node.workers);
+  const HttpServer::Environment environment{of_.loops.first(), node.clock, node.authentication.http_tls().get(),
+                                            of_.network.handshake_workers()};
+  const auto handler = [this, login = node.config.boolean("http.metrics.login.enable")](const HttpRequest& request) {
+    return route_http(*explorer_, *pages_, login, request);
+  };
+  for (auto& acceptor : std::get<Acceptors>(bound))
+    servers_.push_back(std::make_unique<HttpServer>(std::move(acceptor), environment, handler));
+  return {};
+}
+
+void Monitoring::start() {
+  for (const auto& server : servers_) {
+    log(LogLevel::kInfo, "http", "monitoring at " + server->url(),
+        {{"paths", "/healthz /readyz /metrics /public_metrics"}});
+    server->start();
+  }
+  if (!servers_.empty() && explorer_->enabled())
+    log(LogLevel::kInfo, "http", "explorer at " + servers_.front()->url() + "/");
+}
+
+std::vector<std::string_view> Monitoring::unready_reasons() const {
+  std::vector<std::string_view> reasons;
+  if (of_.cluster != nullptr) reasons = of_.cluster->unready_reasons();
+  if (of_.parts.directories.disk_state() == DiskState::kHung) reasons.emplace_back("the disk is hung");
+  if (!alive()) reasons.emplace_back("the storage has failed");
+  if (of_.shutdown.is_stopping()) reasons.emplace_back("the broker is stopping");
+  return reasons;
+}
+
+void Monitoring::gather(MetricsDetail detail, Done done) {
+  Node& node = of_.parts.node;
+  const auto snapshot = std::make_shared<MetricsSnapshot>();
+  snapshot->detail = detail;
+  snapshot->layout = of_.settings.storage_layout;
+  snapshot->tail_bytes_max = of_.settings.storage.tail_bytes;
+  snapshot->authentication = &node.authentication;
+  snapshot->authorizer = &node.authorizer;
+  snapshot->quotas = &node.quotas;
+  snapshot->running = !of_.shutdown.is_stopping();
+  for (const Directory& directory : of_.parts.directories.all()) add_directory(directory, *snapshot);
+  if (of_.cluster != nullptr) of_.cluster->add_to(*snapshot);
+  snapshot->replication.metadata_available = node.metadata.applied().backend_available();
+  if (node.config.given("mirror.bootstrap.servers"))
+    snapshot->mirror = std::make_shared<const MirrorReport>(node.mirror.local_report({}));
+  snapshot->growing.at = node.clock.now();
+  spawn(of_.loops.first(), add_store_figures(node, snapshot),
+        [this, snapshot, told = std::move(done)] { gather_from_loop(0, snapshot, told); });
+}
+
+/// Each loop adds its own and hands on: nobody touches what is another's.
+void Monitoring::gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot,
+                                  const Done& done) {
+  post_to(of_.loops[index], [this, index, snapshot, done] {
+    of_.network.connections(index).add_to(snapshot->requests, snapshot->loops.emplace_back());
+    snapshot->growing.loops_ran += thread_ran();
+    if (index + 1 < of_.loops.size()) return gather_from_loop(index + 1, snapshot, done);
+    post_to(of_.loops.first(), [snapshot, done] { done(snapshot); });
+  });
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,104 @@
+#include "broker/security_startup.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/logging/log.h"
+#include "broker/metadata/security_image.h"
+#include "broker/security/sasl/crypto.h"
+
+namespace braid::broker {
+namespace {
+
+/// Kafka's first users come from `kafka-storage.sh format`, so a configuration taken from Kafka has none.
+void warn_of_missing_scram_users(const Authentication& authentication, const SecurityImage& security) {
+  if (security.scram_credentials.size() > 0 || !authentication.bootstrap_users().empty()) return;
+  const auto is_scram = [](const auto& enabled) { return as_scram(enabled.first).has_value(); };
+  for (const auto& [name, listener] : authentication.secured_listeners())
+    if (listener.sasl && std::ranges::all_of(listener.sasl->mechanisms, is_scram))
+      log(LogLevel::kWarning, "security",
+          "nobody can log in because no SCRAM user exists; create one with sasl.scram.bootstrap.users",
+          {{"listener", name}});
+}
+
+// The secret of the SCRAM decoys is stored as a setting of a broker whose name is not a node id. No request can name
+// that broker, and releases that do not know the secret keep it in their snapshots.
+constexpr std::string_view kDecoyResource = "scram";
+constexpr std::string_view kDecoySecretKey = "decoy.secret";
+
+std::optional<std::string_view> stored_decoy_secret(const MetadataImage& image) {
+  const OwnConfigs& configs = *image.own_configs(ConfigResource::kBroker, kDecoyResource);
+  const auto found = configs.find(kDecoySecretKey);
+  return found == configs.end() ? std::nullopt : std::optional<std::string_view>(found->second);
+}
+
+bool offers_scram(const Authentication& authentication) {
+  return std::ranges::any_of(authentication.secured_listeners(), [](const auto& named) {
+    const std::optional<SaslListener>& sasl = named.second.sasl;
+    return sasl &&
+           std::ranges::any_of(sasl->mechanisms, [](const auto& each) { return as_scram(each.first).has_value(); });
+  });
+}
+
+/// The first broker to commit its secret decides for the cluster.
+DecideMetadata decide_decoy_secret(const MetadataLog& metadata, const std::string& secret) {
+  return [&metadata, secret] {
+    MetadataDecision records;
+    if (!stored_decoy_secret(*metadata.state().image()))
+      records.push_back(record_of_config(ConfigResource::kBroker, kDecoyResource, kDecoySecretKey, secret));
+    return records;
+  };
+}
+
+/// Acts only while no SCRAM credential exists, so that a restart does not undo a password change or a deletion.
+boost::asio::awaitable<protocol::Result<void>> create_bootstrap_users(const Authentication& authentication,
+                                                                      MetadataLog& metadata) {
+  bool created = false;
+  DecideMetadata decide = [&] {
+    MetadataDecision records;
+    created = metadata.state().image()->security->scram_credentials.size() == 0;
+    if (!created) return records;
+    for (const BootstrapUser& user : authentication.bootstrap_users())
+      records.push_back(record_of_scram_credential(user.name, user.mechanism, &user.credential));
+    return records;
+  };
+  const protocol::Result<void> committed = co_await metadata.commit(std::move(decide));
+  if (committed.has_value())
+    log(LogLevel::kInfo, "security",
+        created ? "created the users in sasl.scram.bootstrap.users; remove the key from the configuration"
+                : "sasl.scram.bootstrap.users is ignored because SCRAM users exist; remove it from the configuration");
+  co_return committed;
+}
+
+}  // namespace
+
+boost::asio::awaitable<std::string> start_authentication(Authentication& authentication, MetadataLog& metadata) {
+  if (!authentication.bootstrap_users().empty()) {
+    const protocol::Result<void> created = co_await create_bootstrap_users(authentication, metadata);
+    if (created.has_error())
+      co_return std::string("cannot store sasl.scram.bootstrap.users: ").append(created.error().message());
+  }
+  warn_of_missing_scram_users(authentication, *metadata.image()->security);
+  // OpenSSL's random generator costs 2 MiB of resident memory, which a broker without SCRAM does not need.
+  const std::string secret = offers_scram(authentication) ? random_nonce() : std::string();
+  if (offers_scram(authentication) && !stored_decoy_secret(*metadata.image())) {
+    DecideMetadata decide = decide_decoy_secret(metadata, secret);
+    const protocol::Result<void> stored = co_await metadata.commit(std::move(decide));
+    if (stored.has_error())
+      log(LogLevel::kWarning, "security",
+          "cannot store the secret for the salts of unknown SCRAM users, so they will change at the next start",
+          {{"error", stored.error().message()}});
+  }
+  authentication.start([&metadata, secret](std::string_view user, ScramMechanism mechanism) {
+    const auto image = metadata.image();
+    // Computed for known users too, so that both take the same time.
+    const ScramCredential decoy =
+        image->security->scram_decoys.decoy(stored_decoy_secret(*image).value_or(secret), user, mechanism);
+    const ScramCredential* const stored = image->security->find_scram(user, mechanism);
+    return stored != nullptr ? *stored : decoy;
+  });
+  co_return std::string();
+}
+
+}  // namespace braid::broker

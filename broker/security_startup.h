@@ -1,0 +1,15 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <string>
+
+#include "broker/metadata/metadata_log.h"
+#include "broker/security/sasl/authentication.h"
+
+namespace braid::broker {
+
+/// Stores the bootstrap users and the secret of the SCRAM decoys, and lets `authentication` look up credentials in the
+/// metadata, which must be loaded. Returns why the broker cannot start, or nothing. Lane only.
+boost::asio::awaitable<std::string> start_authentication(Authentication& authentication, MetadataLog& metadata);
+
+}  // namespace braid::broker

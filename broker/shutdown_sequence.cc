@@ -1,0 +1,77 @@
+#include "broker/shutdown_sequence.h"
+
+#include "broker/cluster_member.h"
+#include "broker/limits.h"
+#include "broker/logging/log.h"
+#include "broker/net/network.h"
+#include "broker/node_parts.h"
+#include "broker/runtime/service_state.h"
+#include "broker/runtime/spawn.h"
+
+namespace braid::broker {
+
+ShutdownSequence::ShutdownSequence(EventLoops& loops, Network& network, std::chrono::milliseconds drain_max)
+    : loops_(loops),
+      network_(network),
+      drain_max_(drain_max),
+      drain_timer_(loops.first()),
+      signals_(loops.first(), [this](int times) { signalled(times); }) {}
+
+void ShutdownSequence::signalled(int times) {
+  if (times > 1) return force("forced shutdown after a second signal; abandoning requests in flight");
+  stopping_ = true;
+  report_service_state(ServiceState::kStopping);
+  if (cluster_ == nullptr || !cluster_->hands_over()) return drain();
+  spawn(loops_.first(), cluster_->hand_over(drain_max_), [this] { drain(); });
+}
+
+void ShutdownSequence::drain() {
+  parts_->fetch_sessions.end_waiting();
+  parts_->groups.end_waiting();
+  parts_->share_sessions.end_waiting();
+  network_.drain([this] { leave(); });
+  drain_timer_.expires_after(drain_max_);
+  drain_timer_.on_expiry([this] {
+    network_.check_drained([this] { force("forced shutdown: responses were not sent within stop.drain.max.ms"); });
+  });
+}
+
+void ShutdownSequence::leave() {
+  if (cluster_ == nullptr) return stop_loops();
+  spawn(loops_.first(), cluster_->leave(), [this] { stop_loops(); });
+}
+
+void ShutdownSequence::force(const char* reason) {
+  log(LogLevel::kWarning, "broker", reason);
+  exit_code_ = 1;
+  stop_loops();
+}
+
+void ShutdownSequence::storage_failed() {
+  exit_code_ = 1;
+  post_to(loops_.first(), [this] {
+    network_.close_listeners();
+    drain_timer_.expires_after(std::chrono::milliseconds(kFailureDrainMs));
+    drain_timer_.on_expiry([this] { stop_loops(); });
+  });
+}
+
+void ShutdownSequence::stop_loops() {
+  drain_timer_.cancel();
+  loops_.stop();
+}
+
+int ShutdownSequence::close_storage() {
+  parts_->directories.stop_cleaning();
+  parts_->mirror.stop();
+  parts_->workers.stop();
+  if (cluster_ != nullptr) cluster_->close();
+  parts_->indexer.stop();
+  parts_->stores.stop();
+  if (parts_->lane.failed() || !parts_->directories.close()) return 1;
+  parts_->indexer.close();
+  if (cluster_ != nullptr) cluster_->mark_clean_shutdown();
+  return exit_code_;
+}
+
+}  // namespace braid::broker
