@@ -56,7 +56,7 @@ Outcome<> Connection::open(const Deadline& deadline) {
   const double login_ms = std::clamp<double>(deadline.seconds_left() * 1000, 1, kLoginTimeoutMs);
   auto channel = broker::secure_socket(address_.security, socket->number(), address_.host,
                                        std::chrono::milliseconds(static_cast<std::int64_t>(login_ms)));
-  if (channel.has_error()) return Failure{address_.text() + ": " + channel.error().text, true};
+  if (channel.has_error()) return Failure{address_.text() + ": " + channel.error().message, true};
   socket_ = *std::move(socket);
   channel_ = *std::move(channel);
   inbox_.emplace(address_.security.tls != nullptr);

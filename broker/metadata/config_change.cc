@@ -15,15 +15,15 @@ using protocol::ErrorCode;
 
 std::string quoted(std::string_view key) { return "'" + excerpt(key) + "'"; }
 
-std::optional<ConfigObjection> form_objection(const std::vector<ConfigChange>& changes) {
+std::optional<ApiError> form_objection(const std::vector<ConfigChange>& changes) {
   RequestSet<std::string_view> seen;
   for (const ConfigChange& change : changes) {
     if (!seen.insert(change.key).second)
-      return ConfigObjection{ErrorCode::kInvalidRequest, "Error due to duplicate config keys: " + quoted(change.key)};
+      return ApiError{ErrorCode::kInvalidRequest, "Error due to duplicate config keys: " + quoted(change.key)};
     if (change.operation < ConfigOperation::kSet || change.operation > ConfigOperation::kSubtract)
-      return ConfigObjection{ErrorCode::kInvalidRequest, "Unknown operation on " + quoted(change.key)};
+      return ApiError{ErrorCode::kInvalidRequest, "Unknown operation on " + quoted(change.key)};
     if (change.operation != ConfigOperation::kDelete && !change.value)
-      return ConfigObjection{ErrorCode::kInvalidRequest, "Null value not supported for " + quoted(change.key)};
+      return ApiError{ErrorCode::kInvalidRequest, "Null value not supported for " + quoted(change.key)};
   }
   return std::nullopt;
 }
@@ -46,13 +46,13 @@ std::optional<std::string> changed_list(std::string_view list, const ConfigChang
 }
 
 /// An objection: the key is no list, or the resource is none whose lists Kafka takes apart.
-std::optional<ConfigObjection> change_list(ConfigResource type, const ConfigChange& change, const Config& broker,
-                                           OwnConfigs& configs) {
+std::optional<ApiError> change_list(ConfigResource type, const ConfigChange& change, const Config& broker,
+                                    OwnConfigs& configs) {
   const ResourceKey* const known = find_resource_key(type, change.key);
   const bool has_lists = type != ConfigResource::kClientMetrics && type != ConfigResource::kGroup;
   if (known == nullptr || known->key.type != ConfigType::kList || !has_lists)
-    return ConfigObjection{ErrorCode::kInvalidConfig,
-                           "Cannot append to or subtract from " + quoted(change.key) + ": it is not a list."};
+    return ApiError{ErrorCode::kInvalidConfig,
+                    "Cannot append to or subtract from " + quoted(change.key) + ": it is not a list."};
   const std::string before = value_in_force(*known, configs, broker).value_or("");
   if (auto after = changed_list(before, change)) configs.insert_or_assign(std::string(change.key), *std::move(after));
   return std::nullopt;

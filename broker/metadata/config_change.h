@@ -29,7 +29,7 @@ struct ConfigWish {
 /// A resource's own configuration after a change, or why it may not be changed.
 struct ChangedConfigs {
   OwnConfigs configs;
-  ConfigObjection objection;
+  ApiError objection;
 };
 
 /// `own` as the wish has it: all of it, or an objection. Values are trimmed, and valid together. Appending to a key

@@ -8,29 +8,29 @@ namespace {
 
 using protocol::ErrorCode;
 
-std::optional<ConfigObjection> topic_name_objection(std::string_view name) {
+std::optional<ApiError> topic_name_objection(std::string_view name) {
   if (!is_topic_name(name))
-    return ConfigObjection{
+    return ApiError{
         ErrorCode::kInvalidTopicException,
         "A topic name must consist of 1 to 249 ASCII letters, digits, '.', '_' or '-', and must not be '.' or '..'."};
   return std::nullopt;
 }
 
-std::optional<ConfigObjection> broker_name_objection(std::string_view name, std::int32_t node_id) {
+std::optional<ApiError> broker_name_objection(std::string_view name, std::int32_t node_id) {
   const std::string expected = std::to_string(node_id);
   if (name == expected) return std::nullopt;
-  return ConfigObjection{ErrorCode::kInvalidRequest,
-                         "Unexpected broker id, expected " + expected + ", but received " + excerpt(name)};
+  return ApiError{ErrorCode::kInvalidRequest,
+                  "Unexpected broker id, expected " + expected + ", but received " + excerpt(name)};
 }
 
-std::optional<ConfigObjection> needs_name(std::string_view name, std::string_view of_what) {
+std::optional<ApiError> needs_name(std::string_view name, std::string_view of_what) {
   if (!name.empty()) return std::nullopt;
-  return ConfigObjection{ErrorCode::kInvalidRequest, "The name of " + std::string(of_what) + " must not be empty."};
+  return ApiError{ErrorCode::kInvalidRequest, "The name of " + std::string(of_what) + " must not be empty."};
 }
 
 }  // namespace
 
-std::optional<ConfigObjection> resource_objection(ConfigResource type, std::string_view name, std::int32_t node_id) {
+std::optional<ApiError> resource_objection(ConfigResource type, std::string_view name, std::int32_t node_id) {
   switch (type) {
     case ConfigResource::kTopic:
       return topic_name_objection(name);
@@ -43,8 +43,7 @@ std::optional<ConfigObjection> resource_objection(ConfigResource type, std::stri
     case ConfigResource::kGroup:
       return needs_name(name, "a group");
   }
-  return ConfigObjection{ErrorCode::kInvalidRequest,
-                         "Unsupported resource type: " + std::to_string(static_cast<int>(type))};
+  return ApiError{ErrorCode::kInvalidRequest, "Unsupported resource type: " + std::to_string(static_cast<int>(type))};
 }
 
 }  // namespace braid::broker

@@ -178,8 +178,8 @@ std::string invalid_value(const ConfigKey& key, const std::string& value, const 
 
 }  // namespace
 
-std::optional<ConfigObjection> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
-                                                 const Config& broker) {
+std::optional<ApiError> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
+                                          const Config& broker) {
   const AlteredFor whom = name.empty() ? AlteredFor::kAllBrokers : AlteredFor::kOneBroker;
   const bool of_broker = type == ConfigResource::kBroker;
   const bool as_request = of_broker || type == ConfigResource::kClientMetrics;
@@ -187,23 +187,21 @@ std::optional<ConfigObjection> configs_objection(ConfigResource type, std::strin
   for (const auto& [key, value] : own) {
     const ResourceKey* const known = find_resource_key(type, key);
     if (known == nullptr)
-      return ConfigObjection{of_broker ? ErrorCode::kInvalidConfig : bad_value,
-                             "Unknown " + std::string(words_for(type)) + " config name: " + excerpt(key)};
+      return ApiError{of_broker ? ErrorCode::kInvalidConfig : bad_value,
+                      "Unknown " + std::string(words_for(type)) + " config name: " + excerpt(key)};
     if (of_broker && !can_be_altered(known->key, whom))
-      return ConfigObjection{bad_value, "Cannot update these configs dynamically: [" + key + "]"};
+      return ApiError{bad_value, "Cannot update these configs dynamically: [" + key + "]"};
     if (const auto why = objection(known->key, value)) {
       // For client metrics, Kafka reports a value of the wrong type and a value out of range differently.
       const bool wrong_type = !of_broker && !has_type(known->key.type, value);
-      return ConfigObjection{wrong_type ? ErrorCode::kInvalidConfig : bad_value,
-                             invalid_value(known->key, value, *why)};
+      return ApiError{wrong_type ? ErrorCode::kInvalidConfig : bad_value, invalid_value(known->key, value, *why)};
     }
   }
   if (const auto mode = own.find("replication.mode"); type == ConfigResource::kTopic && is_internal_topic(name) &&
                                                       mode != own.end() && trimmed(mode->second) == "async")
-    return ConfigObjection{ErrorCode::kInvalidConfig,
-                           "The replication.mode of an internal topic must be sync or majority."};
+    return ApiError{ErrorCode::kInvalidConfig, "The replication.mode of an internal topic must be sync or majority."};
   if (auto why = reason(type, own, broker))
-    return ConfigObjection{of_broker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig, *std::move(why)};
+    return ApiError{of_broker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig, *std::move(why)};
   return std::nullopt;
 }
 

@@ -11,8 +11,8 @@ namespace braid::broker {
 /// Why a resource of this name may not say all of this itself, with what the broker says besides; none: it may.
 /// INVALID_CONFIG, or INVALID_REQUEST where Kafka answers that. Only a broker's unknown keys are objected to here and
 /// not by Kafka, whose plug-ins may have any: a key that nothing reads is a mistake.
-std::optional<ConfigObjection> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
-                                                 const Config& broker);
+std::optional<ApiError> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
+                                          const Config& broker);
 
 /// Logs a warning, once per key, if a client has set a key that this broker stores but does not act on.
 void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key);

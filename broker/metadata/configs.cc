@@ -45,9 +45,9 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   const auto image = metadata_.state().image();
   const OwnConfigs* const own = image->own_configs(wish.type, wish.name);
   ChangedConfigs changed = changed_configs(wish, own == nullptr ? OwnConfigs{} : *own, *image->broker);
-  if (own == nullptr && changed.objection.none())
+  if (own == nullptr && changed.objection.ok())
     changed.objection = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
-  if (wish.type != ConfigResource::kTopic || !changed.objection.none()) return changed;
+  if (wish.type != ConfigResource::kTopic || !changed.objection.ok()) return changed;
   if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (auto error = view_config_error(*image, wish.name, changed.configs))
@@ -55,13 +55,13 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   return changed;
 }
 
-asio::awaitable<ConfigObjection> Configs::alter(ConfigWish wish) {
-  ConfigObjection objection;
+asio::awaitable<ApiError> Configs::alter(ConfigWish wish) {
+  ApiError objection;
   bool differs = false;
   const auto alter_it = [&] {
     ChangedConfigs changed = planned(wish);
     objection = std::move(changed.objection);
-    if (!objection.none()) return MetadataDecision{};
+    if (!objection.ok()) return MetadataDecision{};
     const auto image = metadata_.state().image();
     MetadataDecision records = records_of_difference(wish, *image->own_configs(wish.type, wish.name), changed.configs);
     differs = !records.empty();
@@ -70,7 +70,7 @@ asio::awaitable<ConfigObjection> Configs::alter(ConfigWish wish) {
   const auto committed = co_await metadata_.commit(alter_it);
   if (committed.has_error())
     objection = {commit_error_code(committed.error()), commit_error_message(committed.error())};
-  if (objection.none() && differs) log_config_change(wish);
+  if (objection.ok() && differs) log_config_change(wish);
   co_return objection;
 }
 

@@ -20,10 +20,10 @@ class Configs {
   void on_broker_altered(std::function<void(const Config&)> altered);
 
   /// What alter() would object to now.
-  ConfigObjection preview(const ConfigWish& wish) const { return planned(wish).objection; }
+  ApiError preview(const ConfigWish& wish) const { return planned(wish).objection; }
   /// In force at once, answered when it is durable. UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR, or as
   /// changed_configs().
-  boost::asio::awaitable<ConfigObjection> alter(ConfigWish wish);
+  boost::asio::awaitable<ApiError> alter(ConfigWish wish);
 
  private:
   ChangedConfigs planned(const ConfigWish& wish) const;

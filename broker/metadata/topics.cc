@@ -24,15 +24,13 @@ namespace {
 namespace asio = boost::asio;
 using protocol::ErrorCode;
 
-TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
-
-TopicOutcome no_room() { return refused(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
+TopicOutcome no_room() { return topic_error(ErrorCode::kKafkaStorageError, "The disk is full or has failed."); }
 
 TopicOutcome commit_failed(const boost::system::error_code& error) {
-  return refused(commit_error_code(error), commit_error_message(error));
+  return topic_error(commit_error_code(error), commit_error_message(error));
 }
 
-TopicOutcome succeeded(MetadataImage::TopicPointer topic) { return {ErrorCode::kNone, {}, std::move(topic)}; }
+TopicOutcome succeeded(MetadataImage::TopicPointer topic) { return {{}, std::move(topic)}; }
 
 /// Some clients always send a count, so that of a view is overridden rather than refused.
 std::int32_t partition_count_of(const NewTopic& wanted, const MetadataImage& image) {
@@ -51,9 +49,9 @@ std::int64_t requested_replication_factor(const NewTopic& wanted, const Metadata
 std::optional<TopicOutcome> placement_error(const MetadataImage& image, std::int64_t factor,
                                             const ReplicaAssignments& assignments) {
   if (auto error = assignments_error(image, assignments, factor))
-    return refused(ErrorCode::kInvalidReplicaAssignment, *std::move(error));
+    return topic_error(ErrorCode::kInvalidReplicaAssignment, *std::move(error));
   if (auto error = replication_factor_error(image, factor))
-    return refused(ErrorCode::kInvalidReplicationFactor, *std::move(error));
+    return topic_error(ErrorCode::kInvalidReplicationFactor, *std::move(error));
   return std::nullopt;
 }
 
@@ -64,7 +62,7 @@ void wake_view_consumers(PartitionRegistry& registry, const TopicImage& source) 
 }
 
 TopicOutcome unknown_topic() {
-  return refused(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
+  return topic_error(ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
 }
 
 std::int64_t broker_partitions_max(const Config& broker) {
@@ -106,24 +104,24 @@ std::optional<TopicOutcome> Topics::capacity_objection(std::int64_t added) const
   const std::int64_t limit = broker_partitions_max(*image->broker);
   if (static_cast<std::int64_t>(image->partition_count) + added <= limit) return std::nullopt;
   warn_once("metadata", "refused to create partitions above max.broker.partitions", {{"limit", std::to_string(limit)}});
-  return refused(ErrorCode::kPolicyViolation, "The broker would exceed its limit of " + std::to_string(limit) +
-                                                  " partitions (max.broker.partitions).");
+  return topic_error(ErrorCode::kPolicyViolation, "The broker would exceed its limit of " + std::to_string(limit) +
+                                                      " partitions (max.broker.partitions).");
 }
 
 std::optional<TopicOutcome> Topics::name_objection(const std::string& name) const {
   if (!is_topic_name(name))
-    return refused(
+    return topic_error(
         ErrorCode::kInvalidTopicException,
         "A topic name must consist of 1 to 249 ASCII letters, digits, '.', '_' or '-', and must not be '.' or '..'.");
   if (name == kMetadataTopic || name == storage::kRelocationTopic)
-    return refused(ErrorCode::kInvalidRequest,
-                   "Topic '" + name + "' is reserved for the broker and cannot be created.");
+    return topic_error(ErrorCode::kInvalidRequest,
+                       "Topic '" + name + "' is reserved for the broker and cannot be created.");
   const auto image = metadata_.state().image();
   if (image->find(name) != nullptr)
-    return refused(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
+    return topic_error(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
   if (const auto& other = image->by_metric_name.find(name))
-    return refused(ErrorCode::kInvalidTopicException,
-                   "Topic '" + name + "' collides with existing topic: " + other->name);
+    return topic_error(ErrorCode::kInvalidTopicException,
+                       "Topic '" + name + "' collides with existing topic: " + other->name);
   return std::nullopt;
 }
 
@@ -131,17 +129,17 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   if (auto no = name_objection(wanted.name)) return no;
   const auto image = metadata_.state().image();
   if (auto no = configs_objection(ConfigResource::kTopic, wanted.name, wanted.configs, *image->broker))
-    return refused(no->error, std::move(no->message));
+    return TopicOutcome{*std::move(no)};
   if (auto error = view_config_error(*image, wanted.name, wanted.configs))
-    return refused(ErrorCode::kInvalidConfig, *std::move(error));
+    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.partition_count != -1 && wanted.partition_count < 1)
-    return refused(ErrorCode::kInvalidPartitions, "Number of partitions must be larger than 0, or -1.");
+    return topic_error(ErrorCode::kInvalidPartitions, "Number of partitions must be larger than 0, or -1.");
   const std::int64_t partitions = partition_count_of(wanted, *image);
   if (partitions > kPartitionsPerTopicMax)
-    return refused(ErrorCode::kInvalidPartitions,
-                   "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+    return topic_error(ErrorCode::kInvalidPartitions,
+                       "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
   if (image->clustered() && !wanted.assignments.empty() && view_source(*image, wanted.configs) != nullptr)
-    return refused(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
+    return topic_error(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
   if (auto no = placement_error(*image, requested_replication_factor(wanted, *image), wanted.assignments)) return no;
   if (is_internal_topic(wanted.name)) return std::nullopt;  // consumer groups must work on a full broker too
   return capacity_objection(partitions);
@@ -162,8 +160,7 @@ TopicOutcome Topics::preview(const NewTopic& wanted) const {
   TopicImage topic = planned(wanted);
   topic.id = random_uuid();
   const std::int64_t factor = requested_replication_factor(wanted, *metadata_.state().image());
-  return {
-      ErrorCode::kNone, {}, std::make_shared<const TopicImage>(std::move(topic)), static_cast<std::int16_t>(factor)};
+  return {{}, std::make_shared<const TopicImage>(std::move(topic)), static_cast<std::int16_t>(factor)};
 }
 
 asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
@@ -174,7 +171,7 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
   TopicOutcome outcome;
   const auto make_it = [&] {
     outcome = preview(wanted);
-    if (!outcome.good()) return MetadataDecision{};
+    if (!outcome.ok()) return MetadataDecision{};
     const TopicImage& topic = *outcome.topic;
     MetadataDecision records = records_of_topic(topic.id, topic.name, topic.partition_count, topic.configs);
     if (wanted.mirror != nullptr) append_mirror_records(topic.id, *wanted.mirror, records);
@@ -184,7 +181,7 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
   };
   const auto committed = co_await metadata_.commit(make_it);
   if (committed.has_error()) co_return commit_failed(committed.error());
-  if (outcome.good() && !is_internal_topic(wanted.name)) {
+  if (outcome.ok() && !is_internal_topic(wanted.name)) {
     for (const auto& config : wanted.configs) warn_if_ineffective(ConfigResource::kTopic, wanted.name, config.first);
   }
   co_return outcome;
@@ -201,8 +198,8 @@ asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
   };
   const auto committed = co_await metadata_.commit(remove_it);
   if (committed.has_error()) co_return commit_failed(committed.error());
-  if (topic == nullptr) co_return refused(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
-  if (blocked) co_return refused(ErrorCode::kPolicyViolation, *blocked);
+  if (topic == nullptr) co_return topic_error(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
+  if (blocked) co_return topic_error(ErrorCode::kPolicyViolation, *blocked);
   co_return succeeded(topic);
 }
 
@@ -212,28 +209,28 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   const TopicImage* const topic = image->find(name);
   if (topic == nullptr) return unknown_topic();
   if (const auto& view = topic->settings->view)
-    return refused(ErrorCode::kInvalidPartitions,
-                   "A view has the partitions of its source. Add them to '" + view->source + "'.");
+    return topic_error(ErrorCode::kInvalidPartitions,
+                       "A view has the partitions of its source. Add them to '" + view->source + "'.");
   if (const auto& mirror = topic->settings->mirror;
       is_read_only_mirror(*topic) && !(mirror->follows_source() && partition_count == mirror->source_partitions))
-    return refused(ErrorCode::kInvalidPartitions, read_only_mirror_message(name));
+    return topic_error(ErrorCode::kInvalidPartitions, read_only_mirror_message(name));
   if (is_internal_topic(name))  // what is in a partition follows from how many there are
-    return refused(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
+    return topic_error(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
   if (partition_count == topic->partition_count)
-    return refused(ErrorCode::kInvalidPartitions,
-                   "Topic already has " + std::to_string(partition_count) + " partition(s).");
+    return topic_error(ErrorCode::kInvalidPartitions,
+                       "Topic already has " + std::to_string(partition_count) + " partition(s).");
   if (partition_count < topic->partition_count)
-    return refused(ErrorCode::kInvalidPartitions, "The topic " + std::string(name) + " currently has " +
-                                                      std::to_string(topic->partition_count) + " partition(s); " +
-                                                      std::to_string(partition_count) + " would not be an increase.");
+    return topic_error(ErrorCode::kInvalidPartitions,
+                       "The topic " + std::string(name) + " currently has " + std::to_string(topic->partition_count) +
+                           " partition(s); " + std::to_string(partition_count) + " would not be an increase.");
   if (partition_count > kPartitionsPerTopicMax)
-    return refused(ErrorCode::kInvalidPartitions,
-                   "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+    return topic_error(ErrorCode::kInvalidPartitions,
+                       "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
   const std::int32_t added = partition_count - topic->partition_count;
   if (assignments && std::ssize(*assignments) != added)
-    return refused(ErrorCode::kInvalidReplicaAssignment,
-                   "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
-                       std::to_string(assignments->size()) + " assignment(s) were specified.");
+    return topic_error(ErrorCode::kInvalidReplicaAssignment,
+                       "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
+                           std::to_string(assignments->size()) + " assignment(s) were specified.");
   if (auto no =
           placement_error(*image, replication_factor_of(*image, *topic), assignments.value_or(ReplicaAssignments{})))
     return no;

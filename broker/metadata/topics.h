@@ -10,7 +10,7 @@
 
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/partition_events.h"
-#include "protocol/messages/error_code.h"
+#include "broker/runtime/api_error.h"
 
 namespace braid::broker {
 
@@ -27,15 +27,15 @@ struct NewTopic {
   std::shared_ptr<const MirrorState> mirror = {};  // set if it is a mirror
 };
 
-/// What became of a wish about a topic.
-struct TopicOutcome {
-  protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  std::string message;                  // for people; empty: none
-  MetadataImage::TopicPointer topic;    // as it is, or would be, without an error
-  std::int16_t replication_factor = 1;  // of a created topic
-
-  bool good() const { return error == protocol::ErrorCode::kNone; }
+/// The result of creating, growing or deleting a topic.
+struct TopicOutcome : ApiError {
+  MetadataImage::TopicPointer topic = {};  // as it is, or would be, without an error
+  std::int16_t replication_factor = 1;     // of a created topic
 };
+
+inline TopicOutcome topic_error(protocol::ErrorCode error, std::string message) {
+  return {{error, std::move(message)}};
+}
 
 /// Keeps things by the names of topics, which must not come back with a new topic of an old name.
 class TopicFollower {

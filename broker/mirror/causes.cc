@@ -9,7 +9,7 @@ MirrorError mirror_error(std::string_view cause, std::string_view message) {
   return {std::string(cause), protocol::to_valid_utf8(message, kMirrorMessageBytesMax)};
 }
 
-MirrorError source_error(const client::Failure& failure) {
+MirrorError source_error(const Failure& failure) {
   using enum protocol::ErrorCode;
   const bool denied = failure.code == kTopicAuthorizationFailed || failure.code == kGroupAuthorizationFailed ||
                       failure.code == kClusterAuthorizationFailed;

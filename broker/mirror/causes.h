@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "broker/client/outcome.h"
 #include "broker/partition/mirror_state.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
@@ -34,7 +34,7 @@ struct MirrorCause {
 /// The message is cut to a bounded length, and made valid UTF-8.
 MirrorError mirror_error(std::string_view cause, std::string_view message);
 /// not_authorized or source_unavailable.
-MirrorError source_error(const client::Failure& failure);
+MirrorError source_error(const Failure& failure);
 
 bool is_transient(const MirrorError& error);
 bool is_final(const MirrorError& error);

@@ -24,7 +24,7 @@ void Mirror::start() {
   if (has_mirrors_) promoter_.proceed();
   auto settings = load_mirror_settings(context_.config);
   // They were valid at startup, but a key store may have been removed since.
-  if (settings.has_error()) return log(LogLevel::kError, "mirror", settings.error().text);
+  if (settings.has_error()) return log(LogLevel::kError, "mirror", settings.error().message);
   if (!*settings) return;
   follower_ = std::make_unique<SourceFollower>(context_, **std::move(settings));
   follower_->start();

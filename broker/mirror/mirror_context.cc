@@ -14,11 +14,11 @@ namespace braid::broker {
 namespace {
 
 /// Fails with the reason in words.
-client::Outcome<MirrorReport> peer_report(const protocol::Result<protocol::Bytes>& body) {
-  if (body.has_error()) return client::Failure{body.error().message()};
+Outcome<MirrorReport> peer_report(const protocol::Result<protocol::Bytes>& body) {
+  if (body.has_error()) return Failure{body.error().message()};
   auto response = decode_mirror_response(*body);
-  if (response.has_error()) return client::Failure{"its response is malformed"};
-  if (response->error_code != protocol::ErrorCode::kNone) return client::Failure{response->error_message};
+  if (response.has_error()) return Failure{"its response is malformed"};
+  if (response->error_code != protocol::ErrorCode::kNone) return Failure{response->error_message};
   return std::move(response->report);
 }
 
@@ -61,7 +61,7 @@ boost::asio::awaitable<ClusterReport> gather_reports(const MirrorContext& contex
   if (!context.cluster_can_mirror()) co_return all;
   for (const auto& entry : image->cluster->brokers) {
     if (entry.first == image->node_id || !entry.second.status.alive) continue;
-    client::Outcome<MirrorReport> theirs = client::Failure{"it lacks the inter-broker listener"};
+    Outcome<MirrorReport> theirs = Failure{"it lacks the inter-broker listener"};
     if (const Endpoint* const endpoint = entry.second.endpoint(context.peers.listener_name())) {
       auto asking =
           context.peers.exchange({endpoint->host, endpoint->port}, static_cast<protocol::ApiKey>(kMirrorApiKey), 0,

@@ -31,7 +31,7 @@ std::int64_t fetch_offset_of(const LedPartition& led, const MirrorState& state) 
   return std::max(led.fetched_end, state.partition(led.index).source_start);
 }
 
-client::Outcome<bool> keeps_last_batch(client::Connection& broker, const client::Deadline& deadline) {
+Outcome<bool> keeps_last_batch(client::Connection& broker, const client::Deadline& deadline) {
   TRY(const auto supported, broker.call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, deadline));
   TRY_DO(client::require_no_error("list the API versions", supported.error_code));
   return std::ranges::any_of(supported.api_keys, [](const auto& api) {
@@ -103,7 +103,7 @@ boost::asio::awaitable<void> MirrorFetcher::fetch_once() {
   response->frame = std::move(spare_frame_);
   response->requested_at = context.now();
   response->requested_at_ms = context.wall_now().milliseconds;
-  client::Outcome<> fetched;
+  Outcome<> fetched;
   const auto job = [&, address = address_] { fetched = fetch(address, limits, *response); };
   co_await link_.run(job);
   // An error in this response would discard what the previous one has not appended yet.
@@ -139,8 +139,8 @@ boost::asio::awaitable<void> MirrorFetcher::write(std::shared_ptr<MirrorFetcher>
   self->written_.fire();
 }
 
-client::Outcome<> MirrorFetcher::fetch(const client::Address& address, const client::SessionFetcher::Limits& limits,
-                                       Response& response) {
+Outcome<> MirrorFetcher::fetch(const client::Address& address, const client::SessionFetcher::Limits& limits,
+                               Response& response) {
   TRY(client::Connection* const leader, link_.connection_to(address));
   if (!keeps_last_batch_) {
     TRY(keeps_last_batch_, keeps_last_batch(*leader, link_.deadline()));

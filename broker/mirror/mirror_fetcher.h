@@ -73,8 +73,7 @@ class MirrorFetcher : public std::enable_shared_from_this<MirrorFetcher> {
   boost::asio::awaitable<void> fetch_once();
   void update_members();
   /// On the link's thread.
-  client::Outcome<> fetch(const client::Address& address, const client::SessionFetcher::Limits& limits,
-                          Response& response);
+  Outcome<> fetch(const client::Address& address, const client::SessionFetcher::Limits& limits, Response& response);
 
   void take(const Listed& listed, Response& response);
   void extend(const Key& key, const Member& member, LogExtension extension, Response& response);

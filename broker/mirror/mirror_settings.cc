@@ -23,7 +23,7 @@ void warn_of_unused_mirror_keys(const Config& config, bool has_source, const Cli
 
 }  // namespace
 
-OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& config) {
+Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config) {
   constexpr std::string_view kServers = "mirror.bootstrap.servers";
   MirrorSettings settings{{},
                           JavaRegex(config.text("mirror.topics")),
@@ -31,7 +31,7 @@ OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& conf
                           std::chrono::milliseconds(config.integer("mirror.refresh.interval.ms"))};
   for (const std::string_view item : config.list(kServers)) {
     auto address = client::parse_address(item);
-    if (address.has_error()) return SecurityProblem{problem_with(config, kServers, address.error().message)};
+    if (address.has_error()) return Failure{problem_with(config, kServers, address.error().message)};
     settings.servers.push_back(*std::move(address));
   }
   if (settings.servers.empty()) {
@@ -39,9 +39,9 @@ OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& conf
     return std::optional<MirrorSettings>();
   }
   if (!settings.topics.problem().empty())
-    return SecurityProblem{problem_with(config, "mirror.topics", settings.topics.problem())};
+    return Failure{problem_with(config, "mirror.topics", settings.topics.problem())};
   if (!settings.groups.problem().empty())
-    return SecurityProblem{problem_with(config, "mirror.groups", settings.groups.problem())};
+    return Failure{problem_with(config, "mirror.groups", settings.groups.problem())};
   TRY(const ClientSecurity security, load_client_security(config, "mirror."));
   warn_of_unused_mirror_keys(config, true, security);
   return std::optional(std::move(settings));

@@ -7,7 +7,7 @@
 #include "broker/client/address.h"
 #include "broker/config/config.h"
 #include "broker/config/java_regex.h"
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
@@ -20,6 +20,6 @@ struct MirrorSettings {
 };
 
 /// None without mirror.bootstrap.servers. Also validates the security keys.
-OrProblem<std::optional<MirrorSettings>> load_mirror_settings(const Config& config);
+Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config);
 
 }  // namespace braid::broker

@@ -23,8 +23,7 @@ const TopicImage* followed_topic(const MetadataImage& image, const client::Group
 }
 
 MirrorError local_group_error(const std::string& group, protocol::ErrorCode code) {
-  const client::Failure failure =
-      client::require_no_error("commit the offsets of group " + excerpt(group), code).error();
+  const Failure failure = client::require_no_error("commit the offsets of group " + excerpt(group), code).error();
   return mirror_error(failure.retriable ? MirrorCause::kLocalUnavailable : MirrorCause::kCannotCreate, failure.message);
 }
 
@@ -69,7 +68,7 @@ asio::awaitable<void> OffsetCopier::copy_all(Round& round) {
 }
 
 asio::awaitable<std::vector<OffsetCopier::SourceGroup>> OffsetCopier::list_own_groups(Round& round) {
-  client::Outcome<std::vector<client::GroupSummary>> listed;
+  Outcome<std::vector<client::GroupSummary>> listed;
   const auto list = [this]() -> decltype(listed) {
     TRY(client::Cluster* const cluster, link_.cluster());
     TRY(auto all, client::list_groups(*cluster, link_.deadline()));
@@ -103,7 +102,7 @@ asio::awaitable<std::vector<OffsetCopier::SourceGroup>> OffsetCopier::list_own_g
 }
 
 void OffsetCopier::fetch_commits(std::span<SourceGroup> groups, Round& round) {
-  const auto fetch = [&](SourceGroup& group) -> client::Outcome<> {
+  const auto fetch = [&](SourceGroup& group) -> Outcome<> {
     TRY(client::Cluster* const cluster, link_.cluster());
     TRY(client::Connection* const coordinator,
         cluster->coordinator(client::KeyType::kGroup, group.id, link_.deadline()));
@@ -111,7 +110,7 @@ void OffsetCopier::fetch_commits(std::span<SourceGroup> groups, Round& round) {
     return {};
   };
   for (SourceGroup& group : groups) {
-    const client::Outcome<> fetched = fetch(group);
+    const Outcome<> fetched = fetch(group);
     if (fetched.has_value() || fetched.error().code == protocol::ErrorCode::kGroupIdNotFound) continue;
     keep_worse(round.error, source_error(fetched.error()));
     if (fetched.error().code == protocol::ErrorCode::kNone) return;  // the other groups would wait as long
@@ -145,7 +144,7 @@ std::set<std::string> OffsetCopier::keep_changed(std::span<SourceGroup> groups, 
 
 asio::awaitable<MirrorReport> OffsetCopier::find_ends(const std::set<std::string>& topics, Round& round) {
   // Offsets name their topics, so these must still be the same ones after the offsets were read.
-  client::Outcome<std::vector<client::TopicMetadata>> listed;
+  Outcome<std::vector<client::TopicMetadata>> listed;
   const auto list = [this]() -> decltype(listed) {
     TRY(client::Cluster* const cluster, link_.cluster());
     return cluster->all_topics(link_.deadline());

@@ -6,18 +6,18 @@
 
 namespace braid::broker {
 
-client::Outcome<> SourceLink::prepare() {
+Outcome<> SourceLink::prepare() {
   if (cluster_) return {};
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-mirror"));  // only for profiling
   auto security = load_client_security(config_, "mirror.");
-  if (security.has_error()) return client::Failure{security.error().text};
+  if (security.has_error()) return security.error();
   security_ = *std::move(security);
   cluster_.emplace(client::ClusterOptions{
       .client_id = "braid-mirror", .waits_for_restart = false, .security_option = "mirror.security.protocol"});
   return {};
 }
 
-client::Outcome<client::Cluster*> SourceLink::cluster() {
+Outcome<client::Cluster*> SourceLink::cluster() {
   TRY_DO(prepare());
   if (!bootstrapped_) {
     std::vector<client::Address> servers = settings_.servers;
@@ -28,7 +28,7 @@ client::Outcome<client::Cluster*> SourceLink::cluster() {
   return &*cluster_;
 }
 
-client::Outcome<client::Connection*> SourceLink::connection_to(client::Address address) {
+Outcome<client::Connection*> SourceLink::connection_to(client::Address address) {
   TRY_DO(prepare());
   address.security = security_;
   return cluster_->connection_to(address, deadline());

@@ -33,13 +33,13 @@ class SourceLink {
     return client::Deadline(seconds, &cancelled_);
   }
   /// Connects through mirror.bootstrap.servers unless that has been done.
-  client::Outcome<client::Cluster*> cluster();
-  client::Outcome<client::Connection*> connection_to(client::Address address);
+  Outcome<client::Cluster*> cluster();
+  Outcome<client::Connection*> connection_to(client::Address address);
   /// The next request starts over, with key stores and credentials read again.
   void disconnect();
 
  private:
-  client::Outcome<> prepare();
+  Outcome<> prepare();
 
   boost::asio::io_context& lane_;
   const Config& config_;

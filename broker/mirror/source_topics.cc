@@ -16,9 +16,6 @@
 namespace braid::broker {
 namespace {
 
-using client::Failure;
-using client::Outcome;
-
 /// A list of all topics also omits those that the client may not describe.
 MirrorError why_unlisted(client::Cluster& cluster, const std::string& name, const client::Deadline& deadline) {
   const auto topic = cluster.topic(name, client::IfMissing::kFail, deadline);

@@ -23,13 +23,13 @@ struct SourceTopics {
 bool is_same_listing(const SourceTopics& one, const SourceTopics& other);
 
 /// `mirrored` names the topics that have a local copy.
-client::Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,
-                                                 std::span<const std::string> mirrored);
+Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,
+                                         std::span<const std::string> mirrored);
 
 /// Where the local logs of the partitions from `first` on must start. Those that start at 0 are left out.
-client::Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink& link,
-                                                                              const client::TopicMetadata& topic,
-                                                                              std::int32_t first);
+Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink& link,
+                                                                      const client::TopicMetadata& topic,
+                                                                      std::int32_t first);
 
 /// The configuration that a local topic with `local` should have. The source's defaults are copied where they differ
 /// from this broker's and decide which records are kept or accepted. It warns of what it cannot copy.

@@ -17,7 +17,7 @@ namespace braid::broker {
 namespace {
 
 namespace asio = boost::asio;
-using SourceStarts = client::Outcome<std::map<std::int32_t, MirroredPartition>>;
+using SourceStarts = Outcome<std::map<std::int32_t, MirroredPartition>>;
 
 /// Adds the names that follow `last` to `chosen`, as many as one step takes.
 void take_turn(const std::vector<std::string>& names, std::string& last, std::vector<std::string>& chosen) {
@@ -29,7 +29,7 @@ void take_turn(const std::vector<std::string>& names, std::string& last, std::ve
 
 MirrorError change_error(const TopicOutcome& outcome) {
   using enum protocol::ErrorCode;
-  if (outcome.good()) return {};
+  if (outcome.ok()) return {};
   const bool passes = outcome.error == kRequestTimedOut || outcome.error == kKafkaStorageError ||
                       outcome.error == kNotController || outcome.error == kTopicAlreadyExists;
   return mirror_error(passes ? MirrorCause::kLocalUnavailable : MirrorCause::kCannotCreate, outcome.message);
@@ -55,7 +55,7 @@ asio::awaitable<bool> TopicSync::list() {
   for (const auto& topic : image->by_name)
     if (topic->settings->mirror != nullptr && topic->settings->mirror->phase == MirrorPhase::kMirroring)
       mirrored.push_back(topic->name);
-  client::Outcome<SourceTopics> listed;
+  Outcome<SourceTopics> listed;
   bool is_same = false;
   const auto job = [&] {
     listed = list_source_topics(link_, settings_, mirrored);
@@ -180,7 +180,7 @@ asio::awaitable<bool> TopicSync::follow(bool all) {
 }
 
 asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names) {
-  client::Outcome<std::vector<client::Outcome<client::TopicConfigs>>> described;
+  Outcome<std::vector<Outcome<client::TopicConfigs>>> described;
   const auto describe = [&]() -> decltype(described) {
     TRY(client::Cluster* const cluster, link_.cluster());
     TRY(client::Connection* const broker, cluster->any_broker(link_.deadline()));
@@ -194,7 +194,7 @@ asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names)
   }
   bool created = false;
   for (std::size_t i = 0; i < names.size(); ++i) {
-    const client::Outcome<client::TopicConfigs>& configs = (*described)[i];
+    const Outcome<client::TopicConfigs>& configs = (*described)[i];
     const client::TopicMetadata& topic = source_.selected.at(names[i]);
     const MetadataImage::TopicPointer local = context_.metadata.image()->by_name.find(names[i]);
     MirrorError failure;

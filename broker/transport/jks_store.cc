@@ -17,13 +17,13 @@ class JksReader {
     constexpr std::size_t kDigestBytes = 20;
     in_.skip(sizeof(std::uint32_t));
     version_ = in_.u32();
-    if (in_.ok() && version_ != 1 && version_ != 2) return SecurityProblem{"is a JKS file of an unknown version"};
+    if (in_.ok() && version_ != 1 && version_ != 2) return Failure{"is a JKS file of an unknown version"};
     for (std::uint32_t left = in_.u32(); left > 0 && in_.ok(); --left) {
       TRY_DO(read_entry());
     }
     const std::string_view covered = content_.substr(0, content_.size() - in_.remaining());
     const std::string_view digest = text(kDigestBytes);
-    if (!in_.ok()) return SecurityProblem{"is a truncated or damaged JKS file"};
+    if (!in_.ok()) return Failure{"is a truncated or damaged JKS file"};
     if (!password.empty() && digest != jks_digest(covered, password)) return std::nullopt;
     return std::move(store_);
   }
@@ -35,7 +35,7 @@ class JksReader {
 
   std::string_view text(std::size_t size) { return protocol::as_text(in_.bytes(size)); }
 
-  OrProblem<> read_entry() {
+  Outcome<> read_entry() {
     const std::uint32_t tag = in_.u32();
     const std::string_view alias = text(in_.u16());
     in_.skip(sizeof(std::int64_t));
@@ -46,7 +46,7 @@ class JksReader {
       for (std::uint32_t left = in_.u32(); left > 0 && in_.ok(); --left) read_certificate(key.chain);
       store_.keys.push_back(std::move(key));
     } else if (tag == kSecretKeyTag) {
-      return SecurityProblem{
+      return Failure{
           "contains a secret key as a serialized Java object, which is not supported; convert the store with: keytool "
           "-importkeystore -srcstoretype JCEKS -deststoretype PKCS12"};
     } else {

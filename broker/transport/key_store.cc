@@ -15,8 +15,7 @@ namespace {
 constexpr std::string_view kKeyPassword = "ssl.key.password";
 constexpr std::string_view kKeyStorePassword = "ssl.keystore.password";
 
-OrProblem<StoreSource> read_store(const SecurityConfig& config, std::string_view path_key,
-                                  std::string_view inline_key) {
+Outcome<StoreSource> read_store(const SecurityConfig& config, std::string_view path_key, std::string_view inline_key) {
   const std::string path(config.text(path_key));
   if (const std::string_view pem = config.text(inline_key); !pem.empty()) {
     if (!path.empty()) return config.problem(path_key, std::string("cannot be combined with ").append(inline_key));
@@ -28,14 +27,14 @@ OrProblem<StoreSource> read_store(const SecurityConfig& config, std::string_view
   return StoreSource{path_key, std::move(file.text)};
 }
 
-OrProblem<StoreEntries> open_store(const SecurityConfig& config, const StoreSource& source, std::string_view type_key,
-                                   std::string_view password_key, StoreCipher& cipher) {
+Outcome<StoreEntries> open_store(const SecurityConfig& config, const StoreSource& source, std::string_view type_key,
+                                 std::string_view password_key, StoreCipher& cipher) {
   const std::string type = upper_case(config.text(type_key));
   if (type != "PEM" && type != "PKCS12" && type != "JKS" && type != "JCEKS")
     return config.problem(type_key, "must be PEM or PKCS12, JKS or JCEKS");
   const std::string password(config.text(password_key));
   ParsedStore parsed = parse_store(source.content, password, cipher);
-  if (parsed.has_error()) return config.problem(source.key, parsed.error().text);
+  if (parsed.has_error()) return config.problem(source.key, parsed.error().message);
   if (parsed->has_value()) return std::move(**parsed);
   const std::string path(source.key.ends_with(".location") ? config.text(source.key) : source.key);
   return config.problem(password_key, password.empty() ? path + " is encrypted"
@@ -51,13 +50,13 @@ std::uint32_t java_bucket(const KeyEntry& key) {
 }
 
 /// keytool ignores the key password when it writes PKCS12, so the store's password is tried too.
-OrProblem<PrivateKey> unlock_key(const SecurityConfig& config, const StoreSource& source, const KeyEntry& entry,
-                                 StoreCipher& cipher) {
+Outcome<PrivateKey> unlock_key(const SecurityConfig& config, const StoreSource& source, const KeyEntry& entry,
+                               StoreCipher& cipher) {
   const bool has_own = !config.text(kKeyPassword).empty();
   for (const std::string_view key : {kKeyPassword, kKeyStorePassword}) {
     if (key == kKeyPassword && !has_own) continue;
-    OrProblem<PrivateKey> opened = cipher.open_key(entry, std::string(config.text(key)));
-    if (opened.has_error()) return config.problem(source.key, opened.error().text);
+    Outcome<PrivateKey> opened = cipher.open_key(entry, std::string(config.text(key)));
+    if (opened.has_error()) return config.problem(source.key, opened.error().message);
     if (*opened) return opened;
   }
   return config.problem(kKeyPassword,
@@ -74,9 +73,9 @@ std::vector<Certificate> chain_of_key(const PrivateKey& key, KeyEntry& entry, co
   return {};
 }
 
-OrProblem<> add_separate_key(const SecurityConfig& config, const StoreSource& source, StoreEntries& store) {
+Outcome<> add_separate_key(const SecurityConfig& config, const StoreSource& source, StoreEntries& store) {
   ParsedStore parsed = parse_pem_store(source.content);
-  if (parsed.has_error()) return config.problem(source.key, parsed.error().text);
+  if (parsed.has_error()) return config.problem(source.key, parsed.error().message);
   store.keys = std::move((*parsed)->keys);
   for (KeyEntry& entry : store.keys) {
     entry.chain.clear();
@@ -92,7 +91,7 @@ bool has_certificate(const StoreEntries& store) {
 
 }  // namespace
 
-OrProblem<StoreSources> read_stores(const SecurityConfig& config) {
+Outcome<StoreSources> read_stores(const SecurityConfig& config) {
   StoreSources sources;
   TRY(sources.chain, read_store(config, "ssl.keystore.location", "ssl.keystore.certificate.chain"));
   TRY(sources.private_key, read_store(config, "ssl.key.location", "ssl.keystore.key"));
@@ -100,7 +99,7 @@ OrProblem<StoreSources> read_stores(const SecurityConfig& config) {
   return sources;
 }
 
-OrProblem<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources) {
+Outcome<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources) {
   StoreCipher cipher;
   TRY(StoreEntries store, open_store(config, sources.chain, "ssl.keystore.type", kKeyStorePassword, cipher));
   if (!has_certificate(store)) return config.problem(sources.chain.key, "contains no certificate");
@@ -123,12 +122,12 @@ OrProblem<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config
   return identities;
 }
 
-OrProblem<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source) {
+Outcome<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source) {
   StoreCipher cipher;
   TRY(StoreEntries store, open_store(config, source, "ssl.truststore.type", "ssl.truststore.password", cipher));
   if (!has_certificate(store)) return config.problem(source.key, "contains no certificate");
   const auto warn = [&](std::string_view text) {
-    log(LogLevel::kWarning, "security", config.problem(source.key, text).text);
+    log(LogLevel::kWarning, "security", config.problem(source.key, text).message);
   };
   if (store.trusted.empty() && store.keys.empty()) {
     // Java finds nothing in such a file and rejects every peer. With no key in it, it holds nobody's chain.

@@ -26,12 +26,12 @@ struct TlsIdentity {
   std::vector<Certificate> chain;  // the key's certificate first, then the issuers
 };
 
-OrProblem<StoreSources> read_stores(const SecurityConfig& config);
+Outcome<StoreSources> read_stores(const SecurityConfig& config);
 
 /// At least one identity, in the order in which Java's default key manager considers them.
-OrProblem<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources);
+Outcome<std::vector<TlsIdentity>> parse_key_store(const SecurityConfig& config, const StoreSources& sources);
 
 /// What Java trusts: the trusted entries, and the certificate of each private key without its issuers.
-OrProblem<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source);
+Outcome<std::vector<Certificate>> parse_trust_store(const SecurityConfig& config, const StoreSource& source);
 
 }  // namespace braid::broker

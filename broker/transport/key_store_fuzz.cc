@@ -23,15 +23,15 @@ void check_certificates(const std::vector<Certificate>& certificates) {
 void open_everything(std::string_view content, const std::string& password) {
   StoreCipher cipher(kFuzzIterationsMax);
   const ParsedStore parsed = parse_store(content, password, cipher);
-  if (parsed.has_error()) return protocol::check(!parsed.error().text.empty(), "a problem has a text");
+  if (parsed.has_error()) return protocol::check(!parsed.error().message.empty(), "a problem has a text");
   if (!parsed->has_value()) return;
   const StoreEntries& store = **parsed;
   check_certificates(store.trusted);
   check_certificates(store.untrusted);
   for (const KeyEntry& key : store.keys) {
     check_certificates(key.chain);
-    const OrProblem<PrivateKey> opened = cipher.open_key(key, "password");
-    if (opened.has_error()) protocol::check(!opened.error().text.empty(), "a problem has a text");
+    const Outcome<PrivateKey> opened = cipher.open_key(key, "password");
+    if (opened.has_error()) protocol::check(!opened.error().message.empty(), "a problem has a text");
   }
 }
 

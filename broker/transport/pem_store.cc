@@ -37,11 +37,11 @@ std::optional<PemBody> decode_pem_body(std::string_view text) {
   return body;
 }
 
-OrProblem<> add_pem_block(std::string_view label, std::string_view text, StoreEntries& store) {
+Outcome<> add_pem_block(std::string_view label, std::string_view text, StoreEntries& store) {
   const bool is_key = label.ends_with("PRIVATE KEY");
   if (!is_key && !label.ends_with("CERTIFICATE")) return {};
   std::optional<PemBody> body = decode_pem_body(text);
-  if (!body) return SecurityProblem{"contains malformed PEM: a block is not base64"};
+  if (!body) return Failure{"contains malformed PEM: a block is not base64"};
   if (is_key) {
     store.keys.push_back({.der = std::move(body->der),
                           .encrypted = label.starts_with("ENCRYPTED"),
@@ -51,8 +51,8 @@ OrProblem<> add_pem_block(std::string_view label, std::string_view text, StoreEn
   const unsigned char* at = octets_of(body->der);
   Certificate certificate(d2i_X509_AUX(nullptr, &at, static_cast<long>(body->der.size())));
   if (!certificate)
-    return SecurityProblem{std::string("contains malformed PEM: cannot parse certificate ")
-                               .append(std::to_string(store.trusted.size() + 1))};
+    return Failure{std::string("contains malformed PEM: cannot parse certificate ")
+                       .append(std::to_string(store.trusted.size() + 1))};
   store.trusted.push_back(std::move(certificate));
   return {};
 }
@@ -70,7 +70,7 @@ ParsedStore parse_pem_store(std::string_view text) {
     const std::string_view label = text.substr(0, text.find('-'));
     text.remove_prefix(std::min(text.size(), text.find_first_not_of('-', label.size())));
     const std::size_t end = text.find("-END ");
-    if (end == std::string_view::npos) return SecurityProblem{"contains malformed PEM: a block has no END line"};
+    if (end == std::string_view::npos) return Failure{"contains malformed PEM: a block has no END line"};
     TRY_DO(add_pem_block(trimmed(label), text.substr(0, end), store));
     text.remove_prefix(end);
   }

@@ -53,7 +53,7 @@ class Pkcs12Reader {
 
   ParsedStore read(PKCS12& file) {
     const CHandle<STACK_OF(PKCS7), free_safes> safes(PKCS12_unpack_authsafes(&file));
-    if (!safes) return SecurityProblem{std::string(kDamagedPkcs12)};
+    if (!safes) return Failure{std::string(kDamagedPkcs12)};
     const bool checks_mac = !password_.empty() && PKCS12_mac_present(&file) == 1;
     if (checks_mac) {
       TRY(const bool matches, mac_matches(file));
@@ -61,7 +61,7 @@ class Pkcs12Reader {
     }
     for (int i = 0; i < sk_PKCS7_num(safes.get()); ++i) {
       TRY(const Bags bags, open_safe(*sk_PKCS7_value(safes.get(), i)));
-      if (!bags && checks_mac) return SecurityProblem{"has different passwords for integrity and for encryption"};
+      if (!bags && checks_mac) return Failure{"has different passwords for integrity and for encryption"};
       if (!bags) return std::nullopt;
       for (int j = 0; j < sk_PKCS12_SAFEBAG_num(bags.get()); ++j) {
         TRY_DO(add_bag(sk_PKCS12_SAFEBAG_value(bags.get(), j)));
@@ -74,28 +74,28 @@ class Pkcs12Reader {
   }
 
  private:
-  OrProblem<bool> mac_matches(PKCS12& file) {
+  Outcome<bool> mac_matches(PKCS12& file) {
     const X509_ALGOR* algorithm = nullptr;
     const ASN1_INTEGER* iterations = nullptr;
     PKCS12_get0_mac(nullptr, &algorithm, nullptr, &iterations, &file);
     const std::string oid = oid_text(algorithm->algorithm);
     const CHandle<EVP_MD, EVP_MD_free> digest(EVP_MD_fetch(nullptr, oid.c_str(), nullptr));
     if (!digest)
-      return SecurityProblem{"has an integrity check with the unsupported algorithm " + oid +
-                             "; export it again with an HMAC such as SHA-256"};
+      return Failure{"has an integrity check with the unsupported algorithm " + oid +
+                     "; export it again with an HMAC such as SHA-256"};
     TRY_DO(cipher_.spend(iterations != nullptr ? ASN1_INTEGER_get(iterations) : 1));
     return PKCS12_verify_mac(&file, password_.c_str(), -1) == 1;
   }
 
   /// Null if the password does not decrypt it.
-  OrProblem<Bags> open_safe(PKCS7& safe) {
+  Outcome<Bags> open_safe(PKCS7& safe) {
     const int type = OBJ_obj2nid(safe.type);
     if (type != NID_pkcs7_data && type != NID_pkcs7_encrypted)
-      return SecurityProblem{"is protected with a public key, which is not supported"};
-    if (safe.d.ptr == nullptr) return SecurityProblem{std::string(kDamagedPkcs12)};
+      return Failure{"is protected with a public key, which is not supported"};
+    if (safe.d.ptr == nullptr) return Failure{std::string(kDamagedPkcs12)};
     if (type == NID_pkcs7_data) {
       Bags bags(PKCS12_unpack_p7data(&safe));
-      if (!bags) return SecurityProblem{std::string(kDamagedPkcs12)};
+      if (!bags) return Failure{std::string(kDamagedPkcs12)};
       return bags;
     }
     const PKCS7_ENC_CONTENT& content = *safe.d.encrypted->enc_data;
@@ -104,7 +104,7 @@ class Pkcs12Reader {
     return Bags(reinterpret_cast<STACK_OF(PKCS12_SAFEBAG)*>(bags));
   }
 
-  OrProblem<> add_bag(PKCS12_SAFEBAG* bag) {
+  Outcome<> add_bag(PKCS12_SAFEBAG* bag) {
     BagAttributes attributes = attributes_of(bag);
     const int type = PKCS12_SAFEBAG_get_nid(bag);
     if (type == NID_keyBag || type == NID_pkcs8ShroudedKeyBag) {
@@ -112,12 +112,12 @@ class Pkcs12Reader {
       std::string der = encrypted ? der_of(PKCS12_SAFEBAG_get0_pkcs8(bag), i2d_X509_SIG)
                                   : der_of(PKCS12_SAFEBAG_get0_p8inf(bag), i2d_PKCS8_PRIV_KEY_INFO);
       if (store_.keys.size() == kStoreKeysMax)
-        return SecurityProblem{std::string("has more than ").append(std::to_string(kStoreKeysMax)) + " private keys"};
+        return Failure{std::string("has more than ").append(std::to_string(kStoreKeysMax)) + " private keys"};
       store_.keys.push_back({.alias = attributes.alias, .der = std::move(der), .encrypted = encrypted});
       key_attributes_.push_back(std::move(attributes));
     } else if (type == NID_certBag) {
       Certificate certificate(PKCS12_SAFEBAG_get1_cert(bag));
-      if (!certificate) return SecurityProblem{"contains a malformed certificate"};
+      if (!certificate) return Failure{"contains a malformed certificate"};
       (attributes.trusted ? store_.trusted : store_.untrusted).push_back(std::move(certificate));
       if (!attributes.trusted) untrusted_attributes_.push_back(std::move(attributes));
     }
@@ -151,7 +151,7 @@ class Pkcs12Reader {
 ParsedStore parse_pkcs12_store(std::string_view content, const std::string& password, StoreCipher& cipher) {
   const unsigned char* at = octets_of(content);
   const CHandle<PKCS12, PKCS12_free> file(d2i_PKCS12(nullptr, &at, static_cast<long>(content.size())));
-  if (!file) return SecurityProblem{std::string(kDamagedPkcs12)};
+  if (!file) return Failure{std::string(kDamagedPkcs12)};
   return Pkcs12Reader(password, cipher).read(*file);
 }
 

@@ -58,9 +58,9 @@ struct PrincipalRules::Rule {
   std::string letter_case;  // "L", "U" or empty
 };
 
-OrProblem<std::shared_ptr<const PrincipalRules::Rule>> PrincipalRules::take_rule(std::string_view& text) {
+Outcome<std::shared_ptr<const PrincipalRules::Rule>> PrincipalRules::take_rule(std::string_view& text) {
   constexpr std::string_view kPrefix = "RULE:";
-  const SecurityProblem malformed{"each item must be RULE:pattern/replacement/[LU] or DEFAULT"};
+  const Failure malformed{"each item must be RULE:pattern/replacement/[LU] or DEFAULT"};
   if (!text.starts_with(kPrefix)) {
     if (trimmed(take_until(text, ',').value_or("")) != "DEFAULT") return malformed;
     return nullptr;
@@ -73,13 +73,13 @@ OrProblem<std::shared_ptr<const PrincipalRules::Rule>> PrincipalRules::take_rule
   const std::string letter_case(trimmed(*flags));
   if (!letter_case.empty() && letter_case != "L" && letter_case != "U") return malformed;
   JavaRegex regex(*pattern);
-  if (!regex.problem().empty()) return SecurityProblem{regex.problem()};
+  if (!regex.problem().empty()) return Failure{regex.problem()};
   auto pieces = regex.parse_replacement(escape_missing_group(*replacement, regex.group_count()));
-  if (!pieces) return SecurityProblem{"each $ in a replacement must name a group of its pattern, or be written \\$"};
+  if (!pieces) return Failure{"each $ in a replacement must name a group of its pattern, or be written \\$"};
   return std::make_shared<const Rule>(Rule{std::move(regex), *std::move(pieces), letter_case});
 }
 
-OrProblem<PrincipalRules> PrincipalRules::parse(std::string_view text) {
+Outcome<PrincipalRules> PrincipalRules::parse(std::string_view text) {
   const std::string terminated = std::string(text) + ',';
   PrincipalRules parsed;
   for (std::string_view rest = trimmed(terminated); !rest.empty(); rest = trimmed(rest)) {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
@@ -14,7 +14,7 @@ namespace braid::broker {
 class PrincipalRules {
  public:
   /// Parses a comma-separated list of `RULE:pattern/replacement/[LU]` and `DEFAULT`.
-  static OrProblem<PrincipalRules> parse(std::string_view text);
+  static Outcome<PrincipalRules> parse(std::string_view text);
 
   /// Applies the first rule whose pattern matches the whole subject. Returns nothing if there is none, or if
   /// Kafka's result for this subject cannot be reproduced.
@@ -24,7 +24,7 @@ class PrincipalRules {
  private:
   struct Rule;
 
-  static OrProblem<std::shared_ptr<const Rule>> take_rule(std::string_view& text);
+  static Outcome<std::shared_ptr<const Rule>> take_rule(std::string_view& text);
 
   std::vector<std::shared_ptr<const Rule>> rules_;  // null is DEFAULT
 };

@@ -47,7 +47,7 @@ bool SecurityConfig::boolean(std::string_view key) const { return parse_boolean(
 
 std::vector<std::string_view> SecurityConfig::list(std::string_view key) const { return split_list(text(key)); }
 
-SecurityProblem SecurityConfig::problem(std::string_view key, std::string_view why) const {
+Failure SecurityConfig::problem(std::string_view key, std::string_view why) const {
   if (const ConfigEntry* const entry = find(key)) return {problem_text(*entry, why)};
   std::string name = std::string(prefixes_.back()).append(key);
   if (text(key).empty()) return {name.append(" is not set: ").append(why)};

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/config/config.h"
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
@@ -29,7 +29,7 @@ class SecurityConfig {
   std::vector<std::string_view> list(std::string_view key) const;
 
   /// Names the setting in force, where it was set and, unless it is secret, its value.
-  SecurityProblem problem(std::string_view key, std::string_view why) const;
+  Failure problem(std::string_view key, std::string_view why) const;
 
  private:
   std::shared_ptr<const Config> config_;

@@ -31,14 +31,14 @@ OSSL_LIB_CTX* store_library() {
   return library;
 }
 
-SecurityProblem unsupported_scheme(std::string_view name) {
+Failure unsupported_scheme(std::string_view name) {
   std::string text = std::string("is encrypted with an unsupported or malformed scheme: ").append(name);
   if (OSSL_PROVIDER_available(store_library(), "legacy") != 1)
     text += "; RC2, RC4 and DES need OpenSSL's legacy provider, which is not installed";
   return {text};
 }
 
-SecurityProblem unsupported_scheme(const X509_ALGOR& scheme) {
+Failure unsupported_scheme(const X509_ALGOR& scheme) {
   const int nid = OBJ_obj2nid(scheme.algorithm);
   return unsupported_scheme(nid == NID_undef ? oid_text(scheme.algorithm) : OBJ_nid2ln(nid));
 }
@@ -119,7 +119,7 @@ Plaintext decrypt_jks_key(std::string_view data, const std::string& password) {
 }
 
 /// Each half of the salt is hashed with the password repeatedly. The two hashes are the 3DES key and its IV.
-OrProblem<Plaintext> decrypt_jceks_key(const X509_ALGOR& scheme, std::string_view data, const std::string& password) {
+Outcome<Plaintext> decrypt_jceks_key(const X509_ALGOR& scheme, std::string_view data, const std::string& password) {
   constexpr std::size_t kHalfBytes = 4;
   constexpr std::size_t kKeyBytes = 24;
   const auto pbe = scheme_parameters<PBEPARAM, PBEPARAM_free>(scheme, ASN1_ITEM_rptr(PBEPARAM));
@@ -139,7 +139,7 @@ OrProblem<Plaintext> decrypt_jceks_key(const X509_ALGOR& scheme, std::string_vie
   return run_cipher(cipher, data);
 }
 
-OrProblem<Plaintext> decrypt_standard(const X509_ALGOR& scheme, std::string_view data, const char* password) {
+Outcome<Plaintext> decrypt_standard(const X509_ALGOR& scheme, std::string_view data, const char* password) {
   const CipherContext cipher(EVP_CIPHER_CTX_new());
   if (EVP_PBE_CipherInit_ex(scheme.algorithm, password, -1, scheme.parameter, cipher.get(), 0, store_library(),
                             nullptr) != 1)
@@ -158,7 +158,7 @@ PrivateKey parse_plain_key(std::string_view der) {
   return PrivateKey(d2i_AutoPrivateKey(nullptr, &at, static_cast<long>(der.size())));
 }
 
-OrProblem<PrivateKey> open_traditional_key(const KeyEntry& entry, std::string password) {
+Outcome<PrivateKey> open_traditional_key(const KeyEntry& entry, std::string password) {
   std::string headers = entry.pem_headers;
   EVP_CIPHER_INFO info{};
   if (PEM_get_EVP_CIPHER_INFO(headers.data(), &info) != 1 || info.cipher == nullptr)
@@ -176,17 +176,17 @@ OrProblem<PrivateKey> open_traditional_key(const KeyEntry& entry, std::string pa
 
 }  // namespace
 
-OrProblem<> StoreCipher::spend(std::int64_t iterations) {
-  if (iterations <= 0) return SecurityProblem{"has an invalid iteration count"};
+Outcome<> StoreCipher::spend(std::int64_t iterations) {
+  if (iterations <= 0) return Failure{"has an invalid iteration count"};
   if (iterations > iterations_left_)
-    return SecurityProblem{std::string("needs too many key derivation iterations; the limit for a store is ")
-                               .append(std::to_string(kStoreIterationsMax))};
+    return Failure{std::string("needs too many key derivation iterations; the limit for a store is ")
+                       .append(std::to_string(kStoreIterationsMax))};
   iterations_left_ -= iterations;
   return {};
 }
 
-OrProblem<ASN1_VALUE*> StoreCipher::decrypt(const X509_ALGOR& scheme, std::string_view ciphertext,
-                                            const std::string& password, const ASN1_ITEM* item) {
+Outcome<ASN1_VALUE*> StoreCipher::decrypt(const X509_ALGOR& scheme, std::string_view ciphertext,
+                                          const std::string& password, const ASN1_ITEM* item) {
   const std::string oid = oid_text(scheme.algorithm);
   if (oid == kJksScheme) return parse_plaintext(decrypt_jks_key(ciphertext, password), item);
   const std::int64_t iterations = iterations_of(scheme);
@@ -201,8 +201,8 @@ OrProblem<ASN1_VALUE*> StoreCipher::decrypt(const X509_ALGOR& scheme, std::strin
   return parse_plaintext(without_password, item);
 }
 
-OrProblem<PrivateKey> StoreCipher::open_key(const KeyEntry& entry, const std::string& password) {
-  const SecurityProblem unusable{"contains a private key that is malformed or of an unsupported type"};
+Outcome<PrivateKey> StoreCipher::open_key(const KeyEntry& entry, const std::string& password) {
+  const Failure unusable{"contains a private key that is malformed or of an unsupported type"};
   if (entry.pem_headers.starts_with("Proc-Type:")) return open_traditional_key(entry, password);
   if (!entry.encrypted) {
     PrivateKey key = parse_plain_key(entry.der);

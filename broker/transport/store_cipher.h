@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "broker/runtime/outcome.h"
 #include "broker/transport/limits.h"
-#include "broker/transport/problem.h"
 #include "broker/transport/store_entries.h"
 
 namespace braid::broker {
@@ -21,13 +21,13 @@ class StoreCipher {
   explicit StoreCipher(std::int64_t iterations_max = kStoreIterationsMax) : iterations_left_(iterations_max) {}
 
   /// Accounts for a key derivation that the caller is about to run.
-  OrProblem<> spend(std::int64_t iterations);
+  Outcome<> spend(std::int64_t iterations);
 
   /// The plaintext, parsed as `item`. The caller owns it.
-  OrProblem<ASN1_VALUE*> decrypt(const X509_ALGOR& scheme, std::string_view ciphertext, const std::string& password,
-                                 const ASN1_ITEM* item);
+  Outcome<ASN1_VALUE*> decrypt(const X509_ALGOR& scheme, std::string_view ciphertext, const std::string& password,
+                               const ASN1_ITEM* item);
 
-  OrProblem<PrivateKey> open_key(const KeyEntry& entry, const std::string& password);
+  Outcome<PrivateKey> open_key(const KeyEntry& entry, const std::string& password);
 
  private:
   std::int64_t iterations_left_;

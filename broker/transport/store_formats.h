@@ -4,14 +4,14 @@
 #include <string>
 #include <string_view>
 
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 #include "broker/transport/store_cipher.h"
 #include "broker/transport/store_entries.h"
 
 namespace braid::broker {
 
 /// Nothing if the store rejects the password. A problem's text continues the name of the store.
-using ParsedStore = OrProblem<std::optional<StoreEntries>>;
+using ParsedStore = Outcome<std::optional<StoreEntries>>;
 
 /// Recognizes the format by content, as Java opens a PKCS12 file under the default type JKS too. As in Java, an empty
 /// password skips the integrity check.

@@ -29,7 +29,7 @@ struct CipherLists {
   std::string tls13 = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 };
 
-OrProblem<CipherLists> cipher_lists(const SecurityConfig& config) {
+Outcome<CipherLists> cipher_lists(const SecurityConfig& config) {
   const auto suites = config.list("ssl.cipher.suites");
   CipherLists lists = suites.empty() ? CipherLists{} : CipherLists{"", ""};
   for (const std::string_view suite : suites) {
@@ -42,7 +42,7 @@ OrProblem<CipherLists> cipher_lists(const SecurityConfig& config) {
   return lists;
 }
 
-OrProblem<> set_protocols(SSL_CTX* context, const SecurityConfig& config) {
+Outcome<> set_protocols(SSL_CTX* context, const SecurityConfig& config) {
   constexpr std::string_view kKey = "ssl.enabled.protocols";
   TRY(const CipherLists ciphers, cipher_lists(config));
   auto versions = config.list(kKey);
@@ -84,8 +84,8 @@ std::string with_date(std::string text, const ASN1_TIME* time) {
 }
 
 /// Returns when the certificate expires.
-OrProblem<protocol::WallTime> add_identity(SSL_CTX* context, const SecurityConfig& config, std::string_view key,
-                                           const TlsIdentity& identity) {
+Outcome<protocol::WallTime> add_identity(SSL_CTX* context, const SecurityConfig& config, std::string_view key,
+                                         const TlsIdentity& identity) {
   X509* const own = identity.chain.front().get();
   if (X509_cmp_current_time(X509_get0_notAfter(own)) <= 0)
     return config.problem(key, with_date("the certificate expired on", X509_get0_notAfter(own)));
@@ -103,23 +103,22 @@ OrProblem<protocol::WallTime> add_identity(SSL_CTX* context, const SecurityConfi
 }
 
 /// Uses the first usable key of each type, and the handshake chooses among the types. Returns the earliest expiry.
-OrProblem<protocol::WallTime> set_identity(SSL_CTX* context, const SecurityConfig& config,
-                                           const StoreSources& sources) {
+Outcome<protocol::WallTime> set_identity(SSL_CTX* context, const SecurityConfig& config, const StoreSources& sources) {
   const std::string_view key = sources.chain.key;
   if (key.empty()) return config.problem("ssl.keystore.location", "TLS needs a certificate and its private key");
   TRY(const std::vector<TlsIdentity> identities, parse_key_store(config, sources));
   std::map<int, protocol::WallTime> expiry_by_type;
-  std::vector<SecurityProblem> skipped;
+  std::vector<Failure> skipped;
   for (const TlsIdentity& identity : identities) {
     const int type = EVP_PKEY_get_base_id(identity.private_key.get());
     if (expiry_by_type.contains(type)) continue;
-    const OrProblem<protocol::WallTime> expiry = add_identity(context, config, key, identity);
+    const Outcome<protocol::WallTime> expiry = add_identity(context, config, key, identity);
     if (expiry.has_value()) expiry_by_type.emplace(type, *expiry);
     if (expiry.has_error()) skipped.push_back(expiry.error());
   }
   if (expiry_by_type.empty()) return skipped.front();
-  for (const SecurityProblem& problem : skipped)
-    log(LogLevel::kWarning, "security", "one of the private keys is not used: " + problem.text);
+  for (const Failure& problem : skipped)
+    log(LogLevel::kWarning, "security", "one of the private keys is not used: " + problem.message);
   const auto expiry_ms = [](const auto& entry) { return entry.second.milliseconds; };
   return std::ranges::min_element(expiry_by_type, {}, expiry_ms)->second;
 }
@@ -142,12 +141,13 @@ void warn_of_trusted_entries(const SecurityConfig& config, std::string_view key,
     if (const std::string_view caveat = trusted_entry_caveat(each.get()); !caveat.empty())
       by_caveat[caveat].push_back(each.get());
   for (const auto& [caveat, entries] : by_caveat)
-    log(LogLevel::kWarning, "security", config.problem(key, std::string("a trusted certificate ").append(caveat)).text,
+    log(LogLevel::kWarning, "security",
+        config.problem(key, std::string("a trusted certificate ").append(caveat)).message,
         {{"subject", excerpt(distinguished_name(*X509_get_subject_name(entries.front())))},
          {"certificates", std::to_string(entries.size())}});
 }
 
-OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const StoreSource& source, TlsRole role) {
+Outcome<> set_trust(SSL_CTX* context, const SecurityConfig& config, const StoreSource& source, TlsRole role) {
   const bool is_server = role == TlsRole::kServer;
   const std::string client_auth = upper_case(config.text("ssl.client.auth"));
   if (is_server && client_auth == "NONE") return {};
@@ -170,7 +170,7 @@ OrProblem<> set_trust(SSL_CTX* context, const SecurityConfig& config, const Stor
   return {};
 }
 
-OrProblem<TlsContext::Loaded> build_context(const SecurityConfig& config, const StoreSources& sources, TlsRole role) {
+Outcome<TlsContext::Loaded> build_context(const SecurityConfig& config, const StoreSources& sources, TlsRole role) {
   for (const std::string_view key : {"ssl.engine.factory.class", "ssl.provider"})
     if (const auto value = config.text(key); !value.empty() && !value.ends_with(".DefaultSslEngineFactory"))
       return config.problem(key, "is not supported: TLS is provided by OpenSSL");
@@ -178,7 +178,7 @@ OrProblem<TlsContext::Loaded> build_context(const SecurityConfig& config, const 
   loaded.native.reset(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   loaded.verifies_host = !config.text("ssl.endpoint.identification.algorithm").empty();
   SSL_CTX* const context = loaded.native.get();
-  if (context == nullptr) return SecurityProblem{take_openssl_error().message()};
+  if (context == nullptr) return Failure{take_openssl_error().message()};
   // Without session resumption, every connection's certificate is checked against the current trust store.
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
@@ -207,17 +207,17 @@ std::string digest_of(const StoreSources& sources) {
 TlsContext::TlsContext(SecurityConfig config, TlsRole role)
     : config_(std::move(config)), role_(role), loaded_(std::make_shared<Loaded>()) {}
 
-OrProblem<std::shared_ptr<TlsContext>> TlsContext::load(SecurityConfig config, TlsRole role) {
+Outcome<std::shared_ptr<TlsContext>> TlsContext::load(SecurityConfig config, TlsRole role) {
   auto context = std::make_shared<TlsContext>(std::move(config), role);
   TRY_DO(context->reload_if_changed());
   return context;
 }
 
-OrProblem<bool> TlsContext::reload_if_changed() {
+Outcome<bool> TlsContext::reload_if_changed() {
   TRY(const StoreSources sources, read_stores(config_));
   std::string digest = digest_of(sources);
   if (digest == loaded_digest_) return false;
-  OrProblem<Loaded> built = build_context(config_, sources, role_);
+  Outcome<Loaded> built = build_context(config_, sources, role_);
   ERR_clear_error();
   if (built.has_error()) return built.error();
   loaded_.publish(std::make_shared<Loaded>(*std::move(built)));
@@ -225,7 +225,7 @@ OrProblem<bool> TlsContext::reload_if_changed() {
   return true;
 }
 
-OrProblem<std::shared_ptr<TlsContext>> load_client_tls(const Config& config, std::string_view prefix) {
+Outcome<std::shared_ptr<TlsContext>> load_client_tls(const Config& config, std::string_view prefix) {
   return TlsContext::load(SecurityConfig(config, {std::string(prefix)}), TlsRole::kClient);
 }
 

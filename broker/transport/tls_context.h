@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "broker/runtime/outcome.h"
 #include "broker/runtime/published.h"
-#include "broker/transport/problem.h"
 #include "broker/transport/security_config.h"
 #include "protocol/base/clock.h"
 
@@ -28,12 +28,12 @@ class TlsContext {
 
   /// Reads the `ssl.*` keys and the files that they name. Fails on anything that cannot be honoured, including an
   /// expired certificate or a key that does not match it.
-  static OrProblem<std::shared_ptr<TlsContext>> load(SecurityConfig config, TlsRole role);
+  static Outcome<std::shared_ptr<TlsContext>> load(SecurityConfig config, TlsRole role);
   TlsContext(SecurityConfig config, TlsRole role);
 
   /// Loads the stores again if their files changed, and returns whether it did. After a failure the
   /// previous stores stay in use. Reads files; one thread at a time.
-  OrProblem<bool> reload_if_changed();
+  Outcome<bool> reload_if_changed();
 
   /// Any thread.
   std::shared_ptr<const Loaded> current() const { return loaded_.load(); }
@@ -48,6 +48,6 @@ class TlsContext {
 };
 
 /// A client context from the keys `prefix` + "ssl.*". Without a trust store it trusts the system's authorities.
-OrProblem<std::shared_ptr<TlsContext>> load_client_tls(const Config& config, std::string_view prefix);
+Outcome<std::shared_ptr<TlsContext>> load_client_tls(const Config& config, std::string_view prefix);
 
 }  // namespace braid::broker

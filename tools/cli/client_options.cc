@@ -129,7 +129,7 @@ class ClientSubcommands {
   /// `describe` adds the options and the footer, and `run` gets what they parsed.
   template <class Options>
   void add(const std::string& name, const std::string& help, void (*describe)(CLI::App&, Options&),
-           client::Outcome<> (*run)(ClientSession&, const Options&)) {
+           Outcome<> (*run)(ClientSession&, const Options&)) {
     const auto parsed = std::make_shared<std::pair<SessionOptions, Options>>();
     parsed->first.command = fmt::format("braid {} {}", parent_.get_name(), name);
     CLI::App& command = *parent_.add_subcommand(name, help);

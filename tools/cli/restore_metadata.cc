@@ -49,17 +49,17 @@ int publish_restored(const MetadataState& copy, HistoryPosition position, const 
   std::shared_ptr<const TlsContext> tls;
   if (settings.etcd_uses_tls()) {
     const auto loaded = load_client_tls(config, "cluster.etcd.");
-    if (loaded.has_error()) return restore_failed(loaded.error().text, kExitUsage);
+    if (loaded.has_error()) return restore_failed(loaded.error().message, kExitUsage);
     tls = *loaded;
   }
   boost::asio::io_context loop;
   EtcdClient etcd(loop, settings.etcd_endpoints, tls);
-  std::variant<HistoryHead, std::string> outcome;
+  Outcome<HistoryHead> outcome;
   boost::asio::co_spawn(loop, restore_history(etcd, settings, copy, position),
                         [&](const std::exception_ptr& /*none is thrown*/, const auto& result) { outcome = result; });
   loop.run();
-  if (const auto* problem = std::get_if<std::string>(&outcome)) return restore_failed(*problem);
-  return print(restore_summary(std::get<HistoryHead>(outcome), *copy.image(), json));
+  if (outcome.has_error()) return restore_failed(outcome.error().message);
+  return print(restore_summary(*outcome, *copy.image(), json));
 }
 
 }  // namespace

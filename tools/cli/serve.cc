@@ -206,9 +206,9 @@ int prepare_and_act(const ServeOptions& options) {
   const SystemClock clock;
   Authentication authentication(clock);
   if (const auto loaded = authentication.load(prepared.config, prepared.settings.listeners); loaded.has_error()) {
-    prepared.problems.add(loaded.error().text);
+    prepared.problems.add(loaded.error().message);
   } else if (const auto mirror = load_mirror_settings(prepared.config); mirror.has_error()) {
-    prepared.problems.add(mirror.error().text);
+    prepared.problems.add(mirror.error().message);
   } else if (options.check_config && !authentication.provider_problem().empty()) {
     prepared.problems.add(authentication.provider_problem());
   }

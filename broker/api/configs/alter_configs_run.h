@@ -16,19 +16,18 @@
 namespace braid::broker {
 
 /// Why these wishes of one request can't be granted, each; none: it is tried.
-std::vector<std::optional<ConfigObjection>> wish_objections(const std::vector<ConfigWish>& wishes,
-                                                            std::int32_t node_id);
+std::vector<std::optional<ApiError>> wish_objections(const std::vector<ConfigWish>& wishes, std::int32_t node_id);
 
 /// Grants one, durably, or only says whether it would; what it has become is told in `outcome`. No error: granted.
-boost::asio::awaitable<void> grant(Node& node, const ConfigWish& wish, bool validate_only, ConfigObjection& outcome);
+boost::asio::awaitable<void> grant(Node& node, const ConfigWish& wish, bool validate_only, ApiError& outcome);
 
 /// Grants a request's wishes that have no objection and answers: the whole of AlterConfigs and IncrementalAlterConfigs,
 /// which differ in what their wishes are. For answer_later().
 template <class Request, class Response, std::vector<ConfigWish> (*wishes_of)(const Request&)>
 boost::asio::awaitable<void> alter_configs_run(Node& node, std::unique_ptr<KeptRequest<Request>> request) {
   const std::vector<ConfigWish> wishes = wishes_of(request->message);
-  std::vector<std::optional<ConfigObjection>> objections = wish_objections(wishes, node.facts.node_id);
-  std::vector<ConfigObjection> outcomes(wishes.size());
+  std::vector<std::optional<ApiError>> objections = wish_objections(wishes, node.facts.node_id);
+  std::vector<ApiError> outcomes(wishes.size());
   std::vector<std::size_t> possible;
   for (std::size_t i = 0; i < wishes.size(); ++i) {
     if (!objections[i])
@@ -45,13 +44,10 @@ boost::asio::awaitable<void> alter_configs_run(Node& node, std::unique_ptr<KeptR
   co_await together(node.lane.loop(), possible.size(), grant_it);
   std::vector<typename Response::AlterConfigsResourceResponse> all;
   for (std::size_t i = 0; i < wishes.size(); ++i) {
-    const ConfigObjection& outcome = outcomes[i];
     auto& told = all.emplace_back();
     told.resource_type = request->message.resources[i].resource_type;
     told.resource_name = wishes[i].name;
-    told.error_code = outcome.error;
-    told.error_message = std::nullopt;
-    if (!outcome.none()) told.error_message = outcome.message;
+    outcomes[i].write_to(told);
   }
   Response response;
   response.responses = all;

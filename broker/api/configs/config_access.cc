@@ -19,39 +19,39 @@ bool retags_views(const MetadataImage& image, const ConfigWish& change) {
 
 }  // namespace
 
-std::optional<ConfigObjection> config_denial(const Permissions& permissions, AclOperation operation,
-                                             ConfigResource type, std::string_view name) {
+std::optional<ApiError> config_denial(const Permissions& permissions, AclOperation operation, ConfigResource type,
+                                      std::string_view name) {
   using enum protocol::ErrorCode;
   if (type == ConfigResource::kTopic) {
     if (permissions.authorize(operation, topic_resource(name))) return std::nullopt;
-    return ConfigObjection{kTopicAuthorizationFailed, std::string(kTopicDenied)};
+    return ApiError{kTopicAuthorizationFailed, std::string(kTopicDenied)};
   }
   if (type == ConfigResource::kGroup) {
     if (permissions.authorize(operation, group_resource(name))) return std::nullopt;
-    return ConfigObjection{kGroupAuthorizationFailed, std::string(kGroupDenied)};
+    return ApiError{kGroupAuthorizationFailed, std::string(kGroupDenied)};
   }
   if (permissions.authorize(operation, kClusterResource)) return std::nullopt;
-  return ConfigObjection{kClusterAuthorizationFailed, std::string(kClusterDenied)};
+  return ApiError{kClusterAuthorizationFailed, std::string(kClusterDenied)};
 }
 
-std::optional<ConfigObjection> config_change_denial(const Permissions& permissions, const MetadataImage& image,
-                                                    const ConfigWish& change) {
+std::optional<ApiError> config_change_denial(const Permissions& permissions, const MetadataImage& image,
+                                             const ConfigWish& change) {
   using enum protocol::ErrorCode;
   if (auto denial = config_denial(permissions, AclOperation::kAlterConfigs, change.type, change.name)) return denial;
   if (permissions.unrestricted() || change.type != ConfigResource::kTopic) return std::nullopt;
   if (retags_views(image, change) && !permissions.authorize(AclOperation::kRead, topic_resource(change.name)))
-    return ConfigObjection{kTopicAuthorizationFailed,
-                           "Changing the tag.header of a topic with views requires Read permission on it."};
+    return ApiError{kTopicAuthorizationFailed,
+                    "Changing the tag.header of a topic with views requires Read permission on it."};
   const TopicImage* const topic = image.find(change.name);
   if (topic == nullptr) {
     if (std::ranges::none_of(change.changes, [](const ConfigChange& each) { return each.key.starts_with("view."); }))
       return std::nullopt;
     // Fail now, because a view that appears before the commit would escape the check.
-    return ConfigObjection{kUnknownTopicOrPartition, "This server does not host this topic."};
+    return ApiError{kUnknownTopicOrPartition, "This server does not host this topic."};
   }
   const auto& view = topic->settings->view;
   if (!view || may_define_view(permissions, view->source)) return std::nullopt;
-  return ConfigObjection{kTopicAuthorizationFailed, std::string(kViewSourceDenied)};
+  return ApiError{kTopicAuthorizationFailed, std::string(kViewSourceDenied)};
 }
 
 bool may_define_view(const Permissions& permissions, std::string_view source) {

@@ -11,13 +11,13 @@ namespace braid::broker {
 
 /// Authorizes an operation on a configuration. Topics and groups have their own ACLs, and every other type uses the
 /// cluster's. Returns the error, or none if the operation is allowed.
-std::optional<ConfigObjection> config_denial(const Permissions& permissions, AclOperation operation,
-                                             ConfigResource type, std::string_view name);
+std::optional<ApiError> config_denial(const Permissions& permissions, AclOperation operation, ConfigResource type,
+                                      std::string_view name);
 
 /// Authorizes a change. Altering a view also requires may_define_view(), and changing the tag header of a topic with
 /// views requires Read on that topic.
-std::optional<ConfigObjection> config_change_denial(const Permissions& permissions, const MetadataImage& image,
-                                                    const ConfigWish& change);
+std::optional<ApiError> config_change_denial(const Permissions& permissions, const MetadataImage& image,
+                                             const ConfigWish& change);
 
 /// A view outlasts its creator's rights and keeps its source from being deleted, so Read on the source is not enough.
 [[nodiscard]] bool may_define_view(const Permissions& permissions, std::string_view source);

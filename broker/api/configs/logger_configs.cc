@@ -37,7 +37,7 @@ constexpr std::array<LevelName, 6> kLevels = {{{"DEBUG", LogLevel::kDebug},
                                                {"TRACE", LogLevel::kDebug},
                                                {"FATAL", LogLevel::kError}}};
 
-ConfigObjection objection_to(const ConfigChange& change) {
+ApiError objection_to(const ConfigChange& change) {
   if (change.operation == ConfigOperation::kAppend || change.operation == ConfigOperation::kSubtract)
     return {ErrorCode::kInvalidRequest, "A log level cannot be appended to or subtracted from."};
   if (change.key != kRoot)
@@ -60,10 +60,10 @@ std::vector<ConfigLine> lines_of_loggers() {
   return {line};
 }
 
-ConfigObjection alter_loggers(const ConfigWish& wish, bool validate_only) {
+ApiError alter_loggers(const ConfigWish& wish, bool validate_only) {
   if (wish.replaces) return {ErrorCode::kInvalidRequest, "Use IncrementalAlterConfigs to change a log level."};
   for (const ConfigChange& change : wish.changes)
-    if (ConfigObjection no = objection_to(change); !no.none()) return no;
+    if (ApiError no = objection_to(change); !no.ok()) return no;
   if (validate_only) return {};
   for (const ConfigChange& change : wish.changes)
     set_log_level(std::ranges::find(kLevels, *change.value, &LevelName::name)->level);

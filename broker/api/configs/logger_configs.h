@@ -11,6 +11,6 @@ namespace braid::broker {
 /// and what it was started with is in force again after a new start.
 std::vector<ConfigLine> lines_of_loggers();
 /// INVALID_REQUEST, INVALID_CONFIG; then nothing changes.
-ConfigObjection alter_loggers(const ConfigWish& wish, bool validate_only);
+ApiError alter_loggers(const ConfigWish& wish, bool validate_only);
 
 }  // namespace braid::broker

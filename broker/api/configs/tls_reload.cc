@@ -22,8 +22,8 @@ const TlsContext* tls_configured_by(const Authentication& authentication, std::s
   return nullptr;
 }
 
-ConfigObjection take_tls_keys(const Authentication& authentication, std::vector<ConfigChange>& changes,
-                              std::set<const TlsContext*>& contexts) {
+ApiError take_tls_keys(const Authentication& authentication, std::vector<ConfigChange>& changes,
+                       std::set<const TlsContext*>& contexts) {
   std::vector<ConfigChange> others;
   for (const ConfigChange& each : changes) {
     const TlsContext* const tls = tls_configured_by(authentication, each.key);
@@ -43,14 +43,14 @@ ConfigObjection take_tls_keys(const Authentication& authentication, std::vector<
 
 }  // namespace
 
-boost::asio::awaitable<ConfigObjection> take_tls_reloads(Node& node, ConfigWish& change) {
+boost::asio::awaitable<ApiError> take_tls_reloads(Node& node, ConfigWish& change) {
   std::set<const TlsContext*> contexts;
-  ConfigObjection error = take_tls_keys(node.authentication, change.changes, contexts);
-  if (!error.none() || contexts.empty()) co_return error;
+  ApiError error = take_tls_keys(node.authentication, change.changes, contexts);
+  if (!error.ok() || contexts.empty()) co_return error;
   const auto load = [&] {
     for (const TlsContext* const tls : contexts)
       if (const auto loaded = TlsContext::load(tls->config(), tls->role()); loaded.has_error())
-        error = {protocol::ErrorCode::kInvalidRequest, loaded.error().text};
+        error = {protocol::ErrorCode::kInvalidRequest, loaded.error().message};
   };
   co_await node.workers.finish(node.lane.loop(), load);
   co_return error;

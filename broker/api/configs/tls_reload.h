@@ -10,6 +10,6 @@ namespace braid::broker {
 /// those keys from `change`, and reports whether the files are usable; CredentialRefresher loads them by itself. Any
 /// other value is INVALID_REQUEST, so a client cannot make the broker open another file. The arguments must outlive the
 /// call.
-boost::asio::awaitable<ConfigObjection> take_tls_reloads(Node& node, ConfigWish& change);
+boost::asio::awaitable<ApiError> take_tls_reloads(Node& node, ConfigWish& change);
 
 }  // namespace braid::broker

@@ -56,7 +56,7 @@ boost::asio::awaitable<void> StreamsTopicCreation::create(std::size_t index) {
   const NewTopic& wanted = admitted_[index];
   auto creating = node_.topics.create(wanted);
   const TopicOutcome outcome = co_await std::move(creating);
-  if (outcome.good()) co_return;
+  if (outcome.ok()) co_return;
   throttle_.refund(wanted.partition_count);
   if (outcome.error == protocol::ErrorCode::kTopicAlreadyExists) co_return;  // another member was first
   log(LogLevel::kWarning, "groups", "cannot create an internal topic of a streams group",

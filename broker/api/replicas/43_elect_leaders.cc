@@ -58,7 +58,7 @@ LeadershipDecision elect_unclean(const OperatedPartition& partition, PartitionOp
 
 /// Whether the election is over. If it ended without the requested result, the operation fails.
 bool conclude(const MetadataImage& image, std::int8_t type, PartitionOperation& operation) {
-  if (!operation.succeeded()) return true;
+  if (!operation.status.ok()) return true;
   const TopicImage* const topic = image.find_stored(operation.topic);
   const PartitionState* const state = topic == nullptr ? nullptr : topic->partitions.find(operation.index);
   if (state == nullptr) {
@@ -114,8 +114,8 @@ void respond(KeptRequest<ElectLeadersRequest>& request, ErrorCode error,
   std::vector<ElectLeadersResponse::ReplicaElectionResult> topics;
   const auto add_topic = [&](std::string_view name, std::size_t count) {
     topics.push_back({name, mapped(request.arena, operations.first(count), [](const PartitionOperation& operation) {
-                        return ElectLeadersResponse::PartitionResult{operation.index, operation.error,
-                                                                     operation.error_message()};
+                        return ElectLeadersResponse::PartitionResult{operation.index, operation.status.error,
+                                                                     operation.status.error_message()};
                       })});
     operations = operations.subspan(count);
   };
@@ -150,7 +150,8 @@ asio::awaitable<void> elect(Node& node, std::unique_ptr<KeptRequest<ElectLeaders
   const DecideOperation decide = type == kPreferred ? elect_preferred : elect_unclean;
   co_await commit_operations(node.metadata, operations, decide);
   if (request->message.timeout_ms > 0) co_await await_leaders(node, request->message, operations);
-  if (for_all) std::erase_if(operations, [](const auto& each) { return each.error == ErrorCode::kElectionNotNeeded; });
+  if (for_all)
+    std::erase_if(operations, [](const auto& each) { return each.status.error == ErrorCode::kElectionNotNeeded; });
   respond(*request, ErrorCode::kNone, operations);
 }
 

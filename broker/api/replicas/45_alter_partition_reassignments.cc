@@ -77,7 +77,8 @@ boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Reque
   auto next = operations.cbegin();
   const auto next_result = [&](const Request::ReassignablePartition& /*requested*/) {
     const PartitionOperation& operation = *next++;
-    return Response::ReassignablePartitionResponse{operation.index, operation.error, operation.error_message()};
+    return Response::ReassignablePartitionResponse{operation.index, operation.status.error,
+                                                   operation.status.error_message()};
   };
   response.responses = mapped(request->arena, request->message.topics, [&](const auto& topic) {
     return Response::ReassignableTopicResponse{topic.name, mapped(request->arena, topic.partitions, next_result)};

@@ -1,6 +1,7 @@
 #include "broker/api/replicas/partition_operation.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "broker/metadata/limits.h"
@@ -14,7 +15,7 @@ MetadataDecision decide_operations(const MetadataImage& image, std::span<Partiti
   const PartitionState unreplicated{.replicas = {image.node_id}, .isr = {image.node_id}, .leader = image.node_id};
   PartitionChanges changes;
   for (PartitionOperation& operation : operations) {
-    operation.error = protocol::ErrorCode::kNone;  // from before a conflict
+    operation.status = {};  // from before a conflict
     const TopicImage* const topic = image.find(operation.topic);
     if (topic == nullptr || operation.index < 0 || operation.index >= topic->partition_count) {
       operation.fail(protocol::ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic-partition.");
@@ -32,14 +33,8 @@ MetadataDecision decide_operations(const MetadataImage& image, std::span<Partiti
 }  // namespace
 
 LeadershipDecision PartitionOperation::fail(protocol::ErrorCode code, std::string_view text) {
-  error = code;
-  message = text;
+  status = {code, std::string(text)};
   return std::nullopt;
-}
-
-std::optional<std::string_view> PartitionOperation::error_message() const {
-  if (succeeded()) return std::nullopt;
-  return message;
 }
 
 boost::asio::awaitable<void> commit_operations(MetadataLog& metadata, std::span<PartitionOperation> operations,

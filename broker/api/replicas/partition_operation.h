@@ -5,12 +5,11 @@
 #include <functional>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 
 #include "broker/cluster/controller/leadership.h"
 #include "broker/metadata/metadata_log.h"
-#include "protocol/messages/error_code.h"
+#include "broker/runtime/api_error.h"
 
 namespace braid::broker {
 
@@ -19,13 +18,10 @@ struct PartitionOperation {
   std::string_view topic = {};
   std::int32_t index = 0;
   std::optional<BrokerIds> target = {};  // of a reassignment
-  protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  std::string message = {};
+  ApiError status = {};
 
   /// Returns the empty decision.
   LeadershipDecision fail(protocol::ErrorCode code, std::string_view text);
-  bool succeeded() const { return error == protocol::ErrorCode::kNone; }
-  std::optional<std::string_view> error_message() const;
 };
 
 /// What an operation is decided on. For a view, the state and the policy are those of its source.

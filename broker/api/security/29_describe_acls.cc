@@ -18,7 +18,7 @@ protocol::Result<Answer> answer_describe_acls(RequestContext& context) {
   protocol::Reader in(context.body);
   TRY_DO(protocol::decode(in, context.version(), context.arena, request));
   const AclFilter filter = to_acl_filter(request);
-  SecurityStatus status = admit_acl_request(context.node, context.client, AclOperation::kDescribe);
+  ApiError status = admit_acl_request(context.node, context.client, AclOperation::kDescribe);
   if (status.ok()) status = validate_acl_filter(filter);
   Response response;
   if (!status.ok()) {

@@ -56,7 +56,7 @@ boost::asio::awaitable<void> create(Node& node, std::unique_ptr<KeptRequest<Requ
     }
     return records;
   };
-  SecurityStatus status = admit_acl_request(node, request->client, AclOperation::kAlter, creations.size());
+  ApiError status = admit_acl_request(node, request->client, AclOperation::kAlter, creations.size());
   if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
   Response response;
   response.results = mapped(request->arena, creations, [&](const auto& creation) -> Response::AclCreationResult {

@@ -26,7 +26,7 @@ using Request = protocol::DeleteAclsRequest;
 using Response = protocol::DeleteAclsResponse;
 
 struct FilterOutcome {
-  SecurityStatus status;
+  ApiError status;
   std::vector<Response::DeleteAclsMatchingAcl> matches;
 };
 
@@ -63,7 +63,7 @@ boost::asio::awaitable<void> remove(Node& node, std::unique_ptr<KeptRequest<Requ
     return plan(request->message, *acls, outcomes);
   };
   std::vector<Response::DeleteAclsFilterResult> results(request->message.filters.size());
-  SecurityStatus status = admit_acl_request(node, request->client, AclOperation::kAlter, results.size());
+  ApiError status = admit_acl_request(node, request->client, AclOperation::kAlter, results.size());
   if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
   for (std::size_t i = 0; i < results.size(); ++i) {
     (status.ok() ? outcomes[i].status : status).write_to(results[i]);

@@ -30,7 +30,7 @@ constexpr std::int8_t kMatchExact = 0;
 constexpr std::int8_t kMatchDefault = 1;
 constexpr std::int8_t kMatchAny = 2;
 
-SecurityStatus validate(const Request& request) {
+ApiError validate(const Request& request) {
   std::set<std::string_view> types;
   for (const auto& component : request.components) {
     if (component.entity_type.empty() || !types.insert(component.entity_type).second)
@@ -72,7 +72,7 @@ struct EntryParts {
 };
 
 Reply describe(const RequestContext& context, const Request& request) {
-  SecurityStatus status = admit_security_request(context.client, AclOperation::kDescribeConfigs);
+  ApiError status = admit_security_request(context.client, AclOperation::kDescribeConfigs);
   if (status.ok()) status = validate(request);
   Response response;
   if (!status.ok()) {

@@ -30,7 +30,7 @@ using Request = protocol::AlterClientQuotasRequest;
 using Response = protocol::AlterClientQuotasResponse;
 
 /// An address is stored in its canonical spelling, which goes into the arena.
-SecurityStatus read_entity(const Request::EntryData& entry, protocol::Arena& arena, QuotaEntity& entity) {
+ApiError read_entity(const Request::EntryData& entry, protocol::Arena& arena, QuotaEntity& entity) {
   if (entry.entity.empty()) return invalid_security_request("The entity is empty.");
   for (const auto& part : entry.entity) {
     const QuotaEntityType* const type = find_quota_entity_type(part.entity_type);
@@ -49,7 +49,7 @@ SecurityStatus read_entity(const Request::EntryData& entry, protocol::Arena& are
   return {};
 }
 
-SecurityStatus validate_operations(const Request::EntryData& entry, const QuotaEntity& entity) {
+ApiError validate_operations(const Request::EntryData& entry, const QuotaEntity& entity) {
   std::set<std::string_view> keys;
   for (const auto& operation : entry.ops) {
     const auto invalid = [&](const char* reason) { return invalid_security_request(excerpt(operation.key) + reason); };
@@ -67,12 +67,12 @@ SecurityStatus validate_operations(const Request::EntryData& entry, const QuotaE
 }
 
 /// Appends one outcome per entry.
-MetadataDecision plan(const Request& request, protocol::Arena& arena, std::vector<SecurityStatus>& outcomes) {
+MetadataDecision plan(const Request& request, protocol::Arena& arena, std::vector<ApiError>& outcomes) {
   MetadataDecision records;
   std::set<QuotaEntity> entities;
   for (const auto& entry : request.entries) {
     QuotaEntity entity;
-    SecurityStatus& status = outcomes.emplace_back(read_entity(entry, arena, entity));
+    ApiError& status = outcomes.emplace_back(read_entity(entry, arena, entity));
     if (status.ok()) status = validate_operations(entry, entity);
     if (status.ok() && !entities.insert(entity).second) status = invalid_security_request("The entity is repeated.");
     if (!status.ok() || request.validate_only) continue;
@@ -86,13 +86,13 @@ MetadataDecision plan(const Request& request, protocol::Arena& arena, std::vecto
 
 boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Request>> request) {
   const auto entries = request->message.entries;
-  std::vector<SecurityStatus> outcomes;
+  std::vector<ApiError> outcomes;
   const DecideMetadata decide = [&] {
     outcomes.clear();
     protocol::Arena arena;
     return plan(request->message, arena, outcomes);
   };
-  SecurityStatus status = admit_security_request(request->client, AclOperation::kAlterConfigs, entries.size());
+  ApiError status = admit_security_request(request->client, AclOperation::kAlterConfigs, entries.size());
   if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
   std::vector<Response::EntryData> results(entries.size());
   for (std::size_t i = 0; i < results.size(); ++i) {

@@ -56,7 +56,7 @@ std::vector<UserResult> describe_users(const SecurityImage& security, std::span<
 
 protocol::Result<Answer> describe(const RequestContext& context, const Request& request) {
   const auto users = request.users.value_or(std::span<const Request::UserName>());
-  const SecurityStatus status = admit_security_request(context.client, AclOperation::kDescribe);
+  const ApiError status = admit_security_request(context.client, AclOperation::kDescribe);
   const auto image = context.node.metadata.image();
   Response response;
   std::vector<UserResult> results;

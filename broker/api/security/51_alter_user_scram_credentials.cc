@@ -28,7 +28,7 @@ struct UserChange {
   ScramMechanism mechanism = ScramMechanism::kSha256;
   const Request::ScramCredentialUpsertion* upsertion = nullptr;  // null for a deletion
   bool repeated = false;
-  SecurityStatus status = {};
+  ApiError status = {};
 };
 
 std::vector<std::pair<std::string_view, UserChange>> changes_by_user(const Request& request) {
@@ -45,7 +45,7 @@ std::vector<std::pair<std::string_view, UserChange>> changes_by_user(const Reque
   return changes;
 }
 
-SecurityStatus validate(const SecurityImage& security, std::string_view user, const UserChange& change) {
+ApiError validate(const SecurityImage& security, std::string_view user, const UserChange& change) {
   using enum protocol::ErrorCode;
   if (user.empty()) return {kUnacceptableCredential, "The user name must not be empty."};
   if (change.mechanism != ScramMechanism::kSha256 && change.mechanism != ScramMechanism::kSha512)
@@ -80,7 +80,7 @@ boost::asio::awaitable<void> alter(Node& node, std::unique_ptr<KeptRequest<Reque
     }
     return records;
   };
-  SecurityStatus status = admit_security_request(request->client, AclOperation::kAlter, changes.size());
+  ApiError status = admit_security_request(request->client, AclOperation::kAlter, changes.size());
   if (status.ok()) status = co_await commit_security_change(node, request->client, request->head, decide);
   std::vector<Response::AlterUserScramCredentialsResult> results;
   for (const auto& [user, change] : changes) {

@@ -21,11 +21,11 @@ void log_security_change(const ClientFacts& client, const ReplyHead& head, std::
 
 }  // namespace
 
-SecurityStatus invalid_security_request(std::string message) {
+ApiError invalid_security_request(std::string message) {
   return {protocol::ErrorCode::kInvalidRequest, std::move(message)};
 }
 
-SecurityStatus admit_security_request(const ClientFacts& client, AclOperation operation, std::size_t entry_count) {
+ApiError admit_security_request(const ClientFacts& client, AclOperation operation, std::size_t entry_count) {
   if (!client.permissions.authorize(operation, kClusterResource))
     return {protocol::ErrorCode::kClusterAuthorizationFailed, std::string(kClusterDenied)};
   if (entry_count <= kSecurityChangesMax) return {};
@@ -33,15 +33,15 @@ SecurityStatus admit_security_request(const ClientFacts& client, AclOperation op
           std::to_string(kSecurityChangesMax) + " entries are the limit for one request."};
 }
 
-SecurityStatus admit_acl_request(const Node& node, const ClientFacts& client, AclOperation operation,
-                                 std::size_t entry_count) {
+ApiError admit_acl_request(const Node& node, const ClientFacts& client, AclOperation operation,
+                           std::size_t entry_count) {
   if (!node.authorizer.enabled())
     return {protocol::ErrorCode::kSecurityDisabled, "ACLs are disabled because authorizer.class.name is not set."};
   return admit_security_request(client, operation, entry_count);
 }
 
-boost::asio::awaitable<SecurityStatus> commit_security_change(Node& node, const ClientFacts& client,
-                                                              const ReplyHead& head, const DecideMetadata& decide) {
+boost::asio::awaitable<ApiError> commit_security_change(Node& node, const ClientFacts& client, const ReplyHead& head,
+                                                        const DecideMetadata& decide) {
   std::size_t record_count = 0;
   const auto decide_and_count = [&] {
     MetadataDecision records = decide();
@@ -50,13 +50,13 @@ boost::asio::awaitable<SecurityStatus> commit_security_change(Node& node, const 
   };
   auto committing = node.metadata.commit(decide_and_count);
   const auto committed = co_await std::move(committing);
-  SecurityStatus status;
+  ApiError status;
   if (committed.has_error()) status = {commit_error_code(committed.error()), commit_error_message(committed.error())};
   if (status.ok() && record_count > 0) log_security_change(client, head, record_count);
   co_return status;
 }
 
-SecurityStatus validate_acl_filter(const AclFilter& filter) {
+ApiError validate_acl_filter(const AclFilter& filter) {
   const auto known = []<class Enum>(Enum value, Enum last) { return value >= Enum::kAny && value <= last; };
   if (known(filter.resource_type, ResourceType::kUser) && known(filter.pattern_type, PatternType::kPrefixed) &&
       known(filter.operation, AclOperation::kTwoPhaseCommit) && known(filter.permission, AclPermission::kAllow))

@@ -3,41 +3,25 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "broker/api/node.h"
 #include "broker/metadata/security_image.h"
-#include "protocol/messages/error_code.h"
+#include "broker/runtime/api_error.h"
 
 namespace braid::broker {
 
-/// The outcome of a request about ACLs, quotas or credentials, or of one of its entries.
-struct SecurityStatus {
-  protocol::ErrorCode error = protocol::ErrorCode::kNone;
-  std::string message = {};
-
-  bool ok() const { return error == protocol::ErrorCode::kNone; }
-  /// The result borrows the message.
-  template <class Result>
-  void write_to(Result& result) const {
-    result.error_code = error;
-    result.error_message = std::nullopt;
-    if (!ok()) result.error_message = message;
-  }
-};
-
-SecurityStatus invalid_security_request(std::string message);
+ApiError invalid_security_request(std::string message);
 
 /// Authorizes `operation` on the cluster, and bounds the number of entries.
-SecurityStatus admit_security_request(const ClientFacts& client, AclOperation operation, std::size_t entry_count = 0);
+ApiError admit_security_request(const ClientFacts& client, AclOperation operation, std::size_t entry_count = 0);
 /// The same for the ACL APIs, which fail with SECURITY_DISABLED without an authorizer.
-SecurityStatus admit_acl_request(const Node& node, const ClientFacts& client, AclOperation operation,
-                                 std::size_t entry_count = 0);
+ApiError admit_acl_request(const Node& node, const ClientFacts& client, AclOperation operation,
+                           std::size_t entry_count = 0);
 
 /// Commits as MetadataLog::commit() does, and logs who made the change. The arguments must outlive the call.
-boost::asio::awaitable<SecurityStatus> commit_security_change(Node& node, const ClientFacts& client,
-                                                              const ReplyHead& head, const DecideMetadata& decide);
+boost::asio::awaitable<ApiError> commit_security_change(Node& node, const ClientFacts& client, const ReplyHead& head,
+                                                        const DecideMetadata& decide);
 
 /// The protocol's number for a value of one of the ACL enumerations.
 template <class Enum>
@@ -56,6 +40,6 @@ AclFilter to_acl_filter(const Filter& filter) {
           AclOperation{filter.operation},
           AclPermission{filter.permission_type}};
 }
-SecurityStatus validate_acl_filter(const AclFilter& filter);
+ApiError validate_acl_filter(const AclFilter& filter);
 
 }  // namespace braid::broker

@@ -225,7 +225,7 @@ boost::asio::awaitable<void> make(Node& node, const MutationThrottle& throttle, 
   NewTopic wanted;
   wanted.name = name;
   const TopicOutcome outcome = co_await node.topics.create(std::move(wanted));
-  if (!outcome.good()) throttle.refund(partitions);
+  if (!outcome.ok()) throttle.refund(partitions);
   if (outcome.error == ErrorCode::kInvalidReplicationFactor)
     warn_once("metadata", "cannot auto-create topics with default.replication.factor", {{"reason", outcome.message}});
 }

@@ -50,21 +50,19 @@ struct Wish {
   std::optional<TopicOutcome> to_assignment;  // when all else is good
 };
 
-TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
-
 /// Checks the form of an assignment. Topics checks its brokers.
 std::optional<TopicOutcome> assignment_objection(const Asked& asked) {
   if (asked.num_partitions != -1)
-    return refused(ErrorCode::kInvalidRequest,
-                   "A manual partition assignment was specified, but numPartitions was not set to -1.");
+    return topic_error(ErrorCode::kInvalidRequest,
+                       "A manual partition assignment was specified, but numPartitions was not set to -1.");
   if (asked.replication_factor != -1)
-    return refused(ErrorCode::kInvalidRequest,
-                   "A manual partition assignment was specified, but replication factor was not set to -1.");
+    return topic_error(ErrorCode::kInvalidRequest,
+                       "A manual partition assignment was specified, but replication factor was not set to -1.");
   std::vector<bool> seen(asked.assignments.size());
   for (const auto& each : asked.assignments) {
     const bool in_range = each.partition_index >= 0 && static_cast<std::size_t>(each.partition_index) < seen.size();
     if (!in_range || seen[static_cast<std::size_t>(each.partition_index)])
-      return refused(ErrorCode::kInvalidReplicaAssignment, "Partitions must be consecutive 0-based integers.");
+      return topic_error(ErrorCode::kInvalidReplicaAssignment, "Partitions must be consecutive 0-based integers.");
     seen[static_cast<std::size_t>(each.partition_index)] = true;
   }
   return std::nullopt;
@@ -88,7 +86,7 @@ Wish wish_of(const Asked& asked) {
   for (const auto& config : asked.configs) {
     if (!config.value && !wish.objection)
       wish.objection =
-          refused(ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + excerpt(config.name));
+          topic_error(ErrorCode::kInvalidConfig, "Null value not supported for topic configs: " + excerpt(config.name));
     wish.topic.configs.insert_or_assign(std::string(config.name), std::string(trimmed(config.value.value_or(""))));
   }
   return wish;
@@ -132,12 +130,8 @@ class EchoedConfigs {
 Told told_of(const TopicOutcome& outcome, std::string_view name) {
   Told told;
   told.name = name;
-  told.error_code = outcome.error;
-  if (!outcome.good()) {
-    told.error_message = outcome.message;
-    return told;
-  }
-  told.error_message = std::nullopt;
+  outcome.write_to(told);
+  if (!outcome.ok()) return told;
   told.topic_id = outcome.topic->id;
   told.num_partitions = outcome.topic->partition_count;
   told.replication_factor = outcome.replication_factor;
@@ -162,19 +156,19 @@ boost::asio::awaitable<void> create_one(Node& node, const Permissions& permissio
   Wish wish = wish_of(*creation.asked);
   const std::int64_t partitions = requested_partitions(node, *creation.asked);
   if (!creation.named_once) {
-    creation.outcome = refused(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
+    creation.outcome = topic_error(ErrorCode::kInvalidRequest, "Found multiple entries for this topic.");
   } else if (auto denied = creation_denial(permissions, wish.topic)) {
     creation.outcome = *std::move(denied);
   } else if (wish.objection) {
     creation.outcome = node.topics.name_objection(wish.topic.name).value_or(*wish.objection);
   } else if (validate_only || wish.to_assignment) {
     creation.outcome = node.topics.preview(wish.topic);
-    if (creation.outcome.good() && wish.to_assignment) creation.outcome = *std::move(wish.to_assignment);
+    if (creation.outcome.ok() && wish.to_assignment) creation.outcome = *std::move(wish.to_assignment);
   } else if (!throttle.admit(partitions)) {
-    creation.outcome = refused(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
+    creation.outcome = topic_error(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
   } else {
     creation.outcome = co_await node.topics.create(std::move(wish.topic));
-    if (!creation.outcome.good()) throttle.refund(partitions);
+    if (!creation.outcome.ok()) throttle.refund(partitions);
   }
 }
 
@@ -193,7 +187,7 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
   EchoedConfigs configs(node.metadata.image()->broker);
   for (const Creation& each : all) {
     told.push_back(told_of(each.outcome, each.asked->name));
-    if (each.outcome.good() && request->head.version >= kEchoesConfigsFrom) {
+    if (each.outcome.ok() && request->head.version >= kEchoesConfigsFrom) {
       if (request->client.permissions.allows(AclOperation::kDescribeConfigs, topic_resource(each.asked->name))) {
         configs.fill(each.outcome.topic->configs, told.back());
       } else {
@@ -215,10 +209,10 @@ boost::asio::awaitable<void> create_topics(Node& node, std::unique_ptr<KeptReque
 std::optional<TopicOutcome> creation_denial(const Permissions& permissions, const NewTopic& topic) {
   if (!permissions.allows(AclOperation::kCreate, kClusterResource) &&
       !permissions.authorize(AclOperation::kCreate, topic_resource(topic.name)))
-    return create_topics_api::refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
+    return topic_error(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
   const auto source = topic.configs.find("view.source");
   if (source != topic.configs.end() && !may_define_view(permissions, source->second))
-    return create_topics_api::refused(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
+    return topic_error(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
   return std::nullopt;
 }
 

@@ -33,7 +33,7 @@ using protocol::ErrorCode;
 
 namespace delete_topics_api {
 
-using Outcome = DeleteTopicsResponse::DeletableTopicResult;
+using TopicResult = DeleteTopicsResponse::DeletableTopicResult;
 
 constexpr std::int16_t kDeletionDisabledFrom = 3;
 
@@ -77,13 +77,13 @@ class Wishes {
   RequestMap<Key, std::size_t> places_;
 };
 
-void refuse(Outcome& outcome, ErrorCode error, std::string_view message) {
+void refuse(TopicResult& outcome, ErrorCode error, std::string_view message) {
   outcome.error_code = error;
   outcome.error_message = message;
 }
 
 /// Without Describe, the client learns neither whether a name exists nor which name an id has.
-bool authorize(const Permissions& permissions, const TopicImage* topic, protocol::Arena& arena, Outcome& outcome) {
+bool authorize(const Permissions& permissions, const TopicImage* topic, protocol::Arena& arena, TopicResult& outcome) {
   if (permissions.allows(AclOperation::kDelete, kClusterResource)) return true;
   if (topic == nullptr)
     return !outcome.name || permissions.authorize(AclOperation::kDescribe, topic_resource(*outcome.name));
@@ -95,7 +95,7 @@ bool authorize(const Permissions& permissions, const TopicImage* topic, protocol
 
 /// `outcome` names the topic as it was asked for.
 boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, const MutationThrottle& throttle,
-                                    const Wish& wish, protocol::Arena& arena, Outcome& outcome) {
+                                    const Wish& wish, protocol::Arena& arena, TopicResult& outcome) {
   if (!wish.objection.empty()) {
     refuse(outcome, ErrorCode::kInvalidRequest, wish.objection);
     co_return;
@@ -118,7 +118,7 @@ boost::asio::awaitable<void> remove(Node& node, const Permissions& permissions, 
   if (!throttle.admit(topic->partition_count))
     co_return refuse(outcome, ErrorCode::kThrottlingQuotaExceeded, MutationThrottle::kExceeded);
   const TopicOutcome removed = co_await node.topics.remove(topic->id);
-  if (removed.good()) co_return;
+  if (removed.ok()) co_return;
   throttle.refund(topic->partition_count);
   refuse(outcome, removed.error, arena.copy(removed.message));
 }
@@ -135,7 +135,7 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
   for (const auto& topic : request->message.topics) named.add(topic.name, topic.topic_id);
   for (const std::string_view name : request->message.topic_names) named.add(name, {});
   const std::vector<Wish>& wishes = named.all();
-  std::vector<Outcome> outcomes(wishes.size());
+  std::vector<TopicResult> outcomes(wishes.size());
   for (std::size_t i = 0; i < wishes.size(); ++i) {
     outcomes[i].name = wishes[i].name;
     outcomes[i].topic_id = wishes[i].id;

@@ -34,8 +34,6 @@ namespace create_partitions_api {
 using Asked = CreatePartitionsRequest::CreatePartitionsTopic;
 using Told = CreatePartitionsResponse::CreatePartitionsTopicResult;
 
-TopicOutcome refused(ErrorCode error, std::string message) { return {error, std::move(message), nullptr}; }
-
 std::optional<ReplicaAssignments> assignments_of(const Asked& asked) {
   if (!asked.assignments) return std::nullopt;
   ReplicaAssignments assignments;
@@ -57,18 +55,18 @@ boost::asio::awaitable<void> grow_one(Node& node, const Permissions& permissions
   const Asked& asked = *growth.asked;
   const std::int64_t partitions = new_partitions(node, asked);
   if (!growth.named_once) {
-    growth.outcome = refused(ErrorCode::kInvalidRequest, "Duplicate topic name.");
+    growth.outcome = topic_error(ErrorCode::kInvalidRequest, "Duplicate topic name.");
   } else if (!permissions.authorize(AclOperation::kAlter, topic_resource(asked.name))) {
-    growth.outcome = refused(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
+    growth.outcome = topic_error(ErrorCode::kTopicAuthorizationFailed, std::string(kTopicDenied));
   } else if (validate_only) {
     growth.outcome =
         node.topics.growth_objection(asked.name, asked.count, assignments_of(asked)).value_or(TopicOutcome{});
   } else if (!throttle.admit(partitions)) {
-    growth.outcome = refused(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
+    growth.outcome = topic_error(ErrorCode::kThrottlingQuotaExceeded, std::string(MutationThrottle::kExceeded));
   } else {
     auto growing = node.topics.grow(std::string(asked.name), asked.count, assignments_of(asked));
     growth.outcome = co_await std::move(growing);
-    if (!growth.outcome.good()) throttle.refund(partitions);
+    if (!growth.outcome.ok()) throttle.refund(partitions);
   }
 }
 
@@ -90,8 +88,7 @@ boost::asio::awaitable<void> create_partitions(Node& node,
   for (const Growth& each : all) {
     Told& told = results.emplace_back();
     told.name = each.asked->name;
-    told.error_code = each.outcome.error;
-    if (!each.outcome.good()) told.error_message = each.outcome.message;
+    each.outcome.write_to(told);
   }
   CreatePartitionsResponse response;
   response.results = results;

@@ -49,7 +49,7 @@ bool refuse_excess_partitions(std::vector<NamedTopic<Asked>>& topics, const Adde
   if (total <= kNewPartitionsPerRequestMax) return false;
   const std::string message =
       "One request can create at most " + std::to_string(kNewPartitionsPerRequestMax) + " partitions.";
-  for (NamedTopic<Asked>& topic : topics) topic.outcome = {protocol::ErrorCode::kPolicyViolation, message, nullptr};
+  for (NamedTopic<Asked>& topic : topics) topic.outcome = topic_error(protocol::ErrorCode::kPolicyViolation, message);
   return true;
 }
 

@@ -50,19 +50,17 @@ EtcdHistory::Task<std::string> check_brokers_are_stopped(EtcdClient& etcd, const
 
 }  // namespace
 
-asio::awaitable<std::variant<HistoryHead, std::string>> restore_history(EtcdClient& etcd,
-                                                                        const ClusterSettings& settings,
-                                                                        const MetadataState& copy,
-                                                                        HistoryPosition position) {
+asio::awaitable<Outcome<HistoryHead>> restore_history(EtcdClient& etcd, const ClusterSettings& settings,
+                                                      const MetadataState& copy, HistoryPosition position) {
   EtcdHistory history(etcd, settings);
   const HistoryHead own{copy.cluster_id(), position};
   const auto head = co_await history.load_head();
-  if (head.has_error()) co_return history.explain(head.error());
+  if (head.has_error()) co_return Failure{history.explain(head.error())};
   protocol::Result<std::string> refusal = std::string{};
   if (head->has_value()) refusal = co_await check_restore_is_needed(history, **head, own);
   if (refusal.has_value() && refusal->empty()) refusal = co_await check_brokers_are_stopped(etcd, settings);
-  if (refusal.has_error()) co_return history.explain(refusal.error());
-  if (!refusal->empty()) co_return *refusal;
+  if (refusal.has_error()) co_return Failure{history.explain(refusal.error())};
+  if (!refusal->empty()) co_return Failure{*refusal};
 
   HistoryHead restored = own;
   restored.position = {.generation = position.generation + 1,
@@ -70,11 +68,11 @@ asio::awaitable<std::variant<HistoryHead, std::string>> restore_history(EtcdClie
                        .hash = history_hash(position.hash, protocol::to_text(random_uuid()))};
   const std::vector<MetadataRecord> records = records_of_restore(copy);
   const auto replaced = co_await history.replace(*head, restored, records);
-  if (replaced.has_error()) co_return history.explain(replaced.error());
+  if (replaced.has_error()) co_return Failure{history.explain(replaced.error())};
   const auto written = co_await history.verify(restored.position);
   if (written.error() == make_error_code(MetadataErrc::diverged))
-    co_return std::string("the metadata in etcd changed meanwhile; stop all brokers and try again");
-  if (written.has_error()) co_return history.explain(written.error());
+    co_return Failure{"the metadata in etcd changed meanwhile; stop all brokers and try again"};
+  if (written.has_error()) co_return Failure{history.explain(written.error())};
   co_return restored;
 }
 

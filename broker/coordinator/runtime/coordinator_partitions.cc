@@ -52,7 +52,7 @@ boost::asio::awaitable<protocol::ErrorCode> CoordinatorPartitions::prepare() {
   NewTopic wanted = topic_;
   wanted.replication_factor = metadata_.clustered() ? -1 : 1;
   const TopicOutcome created = co_await topics_.create(std::move(wanted));
-  const bool exists = created.good() || created.error == protocol::ErrorCode::kTopicAlreadyExists;
+  const bool exists = created.ok() || created.error == protocol::ErrorCode::kTopicAlreadyExists;
   co_return exists ? protocol::ErrorCode::kNone : protocol::ErrorCode::kCoordinatorNotAvailable;
 }
 

@@ -68,28 +68,28 @@ bool has_scram_password(const SaslListener& sasl, ScramMechanism mechanism, std:
 
 }  // namespace
 
-OrProblem<> Authentication::load(const Config& config, std::span<const ListenerSettings> listeners) {
+Outcome<> Authentication::load(const Config& config, std::span<const ListenerSettings> listeners) {
   warn_of_unused_settings(config, listeners);
   for (const ListenerSettings& listener : listeners) {
     if (!listener.security.tls && !listener.security.sasl) continue;
     if (const auto loaded = load_listener(config, listener); loaded.has_error())
-      return SecurityProblem{std::string("listener ").append(excerpt(listener.name)) + ": " + loaded.error().text};
+      return Failure{std::string("listener ").append(excerpt(listener.name)) + ": " + loaded.error().message};
   }
   constexpr std::string_view kUsers = "sasl.scram.bootstrap.users";
   auto users = parse_bootstrap_users(config.text(kUsers));
-  if (users.has_error()) return SecurityProblem{problem_with(config, kUsers, users.error().text)};
+  if (users.has_error()) return Failure{problem_with(config, kUsers, users.error().message)};
   bootstrap_users_ = *std::move(users);
   inter_broker_listener_ = inter_broker_listener(config);
   TRY_DO(load_http(config));
   return load_cluster_clients(config, listeners);
 }
 
-OrProblem<> Authentication::load_http(const Config& config) {
+Outcome<> Authentication::load_http(const Config& config) {
   if (config.text("http.listener").empty()) return {};
   constexpr std::string_view kLogin = "http.metrics.login.enable";
   if (config.boolean(kLogin) && !has_passwords())
-    return SecurityProblem{problem_with(
-        config, kLogin, "needs a listener with PLAIN or SCRAM that does not require a client certificate")};
+    return Failure{problem_with(config, kLogin,
+                                "needs a listener with PLAIN or SCRAM that does not require a client certificate")};
   const auto is_tls_setting = [](const auto& named) {
     return named.first.starts_with("http.ssl.") && !named.second.value.empty();
   };
@@ -103,7 +103,7 @@ OrProblem<> Authentication::load_http(const Config& config) {
   return {};
 }
 
-OrProblem<> Authentication::load_listener(const Config& config, const ListenerSettings& settings) {
+Outcome<> Authentication::load_listener(const Config& config, const ListenerSettings& settings) {
   const SecurityConfig own = config_of_listener(config, settings);
   ListenerSecurity& listener = listeners_[settings.name];
   listener.timeout = std::chrono::milliseconds(own.integer("connections.authentication.timeout.ms"));
@@ -111,7 +111,7 @@ OrProblem<> Authentication::load_listener(const Config& config, const ListenerSe
   if (settings.security.tls) {
     constexpr std::string_view kRules = "ssl.principal.mapping.rules";
     auto rules = PrincipalRules::parse(own.text(kRules));
-    if (rules.has_error()) return own.problem(kRules, rules.error().text);
+    if (rules.has_error()) return own.problem(kRules, rules.error().message);
     listener.principal_rules = *std::move(rules);
     listener.asks_for_certificate = !equal_ignoring_case(own.text("ssl.client.auth"), "none");
     if (listener.asks_for_certificate && !settings.security.sasl && listener.principal_rules.empty())
@@ -129,18 +129,18 @@ OrProblem<> Authentication::load_listener(const Config& config, const ListenerSe
 }
 
 void Authentication::fetch_from_provider(std::string name, CredentialRefresher::Refresh refresh) {
-  const OrProblem<> fetched = refresher_.add_and_fetch(std::move(name), std::move(refresh));
-  if (fetched.has_error() && provider_problem_.empty()) provider_problem_ = fetched.error().text;
+  const Outcome<> fetched = refresher_.add_and_fetch(std::move(name), std::move(refresh));
+  if (fetched.has_error() && provider_problem_.empty()) provider_problem_ = fetched.error().message;
 }
 
-OrProblem<> Authentication::load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners) {
+Outcome<> Authentication::load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners) {
   const ConfigEntry* const etcd = config.find("cluster.etcd.endpoints");
   if (etcd == nullptr || etcd->value.empty()) return {};
   const std::string endpoints = upper_case(etcd->value);
   if (endpoints.find("HTTP://") != std::string::npos) {
     for (const auto& [key, entry] : config.entries())
       if (key.starts_with("cluster.etcd.ssl.") && !entry.value.empty())
-        return SecurityProblem{problem_text(entry, "needs https:// in every item of cluster.etcd.endpoints")};
+        return Failure{problem_text(entry, "needs https:// in every item of cluster.etcd.endpoints")};
     if (required())
       log(LogLevel::kWarning, "config",
           "cluster.etcd.endpoints does not use https: anyone who can reach etcd can change users and ACLs");
@@ -152,9 +152,8 @@ OrProblem<> Authentication::load_cluster_clients(const Config& config, std::span
 
   if (std::ranges::count(listeners, inter_broker_listener_, &ListenerSettings::name) == 0) {
     const bool by_name = !config.text("inter.broker.listener.name").empty();
-    return SecurityProblem{problem_with(config,
-                                        by_name ? "inter.broker.listener.name" : "security.inter.broker.protocol",
-                                        "must be the name of one of the listeners")};
+    return Failure{problem_with(config, by_name ? "inter.broker.listener.name" : "security.inter.broker.protocol",
+                                "must be the name of one of the listeners")};
   }
   const ListenerSecurity* const listener = find(inter_broker_listener_);
   if (listener == nullptr) return {};
@@ -164,10 +163,10 @@ OrProblem<> Authentication::load_cluster_clients(const Config& config, std::span
     refresher_.add_tls("inter-broker connections", tls);
     inter_broker_.tls = tls;
   }
-  return listener->sasl ? load_inter_broker_sasl(own, *listener->sasl) : OrProblem<>();
+  return listener->sasl ? load_inter_broker_sasl(own, *listener->sasl) : Outcome<>();
 }
 
-OrProblem<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, const SaslListener& sasl) {
+Outcome<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, const SaslListener& sasl) {
   constexpr std::string_view kKey = "sasl.mechanism.inter.broker.protocol";
   const auto mechanism = find_sasl_mechanism(config.text(kKey));
   if (!mechanism || !sasl.mechanisms.contains(*mechanism))

@@ -43,7 +43,7 @@ class Authentication {
 
   /// Reads every store and JWKS that the configuration needs. Fails on a setting that cannot be honoured, but not
   /// for an identity provider that is unavailable.
-  OrProblem<> load(const Config& config, std::span<const ListenerSettings> listeners);
+  Outcome<> load(const Config& config, std::span<const ListenerSettings> listeners);
   /// The first failure of an identity provider during load(), which is retried after start(). Empty if there was none.
   const std::string& provider_problem() const { return provider_problem_; }
   /// Connects SCRAM to the stored credentials, and begins reloading. Call it before the listeners start.
@@ -69,11 +69,11 @@ class Authentication {
   std::optional<std::string> check_password(std::string_view user, std::string_view password) const;
 
  private:
-  OrProblem<> load_listener(const Config& config, const ListenerSettings& settings);
-  OrProblem<> load_http(const Config& config);
+  Outcome<> load_listener(const Config& config, const ListenerSettings& settings);
+  Outcome<> load_http(const Config& config);
   void fetch_from_provider(std::string name, CredentialRefresher::Refresh refresh);
-  OrProblem<> load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners);
-  OrProblem<> load_inter_broker_sasl(const SecurityConfig& config, const SaslListener& sasl);
+  Outcome<> load_cluster_clients(const Config& config, std::span<const ListenerSettings> listeners);
+  Outcome<> load_inter_broker_sasl(const SecurityConfig& config, const SaslListener& sasl);
 
   const protocol::Clock& clock_;
   Listeners listeners_;

@@ -43,36 +43,36 @@ std::optional<UserAttributes> take_user_attributes(std::string_view& text) {
   return attributes;
 }
 
-OrProblem<ScramCredential> credential_from(ScramMechanism mechanism, UserAttributes& given) {
+Outcome<ScramCredential> credential_from(ScramMechanism mechanism, UserAttributes& given) {
   const std::int64_t count =
       given.contains("iterations") ? parse_integer(given["iterations"]).value_or(0) : kScramIterationsMin;
   if (count < kScramIterationsMin || count > kScramIterationsMax)
-    return SecurityProblem{"iterations must be between 4096 and 16384"};
+    return Failure{"iterations must be between 4096 and 16384"};
   const auto iterations = static_cast<std::int32_t>(count);
   const bool has_salt = given.contains("salt");
   const std::string random_salt = sasl_base64(protocol::as_bytes(random_nonce().substr(0, kScramSaltBytes)));
   const auto salt = from_sasl_base64(has_salt ? given["salt"] : random_salt);
-  if (!salt) return SecurityProblem{"salt must be base64"};
+  if (!salt) return Failure{"salt must be base64"};
   std::optional<protocol::Bytes> salted;
   if (!given["password"].empty()) {
     salted = salt_password(mechanism, given["password"], *salt, iterations);
   } else if (has_salt) {
     salted = from_sasl_base64(given["saltedpassword"]);
   }
-  if (!salted) return SecurityProblem{"each user needs a password, or a salt and a saltedpassword in base64"};
+  if (!salted) return Failure{"each user needs a password, or a salt and a saltedpassword in base64"};
   return scram_credential_from_salted(mechanism, *salted, *salt, iterations);
 }
 
 }  // namespace
 
-OrProblem<std::vector<BootstrapUser>> parse_bootstrap_users(std::string_view text) {
+Outcome<std::vector<BootstrapUser>> parse_bootstrap_users(std::string_view text) {
   std::vector<BootstrapUser> users;
   while (!trimmed(text).empty()) {
     const auto named = find_sasl_mechanism(trimmed(take_before(text, "=")));
     const auto mechanism = as_scram(named.value_or(SaslMechanism::kPlain));
     auto attributes = take_user_attributes(text);
     if (!mechanism || !attributes || (*attributes)["name"].empty())
-      return SecurityProblem{"each item must be SCRAM-SHA-256=[name=NAME,password=PASSWORD], or SCRAM-SHA-512=[...]"};
+      return Failure{"each item must be SCRAM-SHA-256=[name=NAME,password=PASSWORD], or SCRAM-SHA-512=[...]"};
     TRY(ScramCredential credential, credential_from(*mechanism, *attributes));
     users.push_back({std::string((*attributes)["name"]), *mechanism, std::move(credential)});
     take_symbol(text, ',');

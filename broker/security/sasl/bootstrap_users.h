@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/runtime/outcome.h"
 #include "broker/security/sasl/scram_credential.h"
-#include "broker/transport/problem.h"
 
 namespace braid::broker {
 
@@ -17,6 +17,6 @@ struct BootstrapUser {
 
 /// Parses `sasl.scram.bootstrap.users`: comma-separated items in the syntax of `kafka-storage.sh --add-scram`, such as
 /// `SCRAM-SHA-512=[name=admin,password="secret"]`. A problem never quotes the text.
-OrProblem<std::vector<BootstrapUser>> parse_bootstrap_users(std::string_view text);
+Outcome<std::vector<BootstrapUser>> parse_bootstrap_users(std::string_view text);
 
 }  // namespace braid::broker

@@ -92,9 +92,9 @@ class BlockingLogin {
 
 }  // namespace
 
-OrProblem<ClientSecurity> load_client_security(const std::string& path) {
+Outcome<ClientSecurity> load_client_security(const std::string& path) {
   ConfigFile file = load_config_file(path);
-  if (!file.problem.empty()) return SecurityProblem{file.problem};
+  if (!file.problem.empty()) return Failure{file.problem};
   Config config;
   for (ConfigEntry& entry : file.entries) {
     entry.value = std::string(trimmed(entry.value));
@@ -102,47 +102,47 @@ OrProblem<ClientSecurity> load_client_security(const std::string& path) {
   }
   ConfigProblems problems;
   resolve_config_providers(config, problems);
-  if (!problems.empty()) return SecurityProblem{problems.front()};
+  if (!problems.empty()) return Failure{problems.front()};
 
   auto security = load_client_security(config, "");
-  if (security.has_error()) return SecurityProblem{path + ": " + security.error().text};
+  if (security.has_error()) return Failure{path + ": " + security.error().message};
   if (!security->sasl || !security->sasl->tokens) return security;
   if (const auto first = security->sasl->tokens->refresh(SystemClock()); first.has_error())
-    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().text);
+    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().message);
   return security;
 }
 
-OrProblem<ClientSecurity> load_client_security(const Config& config, const std::string& prefix) {
+Outcome<ClientSecurity> load_client_security(const Config& config, const std::string& prefix) {
   ClientSecurity security;
   const std::string protocol_key = prefix + "security.protocol";
   if (!config.given(protocol_key)) return security;
   const auto chosen = find_security_protocol(upper_case(config.text(protocol_key)));
-  if (!chosen) return SecurityProblem{protocol_key + " must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
+  if (!chosen) return Failure{protocol_key + " must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"};
   if (chosen->tls) {
     TRY(security.tls, load_client_tls(config, prefix));
   }
   if (!chosen->sasl) return security;
   const std::string mechanism_key = prefix + "sasl.mechanism";
   const auto mechanism = find_sasl_mechanism(config.given(mechanism_key) ? config.text(mechanism_key) : "");
-  if (!mechanism) return SecurityProblem{("set " + mechanism_key + "; ").append(kSupportedSaslMechanisms)};
+  if (!mechanism) return Failure{("set " + mechanism_key + "; ").append(kSupportedSaslMechanisms)};
   TRY(security.sasl, load_sasl_credentials(SecurityConfig(config, {prefix}), *mechanism, "", SystemClock()));
   return security;
 }
 
-OrProblem<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
-                                       std::chrono::milliseconds timeout) {
+Outcome<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
+                                     std::chrono::milliseconds timeout) {
   SocketChannel channel(descriptor);
   BlockingLogin login(channel, timeout);
   if (security.tls) {
     if (const auto done = login.handshake(*security.tls, host); done.has_error())
-      return SecurityProblem{std::string("TLS handshake failed: ").append(done.error().message())};
+      return Failure{std::string("TLS handshake failed: ").append(done.error().message())};
   }
   if (!security.sasl) return channel;
   if (security.sasl->tokens) {
     TRY_DO(security.sasl->tokens->refresh(SystemClock()));
   }
   if (const auto done = login.authenticate(*security.sasl); done.has_error())
-    return SecurityProblem{std::string("cannot log in: ").append(done.error().message())};
+    return Failure{std::string("cannot log in: ").append(done.error().message())};
   return channel;
 }
 

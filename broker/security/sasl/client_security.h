@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 #include "broker/transport/socket_channel.h"
 
 namespace braid::broker {
@@ -19,13 +19,13 @@ struct ClientSecurity {
 };
 
 /// Reads `security.protocol`, `ssl.*` and `sasl.*` from a Kafka client's properties file, and ignores its other keys.
-OrProblem<ClientSecurity> load_client_security(const std::string& path);
+Outcome<ClientSecurity> load_client_security(const std::string& path);
 
 /// Reads the same keys from `config`, each behind `prefix`. It obtains no OAuth token yet.
-OrProblem<ClientSecurity> load_client_security(const Config& config, const std::string& prefix);
+Outcome<ClientSecurity> load_client_security(const Config& config, const std::string& prefix);
 
 /// Performs the TLS handshake and the SASL login on a connected socket. Blocks for at most `timeout`.
-OrProblem<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
-                                       std::chrono::milliseconds timeout);
+Outcome<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
+                                     std::chrono::milliseconds timeout);
 
 }  // namespace braid::broker

@@ -14,14 +14,14 @@ void CredentialRefresher::add(std::string name, Refresh refresh) {
   sources_.push_back({std::move(name), std::move(refresh)});
 }
 
-OrProblem<> CredentialRefresher::add_and_fetch(std::string name, Refresh refresh) {
+Outcome<> CredentialRefresher::add_and_fetch(std::string name, Refresh refresh) {
   add(std::move(name), std::move(refresh));
   Source& source = sources_.back();
-  const OrProblem<bool> fetched = source.refresh();
+  const Outcome<bool> fetched = source.refresh();
   source.loaded = fetched.has_value();
   if (source.loaded) return {};
-  note_failure(source, fetched.error().text);
-  return SecurityProblem{"cannot fetch " + source.name + ": " + fetched.error().text};
+  note_failure(source, fetched.error().message);
+  return Failure{"cannot fetch " + source.name + ": " + fetched.error().message};
 }
 
 void CredentialRefresher::add_tls(const std::string& owner, const std::shared_ptr<TlsContext>& context) {
@@ -47,8 +47,8 @@ void CredentialRefresher::run(const std::stop_token& stop) {
 }
 
 void CredentialRefresher::reload(Source& source) {
-  const OrProblem<bool> changed = source.refresh();
-  if (changed.has_error()) return note_failure(source, changed.error().text);
+  const Outcome<bool> changed = source.refresh();
+  if (changed.has_error()) return note_failure(source, changed.error().message);
   if (*changed) log(LogLevel::kInfo, "security", (source.loaded ? "reloaded " : "fetched ") + source.name);
   source.loaded = source.loaded || *changed;
   source.last_problem.clear();

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 #include "broker/transport/tls_context.h"
 #include "protocol/base/clock.h"
 
@@ -18,7 +18,7 @@ namespace braid::broker {
 class CredentialRefresher {
  public:
   /// Returns whether something new was loaded.
-  using Refresh = std::function<OrProblem<bool>()>;
+  using Refresh = std::function<Outcome<bool>()>;
 
   /// `clock` must outlive this object.
   explicit CredentialRefresher(const protocol::Clock& clock) : clock_(clock) {}
@@ -26,7 +26,7 @@ class CredentialRefresher {
   /// Before start(). `name` completes the log message "reloaded ...".
   void add(std::string name, Refresh refresh);
   /// Also refreshes at once. A failure is logged and returned, and later refreshes try again.
-  OrProblem<> add_and_fetch(std::string name, Refresh refresh);
+  Outcome<> add_and_fetch(std::string name, Refresh refresh);
   void add_tls(const std::string& owner, const std::shared_ptr<TlsContext>& context);
 
   /// Starts no thread if nothing was added.

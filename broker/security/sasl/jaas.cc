@@ -21,12 +21,12 @@ class JaasParser {
     return rest_.empty();
   }
 
-  SecurityProblem expected(std::string_view what) const {
+  Failure expected(std::string_view what) const {
     std::string text = "invalid JAAS syntax at character ";
     return {text.append(std::to_string(size_ - rest_.size() + 1)).append(": expected ").append(what)};
   }
 
-  OrProblem<JaasEntry> entry() {
+  Outcome<JaasEntry> entry() {
     JaasEntry parsed;
     TRY(parsed.login_module, word("a login module"));
     constexpr std::string_view kFlags = "required, requisite, sufficient or optional";
@@ -42,7 +42,7 @@ class JaasParser {
     return parsed;
   }
 
-  OrProblem<JaasSection> section() {
+  Outcome<JaasSection> section() {
     JaasSection parsed;
     TRY(parsed.name, word("a section name"));
     if (!take('{')) return expected("'{'");
@@ -86,7 +86,7 @@ class JaasParser {
     return true;
   }
 
-  OrProblem<std::string> word(std::string_view what) {
+  Outcome<std::string> word(std::string_view what) {
     for (const char quote : {'"', '\''})
       if (take(quote)) return quoted(quote);
     constexpr std::string_view kDelimiters = "=;{}\"'/";
@@ -97,7 +97,7 @@ class JaasParser {
     return text;
   }
 
-  OrProblem<std::string> quoted(char quote) {
+  Outcome<std::string> quoted(char quote) {
     std::string text;
     while (!rest_.empty() && rest_.front() != '\n' && rest_.front() != '\r') {
       const char c = next();
@@ -130,14 +130,14 @@ class JaasParser {
 
 }  // namespace
 
-OrProblem<JaasEntry> parse_jaas_entry(std::string_view text) {
+Outcome<JaasEntry> parse_jaas_entry(std::string_view text) {
   JaasParser parser(text);
   TRY(JaasEntry entry, parser.entry());
   if (!parser.at_end()) return parser.expected("the end, because only one login module is allowed");
   return entry;
 }
 
-OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text) {
+Outcome<std::vector<JaasSection>> parse_jaas_file(std::string_view text) {
   JaasParser parser(text);
   std::vector<JaasSection> sections;
   std::set<std::string> names;
@@ -148,7 +148,7 @@ OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text) {
   return sections;
 }
 
-OrProblem<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties) {
+Outcome<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties) {
   std::string expanded;
   while (true) {
     const std::size_t begin = text.find("${");
@@ -157,11 +157,11 @@ OrProblem<std::string> expand_system_properties(std::string_view text, const Sys
     const std::string_view name = text.substr(begin + 2, end - begin - 2);
     const auto found = properties.find(name);
     if (name != "/" && (found == properties.end() || name.empty() || name.starts_with('{')))
-      return SecurityProblem{"contains a ${NAME} placeholder for which KAFKA_OPTS has no -DNAME=VALUE"};
+      return Failure{"contains a ${NAME} placeholder for which KAFKA_OPTS has no -DNAME=VALUE"};
     expanded.append(text.substr(0, begin)).append(name == "/" ? name : found->second);
     text.remove_prefix(end + 1);
-    if (expanded.size() > kConfigFileBytesMax) return SecurityProblem{"is too large with its placeholders replaced"};
-    if (expanded.empty() && text.empty()) return SecurityProblem{"is empty with its placeholders replaced"};
+    if (expanded.size() > kConfigFileBytesMax) return Failure{"is too large with its placeholders replaced"};
+    if (expanded.empty() && text.empty()) return Failure{"is empty with its placeholders replaced"};
   }
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/config/environment.h"
-#include "broker/transport/problem.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
@@ -26,12 +26,12 @@ struct JaasSection {
 };
 
 /// Parses the value of `sasl.jaas.config`. A problem gives a position and never quotes the text, which holds passwords.
-OrProblem<JaasEntry> parse_jaas_entry(std::string_view text);
+Outcome<JaasEntry> parse_jaas_entry(std::string_view text);
 
 /// The same for a JAAS file.
-OrProblem<std::vector<JaasSection>> parse_jaas_file(std::string_view text);
+Outcome<std::vector<JaasSection>> parse_jaas_file(std::string_view text);
 
 /// Replaces each `${NAME}`, as Java does in the path and the option values of a JAAS file. Fails if one has no value.
-OrProblem<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties);
+Outcome<std::string> expand_system_properties(std::string_view text, const SystemProperties& properties);
 
 }  // namespace braid::broker

@@ -37,15 +37,15 @@ SystemProperties jvm_system_properties() {
   return parse_system_properties(options == nullptr ? "" : options);
 }
 
-OrProblem<std::vector<JaasSection>> load_jaas_file(std::string_view location) {
+Outcome<std::vector<JaasSection>> load_jaas_file(std::string_view location) {
   if (location.starts_with('=')) location.remove_prefix(1);  // tells Java to read no other JAAS file
   TRY(const std::string expanded, expand_system_properties(location, jvm_system_properties()));
   const TextFile file = load_text_file(path_of_location(expanded));
-  if (!file.problem.empty()) return SecurityProblem{file.problem};
+  if (!file.problem.empty()) return Failure{file.problem};
   return parse_jaas_file(file.text);
 }
 
-OrProblem<const JaasSection*> find_jaas_section(const std::vector<JaasSection>& sections, std::string_view listener) {
+Outcome<const JaasSection*> find_jaas_section(const std::vector<JaasSection>& sections, std::string_view listener) {
   std::string own = listener.empty() ? "KafkaClient" : ".KafkaServer";
   std::ranges::transform(listener, std::inserter(own, own.begin()),
                          [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
@@ -60,8 +60,8 @@ OrProblem<const JaasSection*> find_jaas_section(const std::vector<JaasSection>& 
       if (section.entries.empty() || !equal_ignoring_case(section.name.substr(mark_bytes), name)) continue;
       if (section.name == name && misspelled == nullptr) return &section;
       if (section.name == name)
-        return SecurityProblem{"Kafka would ignore the section " + excerpt(misspelled->name) + "; name it exactly " +
-                               excerpt(own) + ", without a byte order mark, or remove it"};
+        return Failure{"Kafka would ignore the section " + excerpt(misspelled->name) + "; name it exactly " +
+                       excerpt(own) + ", without a byte order mark, or remove it"};
       if (similar == nullptr) similar = &section;
     }
     if (misspelled == nullptr) misspelled = similar;

@@ -30,8 +30,8 @@ JwtValidator::JwtValidator(const SecurityConfig& config, OAuthEndpoint endpoint)
                                    milliseconds(0), kSecurityDurationMax)),
       keys_(std::make_shared<KeySet>()) {}
 
-OrProblem<std::shared_ptr<JwtValidator>> JwtValidator::load(const SecurityConfig& config, const JaasOptions& options,
-                                                            protocol::Instant now) {
+Outcome<std::shared_ptr<JwtValidator>> JwtValidator::load(const SecurityConfig& config, const JaasOptions& options,
+                                                          protocol::Instant now) {
   constexpr std::string_view kUrl = "sasl.oauthbearer.jwks.endpoint.url";
   if (config.text(kUrl).empty())
     return config.problem(kUrl, "OAUTHBEARER needs a JWKS, because unsigned tokens are not accepted");
@@ -44,27 +44,27 @@ OrProblem<std::shared_ptr<JwtValidator>> JwtValidator::load(const SecurityConfig
   TRY(OAuthEndpoint endpoint, OAuthEndpoint::load(config, kUrl, options));
   auto validator = std::make_shared<JwtValidator>(config, std::move(endpoint));
   if (!validator->endpoint_.is_file()) return validator;
-  if (const auto read = validator->refresh(now); read.has_error()) return config.problem(kUrl, read.error().text);
+  if (const auto read = validator->refresh(now); read.has_error()) return config.problem(kUrl, read.error().message);
   return validator;
 }
 
-OrProblem<bool> JwtValidator::refresh(protocol::Instant now) {
+Outcome<bool> JwtValidator::refresh(protocol::Instant now) {
   if (endpoint_.is_file()) return fetch_keys();
   const bool is_first = keys_.load()->document.empty();
   if (now < refresh_at_ && (is_first || !wants_refresh_ || now < retry_allowed_at_)) return false;
-  OrProblem<bool> changed = fetch_keys();
+  Outcome<bool> changed = fetch_keys();
   wants_refresh_ = changed.has_error();
   refresh_at_ = now + (is_first && changed.has_error() ? milliseconds(backoff_.next()) : refresh_interval_);
   if (!is_first) retry_allowed_at_ = now + kOAuthRetryInterval;
   return changed;
 }
 
-OrProblem<bool> JwtValidator::fetch_keys() {
+Outcome<bool> JwtValidator::fetch_keys() {
   TRY(std::string document, endpoint_.get());
   if (!document.empty() && document == keys_.load()->document) return false;
   // Whoever can download a symmetric key can sign tokens with it.
   auto keys = parse_jwks(document, endpoint_.is_file());
-  if (!keys) return SecurityProblem{R"(the document is not a JWKS: a JSON object with the array "keys")"};
+  if (!keys) return Failure{R"(the document is not a JWKS: a JSON object with the array "keys")"};
   if (keys->empty())
     log(LogLevel::kWarning, "security",
         "the JWKS has no usable signing key, so every token is rejected; it needs an EC or EdDSA key, an RSA key of "
@@ -73,14 +73,14 @@ OrProblem<bool> JwtValidator::fetch_keys() {
   return true;
 }
 
-OrProblem<> JwtValidator::verify_signature(std::string_view token, const UnverifiedJwt& jwt) {
+Outcome<> JwtValidator::verify_signature(std::string_view token, const UnverifiedJwt& jwt) {
   const std::string_view algorithm = string_claim(jwt.header, "alg");
   const auto set = keys_.load();
-  if (set->document.empty()) return SecurityProblem{"the JWKS has not been fetched from the identity provider yet"};
+  if (set->document.empty()) return Failure{"the JWKS has not been fetched from the identity provider yet"};
   const bool has_secret = std::ranges::count(set->keys, JwkType::kSecret, &JsonWebKey::type) > 0;
   if (!is_jws_algorithm(algorithm) || (algorithm.starts_with("HS") && !has_secret))
-    return SecurityProblem{"the token is not signed with RSA, ECDSA, EdDSA or a symmetric key of a JWKS file"};
-  if (jwt.header.contains("crit")) return SecurityProblem{"the token has an unsupported critical header"};
+    return Failure{"the token is not signed with RSA, ECDSA, EdDSA or a symmetric key of a JWKS file"};
+  if (jwt.header.contains("crit")) return Failure{"the token has an unsupported critical header"};
   const std::string_view id = string_claim(jwt.header, "kid");
   bool known = false;
   for (const JsonWebKey& candidate : set->keys) {
@@ -88,9 +88,9 @@ OrProblem<> JwtValidator::verify_signature(std::string_view token, const Unverif
     known = true;
     if (verifies_jws(candidate, algorithm, token.substr(0, token.rfind('.')), jwt.signature)) return {};
   }
-  if (known) return SecurityProblem{"the token's signature is invalid"};
+  if (known) return Failure{"the token's signature is invalid"};
   wants_refresh_ = true;
-  return SecurityProblem{std::string("the JWKS has no key with the token's key id ").append(excerpt(id))};
+  return Failure{std::string("the JWKS has no key with the token's key id ").append(excerpt(id))};
 }
 
 bool JwtValidator::has_expected_audience(const UnverifiedJwt& jwt) const {
@@ -103,24 +103,24 @@ bool JwtValidator::has_expected_audience(const UnverifiedJwt& jwt) const {
   return claim->is_array() ? std::ranges::any_of(claim->get_array(), is_expected) : is_expected(*claim);
 }
 
-OrProblem<ValidToken> JwtValidator::validate(std::string_view token, protocol::WallTime now) {
+Outcome<ValidToken> JwtValidator::validate(std::string_view token, protocol::WallTime now) {
   const std::optional<UnverifiedJwt> jwt = parse_jwt(token);
-  if (!jwt) return SecurityProblem{"the token is not a JWT"};
+  if (!jwt) return Failure{"the token is not a JWT"};
   TRY_DO(verify_signature(token, *jwt));
 
   const auto expiry = time_claim(jwt->claims, "exp");
-  if (!expiry) return SecurityProblem{"the token has no exp claim"};
+  if (!expiry) return Failure{"the token has no exp claim"};
   const milliseconds remaining(expiry->milliseconds - now.milliseconds);
-  if (remaining + clock_skew_ <= milliseconds(0)) return SecurityProblem{"the token has expired"};
+  if (remaining + clock_skew_ <= milliseconds(0)) return Failure{"the token has expired"};
   const auto start = time_claim(jwt->claims, "nbf");
   if (jwt->claims.contains("nbf") && (!start || milliseconds(start->milliseconds - now.milliseconds) > clock_skew_))
-    return SecurityProblem{"the token is not valid yet"};
+    return Failure{"the token is not valid yet"};
   if (const std::string_view issuer = string_claim(jwt->claims, "iss"); !issuer_.empty() && issuer != issuer_)
-    return SecurityProblem{std::string("the token has the unexpected issuer ").append(excerpt(issuer))};
+    return Failure{std::string("the token has the unexpected issuer ").append(excerpt(issuer))};
   if (!audiences_.empty() && !has_expected_audience(*jwt))
-    return SecurityProblem{"the token's audience is not in sasl.oauthbearer.expected.audience"};
+    return Failure{"the token's audience is not in sasl.oauthbearer.expected.audience"};
   const std::string_view subject = trimmed(string_claim(jwt->claims, subject_claim_));  // as in Kafka
-  if (subject.empty()) return SecurityProblem{"the token has no " + subject_claim_ + " claim"};
+  if (subject.empty()) return Failure{"the token has no " + subject_claim_ + " claim"};
   const milliseconds lifetime = remaining > milliseconds(0) ? remaining : remaining + clock_skew_;
   return ValidToken{std::string(subject), std::min(lifetime, kSecurityDurationMax)};
 }

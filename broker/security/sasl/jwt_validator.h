@@ -25,22 +25,22 @@ struct ValidToken {
 class JwtValidator {
  public:
   /// Reads `sasl.oauthbearer.*` and a JWKS file. The first refresh() fetches one from a server.
-  static OrProblem<std::shared_ptr<JwtValidator>> load(const SecurityConfig& config, const JaasOptions& options,
-                                                       protocol::Instant now);
+  static Outcome<std::shared_ptr<JwtValidator>> load(const SecurityConfig& config, const JaasOptions& options,
+                                                     protocol::Instant now);
   JwtValidator(const SecurityConfig& config, OAuthEndpoint endpoint);
 
   /// Any thread; does no I/O. A token with an unknown key id fails, and brings the next refresh forward.
-  OrProblem<ValidToken> validate(std::string_view token, protocol::WallTime now);
+  Outcome<ValidToken> validate(std::string_view token, protocol::WallTime now);
 
   /// Fetches the keys if that is due, and returns whether they changed. After a failure the previous keys stay in use.
   /// Blocks; one thread at a time.
-  OrProblem<bool> refresh(protocol::Instant now);
+  Outcome<bool> refresh(protocol::Instant now);
 
  private:
   struct KeySet;
 
-  OrProblem<bool> fetch_keys();
-  OrProblem<> verify_signature(std::string_view token, const UnverifiedJwt& jwt);
+  Outcome<bool> fetch_keys();
+  Outcome<> verify_signature(std::string_view token, const UnverifiedJwt& jwt);
   bool has_expected_audience(const UnverifiedJwt& jwt) const;
 
   const OAuthEndpoint endpoint_;

@@ -31,7 +31,7 @@ constexpr std::string_view kUnknownLoginModule =
 
 bool is_known_module(const JaasEntry& entry) { return std::ranges::count(kLoginModules, entry.login_module) > 0; }
 
-OrProblem<> reject_plug_ins(const SecurityConfig& config) {
+Outcome<> reject_plug_ins(const SecurityConfig& config) {
   for (const std::string_view key :
        {"sasl.server.callback.handler.class", "sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
         "sasl.login.class", "sasl.oauthbearer.jwt.validator.class", "sasl.oauthbearer.jwt.retriever.class"}) {
@@ -43,8 +43,8 @@ OrProblem<> reject_plug_ins(const SecurityConfig& config) {
 }
 
 /// As in Kafka, the first entry of the mechanism's module that has an option supplies it.
-OrProblem<JaasOptions> options_of_section(const std::vector<JaasEntry>& entries, SaslMechanism mechanism) {
-  if (!std::ranges::all_of(entries, is_known_module)) return SecurityProblem{std::string(kUnknownLoginModule)};
+Outcome<JaasOptions> options_of_section(const std::vector<JaasEntry>& entries, SaslMechanism mechanism) {
+  if (!std::ranges::all_of(entries, is_known_module)) return Failure{std::string(kUnknownLoginModule)};
   JaasOptions options;
   for (const JaasEntry& entry : entries)
     if (entry.login_module == kLoginModules[static_cast<std::size_t>(mechanism)])
@@ -52,16 +52,16 @@ OrProblem<JaasOptions> options_of_section(const std::vector<JaasEntry>& entries,
   const SystemProperties properties = jvm_system_properties();
   for (auto& [name, value] : options) {
     auto expanded = expand_system_properties(value, properties);
-    if (expanded.has_error()) return SecurityProblem{"the option " + excerpt(name) + " " + expanded.error().text};
-    if (!protocol::is_utf8(name) || !protocol::is_utf8(value)) return SecurityProblem{"the file must be UTF-8 text"};
+    if (expanded.has_error()) return Failure{"the option " + excerpt(name) + " " + expanded.error().message};
+    if (!protocol::is_utf8(name) || !protocol::is_utf8(value)) return Failure{"the file must be UTF-8 text"};
     value = *std::move(expanded);
   }
   return options;
 }
 
 /// None if the file has no section for the listener.
-OrProblem<std::optional<JaasOptions>> options_from_file(std::string_view location, SaslMechanism mechanism,
-                                                        std::string_view listener) {
+Outcome<std::optional<JaasOptions>> options_from_file(std::string_view location, SaslMechanism mechanism,
+                                                      std::string_view listener) {
   TRY(const std::vector<JaasSection> sections, load_jaas_file(location));
   TRY(const JaasSection* const section, find_jaas_section(sections, listener));
   if (section == nullptr) return std::nullopt;
@@ -69,9 +69,9 @@ OrProblem<std::optional<JaasOptions>> options_from_file(std::string_view locatio
   return options;
 }
 
-OrProblem<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMechanism mechanism) {
+Outcome<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMechanism mechanism) {
   auto entry = parse_jaas_entry(config.text(kJaasKey));
-  if (entry.has_error()) return config.problem(kJaasKey, entry.error().text);
+  if (entry.has_error()) return config.problem(kJaasKey, entry.error().message);
   if (!is_known_module(*entry)) return config.problem(kJaasKey, kUnknownLoginModule);
   // Kafka takes PLAIN's users from no other module.
   if (entry->login_module != kLoginModules[static_cast<std::size_t>(mechanism)])
@@ -81,8 +81,8 @@ OrProblem<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMe
 
 }  // namespace
 
-OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
-                                          std::string_view listener) {
+Outcome<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
+                                        std::string_view listener) {
   constexpr std::string_view kFileKey = "java.security.auth.login.config";
   TRY_DO(reject_plug_ins(config));
   const ConfigEntry* const setting = config.text(kJaasKey).empty() ? nullptr : config.find(kJaasKey);
@@ -93,7 +93,7 @@ OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMech
     return setting == nullptr ? JaasOptions{} : options_from_setting(config, mechanism);
 
   auto from_file = options_from_file(config.text(kFileKey), mechanism, listener);
-  if (from_file.has_error()) return config.problem(kFileKey, from_file.error().text);
+  if (from_file.has_error()) return config.problem(kFileKey, from_file.error().message);
   if (!*from_file)
     return setting == nullptr ? config.problem(kFileKey, "has no KafkaServer section")
                               : options_from_setting(config, mechanism);

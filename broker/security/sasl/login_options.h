@@ -12,8 +12,8 @@ namespace braid::broker {
 /// file's section for `listener`, else from `sasl.jaas.config` with a shorter prefix or none. A client passes no
 /// listener, and its `sasl.jaas.config` always wins. Empty if none has any. Fails if the configuration names a login
 /// module or handler class that is not Kafka's own, because its checks would not run.
-OrProblem<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
-                                          std::string_view listener);
+Outcome<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechanism mechanism,
+                                        std::string_view listener);
 
 /// Empty if the option is missing.
 std::string_view jaas_option(const JaasOptions& options, std::string_view name);

@@ -16,18 +16,18 @@ bool is_http_redirect(unsigned status) {
   return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
 }
 
-OrProblem<std::string> successful_body(HttpClientResponse response) {
+Outcome<std::string> successful_body(HttpClientResponse response) {
   if (response.status == 200) return std::move(response.body);
   std::string text = "the response has HTTP status " + std::to_string(response.status);
   if (is_http_redirect(response.status))
     text.append("; use the URL that it names: ").append(excerpt(response.location));
-  return SecurityProblem{text};
+  return Failure{text};
 }
 
 }  // namespace
 
-OrProblem<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::string_view key,
-                                             const JaasOptions& options) {
+Outcome<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::string_view key,
+                                           const JaasOptions& options) {
   const std::string_view text = config.text(key);
   OAuthEndpoint endpoint;
   if (text.starts_with("file:")) {
@@ -37,7 +37,7 @@ OrProblem<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::
   const std::size_t scheme_end = text.find("://");
   const std::string_view rest = scheme_end == std::string_view::npos ? text : text.substr(scheme_end + 3);
   if (rest.find('@') < rest.find_first_of("/?"))  // config.problem() would print the password
-    return SecurityProblem{std::string(key).append(": a user name or password in the URL is not supported")};
+    return Failure{std::string(key).append(": a user name or password in the URL is not supported")};
   endpoint.url_ = parse_http_url(text);
   if (!endpoint.url_) return config.problem(key, "OAUTHBEARER needs an https://, http:// or file: URL here");
   for (const auto& [name, value] : options)
@@ -48,10 +48,10 @@ OrProblem<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::
   return endpoint;
 }
 
-OrProblem<std::string> OAuthEndpoint::get() const {
+Outcome<std::string> OAuthEndpoint::get() const {
   if (is_file()) {
     TextFile file = load_text_file(path_);
-    if (!file.problem.empty()) return SecurityProblem{file.problem};
+    if (!file.problem.empty()) return Failure{file.problem};
     return std::move(file.text);
   }
   const SystemClock clock;
@@ -63,15 +63,15 @@ OrProblem<std::string> OAuthEndpoint::get() const {
         request(url, get, std::chrono::ceil<std::chrono::milliseconds>(deadline - clock.now())));
     if (!is_http_redirect(response.status)) return successful_body(std::move(response));
     std::optional<HttpUrl> next = resolve_http_url(url, response.location);
-    if (!next) return SecurityProblem{"the response redirects to an invalid URL: " + excerpt(response.location)};
+    if (!next) return Failure{"the response redirects to an invalid URL: " + excerpt(response.location)};
     if (url.secure && !next->secure)
-      return SecurityProblem{"the response redirects from HTTPS to HTTP: " + excerpt(response.location)};
+      return Failure{"the response redirects from HTTPS to HTTP: " + excerpt(response.location)};
     url = *std::move(next);
   }
-  return SecurityProblem{"there are more than " + std::to_string(kOAuthRedirectsMax) + " redirects"};
+  return Failure{"there are more than " + std::to_string(kOAuthRedirectsMax) + " redirects"};
 }
 
-OrProblem<std::string> OAuthEndpoint::post(std::string_view basic_credentials, std::string_view form) const {
+Outcome<std::string> OAuthEndpoint::post(std::string_view basic_credentials, std::string_view form) const {
   const std::string authorization = "Basic " + sasl_base64(protocol::as_bytes(basic_credentials));
   const HttpClientRequest post{"POST",
                                url_->target,
@@ -84,14 +84,14 @@ OrProblem<std::string> OAuthEndpoint::post(std::string_view basic_credentials, s
   return successful_body(std::move(response));
 }
 
-OrProblem<HttpClientResponse> OAuthEndpoint::request(const HttpUrl& url, const HttpClientRequest& request,
-                                                     std::chrono::milliseconds timeout) const {
+Outcome<HttpClientResponse> OAuthEndpoint::request(const HttpUrl& url, const HttpClientRequest& request,
+                                                   std::chrono::milliseconds timeout) const {
   std::shared_ptr<const TlsContext> tls;
   if (url.secure) {
     TRY(tls, load_client_tls(tls_options_, ""));
   }
   auto response = http_request(url, std::move(tls), request, timeout);
-  if (response.has_error()) return SecurityProblem{url.authority + ": " + response.error().message()};
+  if (response.has_error()) return Failure{url.authority + ": " + response.error().message()};
   return *std::move(response);
 }
 

@@ -15,17 +15,17 @@ namespace braid::broker {
 class OAuthEndpoint {
  public:
   /// Reads the URL from `key`. As in Kafka, HTTPS takes its `ssl.*` settings from the JAAS options.
-  static OrProblem<OAuthEndpoint> load(const SecurityConfig& config, std::string_view key, const JaasOptions& options);
+  static Outcome<OAuthEndpoint> load(const SecurityConfig& config, std::string_view key, const JaasOptions& options);
 
   bool is_file() const { return !url_; }
   /// Follows redirects, except from HTTPS to HTTP.
-  OrProblem<std::string> get() const;
+  Outcome<std::string> get() const;
   /// `basic_credentials` is "user:password". Follows no redirect, which would pass them on.
-  OrProblem<std::string> post(std::string_view basic_credentials, std::string_view form) const;
+  Outcome<std::string> post(std::string_view basic_credentials, std::string_view form) const;
 
  private:
-  OrProblem<HttpClientResponse> request(const HttpUrl& url, const HttpClientRequest& request,
-                                        std::chrono::milliseconds timeout) const;
+  Outcome<HttpClientResponse> request(const HttpUrl& url, const HttpClientRequest& request,
+                                      std::chrono::milliseconds timeout) const;
 
   std::optional<HttpUrl> url_;
   std::string path_;    // of a file

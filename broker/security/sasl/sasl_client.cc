@@ -57,10 +57,10 @@ std::shared_ptr<const SaslClientCredentials::ScramKeys> derive_scram_keys(const 
 
 }  // namespace
 
-OrProblem<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
-                                                                              SaslMechanism mechanism,
-                                                                              std::string_view listener,
-                                                                              const protocol::Clock& clock) {
+Outcome<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
+                                                                            SaslMechanism mechanism,
+                                                                            std::string_view listener,
+                                                                            const protocol::Clock& clock) {
   TRY(const JaasOptions options, load_login_options(config, mechanism, listener));
   auto credentials = std::make_shared<SaslClientCredentials>();
   credentials->mechanism = mechanism;

@@ -32,10 +32,10 @@ struct SaslClientCredentials {
 };
 
 /// `listener` selects the section of a JAAS file.
-OrProblem<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
-                                                                              SaslMechanism mechanism,
-                                                                              std::string_view listener,
-                                                                              const protocol::Clock& clock);
+Outcome<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
+                                                                            SaslMechanism mechanism,
+                                                                            std::string_view listener,
+                                                                            const protocol::Clock& clock);
 
 /// The client side of one login, without I/O: until done(), send request() and pass the response to receive().
 class SaslClient {

@@ -10,22 +10,22 @@
 namespace braid::broker {
 namespace {
 
-SecurityProblem malformed_message() { return {"the message is malformed"}; }
+Failure malformed_message() { return {"the message is malformed"}; }
 
-SecurityProblem wrong_password(std::string_view user, bool user_exists) {
+Failure wrong_password(std::string_view user, bool user_exists) {
   return {std::string(user_exists ? "wrong password for user " : "unknown user ").append(excerpt(user))};
 }
 
-OrProblem<> forbid_impersonation(std::string_view authorization_id, std::string_view user) {
+Outcome<> forbid_impersonation(std::string_view authorization_id, std::string_view user) {
   if (authorization_id.empty() || authorization_id == user) return {};
-  return SecurityProblem{std::string("the authorization id differs from the user name ").append(excerpt(user))};
+  return Failure{std::string("the authorization id differs from the user name ").append(excerpt(user))};
 }
 
 class PlainExchange final : public SaslExchange {
  public:
   explicit PlainExchange(const SaslListener& listener) : listener_(listener) {}
 
-  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
+  Outcome<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
     const auto login = parse_plain_message(message);
     if (!login) return malformed_message();
     if (!listener_.has_plain_password(login->user, login->password))
@@ -43,15 +43,15 @@ class ScramExchange final : public SaslExchange {
   ScramExchange(const SaslListener& listener, ScramMechanism mechanism, std::string nonce)
       : listener_(listener), mechanism_(mechanism), server_nonce_(std::move(nonce)) {}
 
-  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
+  Outcome<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
     return auth_message_.empty() ? respond_to_first(message) : respond_to_final(message);
   }
 
  private:
-  OrProblem<SaslStep> respond_to_first(std::string_view message) {
+  Outcome<SaslStep> respond_to_first(std::string_view message) {
     const auto first = parse_scram_client_first(message);
     if (!first) return malformed_message();
-    if (first->uses_delegation_token) return SecurityProblem{"delegation tokens are not supported"};
+    if (first->uses_delegation_token) return Failure{"delegation tokens are not supported"};
     TRY_DO(forbid_impersonation(first->authorization_id, first->user));
     user_ = first->user;
     client_nonce_ = first->nonce;
@@ -64,13 +64,13 @@ class ScramExchange final : public SaslExchange {
     return SaslStep{.challenge = std::move(challenge)};
   }
 
-  OrProblem<SaslStep> respond_to_final(std::string_view message) {
+  Outcome<SaslStep> respond_to_final(std::string_view message) {
     const auto last = parse_scram_client_final(message);
     if (!last) return malformed_message();
     // Older releases of librdkafka repeat their own nonce before the combined one. That still binds the server's.
     const std::string nonce = client_nonce_ + server_nonce_;
-    if (last->nonce != nonce && last->nonce != client_nonce_ + nonce) return SecurityProblem{"the nonce has changed"};
-    if (last->channel_binding != channel_binding_) return SecurityProblem{"the channel binding has changed"};
+    if (last->nonce != nonce && last->nonce != client_nonce_ + nonce) return Failure{"the nonce has changed"};
+    if (last->channel_binding != channel_binding_) return Failure{"the channel binding has changed"};
     auth_message_.append(last->without_proof);
     // Looked up again, so that a half-finished exchange does not outlive a deleted user.
     const ScramCredential credential = listener_.scram_lookup(user_, mechanism_);
@@ -94,7 +94,7 @@ class BearerExchange final : public SaslExchange {
  public:
   explicit BearerExchange(JwtValidator& validator) : validator_(validator) {}
 
-  OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime now) override {
+  Outcome<SaslStep> respond(std::string_view message, protocol::WallTime now) override {
     const auto login = parse_bearer_message(message);
     if (!login) return malformed_message();
     TRY(ValidToken token, validator_.validate(login->token, now));

@@ -23,7 +23,7 @@ class SaslExchange {
   virtual ~SaslExchange() = default;
 
   /// A problem is for the log only: it says more than the client may learn.
-  virtual OrProblem<SaslStep> respond(std::string_view message, protocol::WallTime now) = 0;
+  virtual Outcome<SaslStep> respond(std::string_view message, protocol::WallTime now) = 0;
 };
 
 /// `listener` has enabled the mechanism, and must outlive the exchange. `nonce` must be unpredictable.

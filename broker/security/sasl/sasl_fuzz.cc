@@ -60,7 +60,7 @@ void try_to_log_in(SaslMechanism mechanism, std::string_view lines) {
   while (!lines.empty()) {
     const std::string_view message = lines.substr(0, lines.find('\n'));
     lines.remove_prefix(std::min(lines.size(), message.size() + 1));
-    const OrProblem<SaslStep> step = exchange->respond(message, {});
+    const Outcome<SaslStep> step = exchange->respond(message, {});
     if (step.has_error()) return;
     protocol::check(!step->user, "a login needs the password");
     protocol::check(parse_scram_server_first(step->challenge).has_value(), "the server's challenge is well-formed");

@@ -16,7 +16,7 @@ protocol::Bytes plain_password_hash(std::string_view password) {
   return scram_hash(ScramMechanism::kSha256, protocol::as_bytes(password));
 }
 
-OrProblem<> add_plain_users(const SecurityConfig& config, const JaasOptions& options, SaslListener& listener) {
+Outcome<> add_plain_users(const SecurityConfig& config, const JaasOptions& options, SaslListener& listener) {
   constexpr std::string_view kPrefix = "user_";
   for (const auto& [option, password] : options)
     if (option.starts_with(kPrefix) && !password.empty())
@@ -37,7 +37,7 @@ bool SaslListener::has_plain_password(std::string_view user, std::string_view pa
   return equal_secrets(given, known ? found->second : given) && known;
 }
 
-OrProblem<SaslListener> load_sasl_listener(const SecurityConfig& config, std::string_view name, protocol::Instant now) {
+Outcome<SaslListener> load_sasl_listener(const SecurityConfig& config, std::string_view name, protocol::Instant now) {
   using std::chrono::milliseconds;
   constexpr std::string_view kMechanisms = "sasl.enabled.mechanisms";
   SaslListener listener;

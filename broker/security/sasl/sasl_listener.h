@@ -31,6 +31,6 @@ struct SaslListener {
 };
 
 /// `config` is the view of the listener called `name`.
-OrProblem<SaslListener> load_sasl_listener(const SecurityConfig& config, std::string_view name, protocol::Instant now);
+Outcome<SaslListener> load_sasl_listener(const SecurityConfig& config, std::string_view name, protocol::Instant now);
 
 }  // namespace braid::broker

@@ -69,11 +69,11 @@ ErrorCode SaslSession::handshake(std::string_view requested, std::int16_t versio
 SaslResponse SaslSession::authenticate(std::string_view message) {
   if (state_ == State::kErrorSent) return reject("");
   if (state_ != State::kExchange) return {ErrorCode::kIllegalSaslState, "No SASL exchange is in progress"};
-  OrProblem<SaslStep> step = exchange_->respond(message, clock_.wall_now());
+  Outcome<SaslStep> step = exchange_->respond(message, clock_.wall_now());
   if (step.has_value()) return step->user ? accept(*std::move(step)) : SaslResponse{.token = step->challenge};
-  if (mechanism_ != SaslMechanism::kOAuthBearer) return reject(step.error().text);
+  if (mechanism_ != SaslMechanism::kOAuthBearer) return reject(step.error().message);
   // RFC 7628: the error goes out as a challenge, and the exchange fails when the client has acknowledged it.
-  fail(step.error().text);
+  fail(step.error().message);
   state_ = State::kErrorSent;
   return {.token = std::string(kInvalidTokenStatus)};
 }

@@ -32,7 +32,7 @@ TEST(Scram, MatchesTheTestVectorOfRfc7677) {
   EXPECT_EQ(exchange->respond("n,,n=user,r=rOprNGfwEbeRWgbNEkqO", {})->challenge,
             nonce + ",s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096");
   const auto last = exchange->respond("c=biws," + nonce + ",p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=", {});
-  ASSERT_TRUE(last.has_value()) << last.error().text;
+  ASSERT_TRUE(last.has_value()) << last.error().message;
   EXPECT_EQ(last->challenge, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=");
   EXPECT_EQ(last->user, "user");
 }

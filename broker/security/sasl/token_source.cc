@@ -33,9 +33,9 @@ BearerTokenSource::BearerTokenSource(OAuthEndpoint endpoint, std::string client_
       form_(std::move(form)),
       token_(std::make_shared<std::string>()) {}
 
-OrProblem<std::shared_ptr<BearerTokenSource>> BearerTokenSource::load(const SecurityConfig& config,
-                                                                      const JaasOptions& options,
-                                                                      const protocol::Clock& clock) {
+Outcome<std::shared_ptr<BearerTokenSource>> BearerTokenSource::load(const SecurityConfig& config,
+                                                                    const JaasOptions& options,
+                                                                    const protocol::Clock& clock) {
   constexpr std::string_view kUrl = "sasl.oauthbearer.token.endpoint.url";
   const auto setting = [&](std::string_view key, std::string_view option) {
     return std::string(config.text(key).empty() ? jaas_option(options, option) : config.text(key));
@@ -50,18 +50,18 @@ OrProblem<std::shared_ptr<BearerTokenSource>> BearerTokenSource::load(const Secu
     form.append("&scope=").append(form_encoded(scope));
   auto source = std::make_shared<BearerTokenSource>(std::move(endpoint), id + ':' + secret, std::move(form));
   if (!source->endpoint_.is_file()) return source;
-  if (const auto first = source->refresh(clock); first.has_error()) return config.problem(kUrl, first.error().text);
+  if (const auto first = source->refresh(clock); first.has_error()) return config.problem(kUrl, first.error().message);
   return source;
 }
 
-OrProblem<bool> BearerTokenSource::refresh(const protocol::Clock& clock) {
+Outcome<bool> BearerTokenSource::refresh(const protocol::Clock& clock) {
   if (!endpoint_.is_file() && clock.now() < refresh_at_) return false;
   refresh_at_ = clock.now() + backoff_.next();
   TRY(std::string text, endpoint_.is_file() ? endpoint_.get() : endpoint_.post(client_credentials_, form_));
   text = std::string(endpoint_.is_file() ? trimmed(text) : string_claim(parse_oauth_object(text), "access_token"));
   const std::optional<UnverifiedJwt> jwt = parse_jwt(text);
   const auto expiry = jwt ? time_claim(jwt->claims, "exp") : std::nullopt;
-  if (!expiry) return SecurityProblem{"the access token is missing, or is not a JWT with an exp claim"};
+  if (!expiry) return Failure{"the access token is missing, or is not a JWT with an exp claim"};
   const std::chrono::milliseconds lifetime(expiry->milliseconds - clock.wall_now().milliseconds);
   if (lifetime.count() > 0) refresh_at_ = clock.now() + std::min(lifetime / 2, kSecurityDurationMax);
   if (text == *token()) return false;

@@ -14,8 +14,8 @@ namespace braid::broker {
 class BearerTokenSource {
  public:
   /// Reads `sasl.oauthbearer.*` and a token file. The first refresh() obtains a token from a server.
-  static OrProblem<std::shared_ptr<BearerTokenSource>> load(const SecurityConfig& config, const JaasOptions& options,
-                                                            const protocol::Clock& clock);
+  static Outcome<std::shared_ptr<BearerTokenSource>> load(const SecurityConfig& config, const JaasOptions& options,
+                                                          const protocol::Clock& clock);
   BearerTokenSource(OAuthEndpoint endpoint, std::string client_credentials, std::string form);
 
   /// Any thread. Empty until one has been obtained.
@@ -23,7 +23,7 @@ class BearerTokenSource {
 
   /// Obtains a new token once half of the current one's lifetime has passed, and returns whether it changed. Blocks;
   /// one thread at a time.
-  OrProblem<bool> refresh(const protocol::Clock& clock);
+  Outcome<bool> refresh(const protocol::Clock& clock);
 
  private:
   const OAuthEndpoint endpoint_;

@@ -66,7 +66,7 @@ boost::asio::awaitable<std::optional<std::int64_t>> DeadLetterQueue::write(const
     wanted.name = letters.topic;
     wanted.configs.emplace(kDeadLetterEnableKey, "true");
     const TopicOutcome created = co_await topics_.create(std::move(wanted));
-    if (!created.good() && created.error != protocol::ErrorCode::kTopicAlreadyExists)
+    if (!created.ok() && created.error != protocol::ErrorCode::kTopicAlreadyExists)
       report(letters, "cannot create the dead-letter topic; retrying", created.message);
     co_return std::nullopt;
   }

@@ -24,12 +24,11 @@ namespace braid::broker {
 namespace {
 
 namespace json = boost::json;
-using Outcome = OrProblem<json::value>;
 
 std::string field(const json::object& given, std::string_view name) { return std::string(given.at(name).as_string()); }
 
 /// The "settings" stand for a properties file, and the "variables" for the environment.
-OrProblem<Config> config_of(const json::object& given) {
+Outcome<Config> config_of(const json::object& given) {
   ConfigLayers layers;
   for (const auto& [key, value] : given.at("settings").as_object())
     layers.file.push_back({key, std::string(value.as_string()), ConfigOrigin::kFile, "test"});
@@ -41,31 +40,31 @@ OrProblem<Config> config_of(const json::object& given) {
   }
   layers.environment = environment_entries(std::vector<std::string_view>(variables.begin(), variables.end()));
   LoadedConfig loaded = load_config(std::move(layers));
-  if (!loaded.problems.empty()) return SecurityProblem{loaded.problems.front()};
+  if (!loaded.problems.empty()) return Failure{loaded.problems.front()};
   return std::move(loaded.config);
 }
 
-Outcome properties(const json::object& given) {
+Outcome<json::value> properties(const json::object& given) {
   const ConfigFile file = load_config_file(field(given, "file"));
-  if (!file.problem.empty()) return SecurityProblem{file.problem};
+  if (!file.problem.empty()) return Failure{file.problem};
   json::object all;
   for (const ConfigEntry& entry : file.entries) all[entry.key] = entry.value;
   all.erase("");  // sets nothing
   return json::value(all);
 }
 
-Outcome setting(const json::object& given) {
+Outcome<json::value> setting(const json::object& given) {
   TRY(const Config config, config_of(given));
   const SecurityConfig own = SecurityConfig::for_listener(config, field(given, "listener"));
   return json::value(own.text(field(given, "key")));
 }
 
-Outcome login(const json::object& given) {
+Outcome<json::value> login(const json::object& given) {
   TRY(const Config config, config_of(given));
   const std::string listener = field(given, "listener");
   const std::string name = field(given, "mechanism");
   const auto mechanism = find_sasl_mechanism(name);
-  if (!mechanism) return SecurityProblem{"unknown mechanism"};
+  if (!mechanism) return Failure{"unknown mechanism"};
   const SecurityConfig own = SecurityConfig::for_listener(config, listener).for_mechanism(name);
   TRY(const JaasOptions options, load_login_options(own, *mechanism, listener));
   json::object all;
@@ -73,7 +72,7 @@ Outcome login(const json::object& given) {
   return json::value(all);
 }
 
-Outcome rules(const json::object& given) {
+Outcome<json::value> rules(const json::object& given) {
   TRY(const PrincipalRules parsed, PrincipalRules::parse(field(given, "rules")));
   json::array names;
   for (const json::value& subject : given.at("subjects").as_array()) {
@@ -83,38 +82,38 @@ Outcome rules(const json::object& given) {
   return json::value(names);
 }
 
-Outcome client_match(const json::object& given) {
+Outcome<json::value> client_match(const json::object& given) {
   const RegexProblem problem = translate_java_regex(field(given, "pattern")).problem;
-  return problem.is_invalid ? Outcome(SecurityProblem{problem.text}) : Outcome(json::value(true));
+  return problem.is_invalid ? Outcome<json::value>(Failure{problem.text}) : Outcome<json::value>(json::value(true));
 }
 
-Outcome subscription(const json::object& given) {
+Outcome<json::value> subscription(const json::object& given) {
   std::vector<std::string_view> names;
   for (const json::value& topic : given.at("topics").as_array()) names.emplace_back(topic.as_string());
   const ResolvedPattern resolved = resolve_pattern(field(given, "pattern"), names, 0);
-  if (!resolved.problem.empty()) return SecurityProblem{resolved.problem};
+  if (!resolved.problem.empty()) return Failure{resolved.problem};
   return json::value(json::array(resolved.topics.begin(), resolved.topics.end()));
 }
 
-Outcome subject(const json::object& given) {
+Outcome<json::value> subject(const json::object& given) {
   const auto der = json::value_to<std::vector<unsigned char>>(given.at("der"));
   const unsigned char* next = der.data();
   const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> name(d2i_X509_NAME(nullptr, &next, std::ssize(der)),
                                                                    &X509_NAME_free);
-  if (!name) return SecurityProblem{"OpenSSL rejects the name"};
+  if (!name) return Failure{"OpenSSL rejects the name"};
   return json::value(distinguished_name(*name));
 }
 
 void answer_all() {
-  const std::map<std::string, Outcome (*)(const json::object&)> kinds{
+  const std::map<std::string, Outcome<json::value> (*)(const json::object&)> kinds{
       {"properties", properties},     {"setting", setting},           {"login", login},    {"rules", rules},
       {"client_match", client_match}, {"subscription", subscription}, {"subject", subject}};
   for (std::string line; std::getline(std::cin, line);) {
     const json::object given = json::parse(line).as_object();
-    const Outcome outcome = kinds.at(field(given, "kind"))(given);
+    const Outcome<json::value> outcome = kinds.at(field(given, "kind"))(given);
     json::object answer;
     answer[outcome.has_value() ? "value" : "refused"] =
-        outcome.has_value() ? *outcome : json::value(outcome.error().text);
+        outcome.has_value() ? *outcome : json::value(outcome.error().message);
     std::cout << answer << '\n';
   }
 }

@@ -121,7 +121,7 @@ Outcome<> Load::connect(const Address& address, Dialogue& dialogue, const Connec
   const int number = socket->number();
   auto channel =
       broker::secure_socket(address.security, number, address.host, std::chrono::milliseconds(kLoginTimeoutMs));
-  if (channel.has_error()) return Failure{address.text() + ": " + channel.error().text, true};
+  if (channel.has_error()) return Failure{address.text() + ": " + channel.error().message, true};
   connections_.push_back(
       std::make_unique<Connection>(address, *std::move(socket), *std::move(channel), dialogue, options));
   epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {.ptr = connections_.back().get()}};

@@ -70,9 +70,9 @@ Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, con
 }  // namespace
 
 Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config) {
-  broker::OrProblem<broker::ClientSecurity> security;
+  Outcome<broker::ClientSecurity> security;
   if (!command_config.empty()) security = broker::load_client_security(command_config);
-  if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().text)};
+  if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().message)};
   for (Address& address : servers) address.security = *security;
   return servers;
 }

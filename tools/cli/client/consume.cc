@@ -15,7 +15,6 @@
 
 namespace braid::broker {
 
-using client::Outcome;
 using client::PartitionOffsets;
 
 namespace {
@@ -40,7 +39,7 @@ Outcome<> resume_group(ClientSession& session, const std::string& group, const s
   for (const auto& [partition, offset] : committed[topic]) {
     if (!ends.contains(partition)) continue;
     if (offset > ends.at(partition))
-      return client::Failure{fmt::format(
+      return Failure{fmt::format(
           "offset {} of group {} is beyond the end of {}-{}, which is {}; move it with `braid group reset-offsets`",
           offset, group, topic, partition, ends.at(partition))};
     plan.consumer.positions[partition] = offset;
@@ -84,7 +83,7 @@ Outcome<> write_interruptibly(std::string_view text) {
       TRY_DO(write_output(piece));
       text.remove_prefix(piece.size());
     } else if (interrupted) {
-      return client::Failure{"interrupted while standard output was blocked; the last records were not committed"};
+      return Failure{"interrupted while standard output was blocked; the last records were not committed"};
     }
   }
   return {};

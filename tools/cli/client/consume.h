@@ -26,6 +26,6 @@ struct ConsumeOptions {
 };
 
 /// `braid topic consume`. An offset is committed only after its record was written to standard output.
-client::Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& options);
+Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& options);
 
 }  // namespace braid::broker

@@ -13,9 +13,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
-
 namespace {
 
 namespace json = boost::json;

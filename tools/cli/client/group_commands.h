@@ -7,10 +7,10 @@
 namespace braid::broker {
 
 struct ListGroupsOptions {};
-client::Outcome<> run_group_list(ClientSession& session, const ListGroupsOptions& options);
+Outcome<> run_group_list(ClientSession& session, const ListGroupsOptions& options);
 
-client::Outcome<> run_group_describe(ClientSession& session, const std::string& group);
+Outcome<> run_group_describe(ClientSession& session, const std::string& group);
 
-client::Outcome<> run_group_delete(ClientSession& session, const std::string& group);
+Outcome<> run_group_delete(ClientSession& session, const std::string& group);
 
 }  // namespace braid::broker

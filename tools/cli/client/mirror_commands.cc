@@ -15,9 +15,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
-
 namespace {
 
 constexpr double kMirrorPollSeconds = 0.1;

@@ -12,7 +12,7 @@ struct MirrorOptions {
   bool force = false;
 };
 
-client::Outcome<> run_mirror_status(ClientSession& session, const MirrorOptions& options);
-client::Outcome<> run_mirror_promote(ClientSession& session, const MirrorOptions& options);
+Outcome<> run_mirror_status(ClientSession& session, const MirrorOptions& options);
+Outcome<> run_mirror_promote(ClientSession& session, const MirrorOptions& options);
 
 }  // namespace braid::broker

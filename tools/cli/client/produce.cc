@@ -10,9 +10,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
-
 namespace {
 
 constexpr std::size_t kInputLineBytesMax = 64 << 20;  // keeps a request below socket.request.max.bytes

@@ -16,6 +16,6 @@ struct ProduceOptions {
 };
 
 /// `braid topic produce`: one record per line of standard input. Records are sent as soon as the input pauses.
-client::Outcome<> run_topic_produce(ClientSession& session, const ProduceOptions& options);
+Outcome<> run_topic_produce(ClientSession& session, const ProduceOptions& options);
 
 }  // namespace braid::broker

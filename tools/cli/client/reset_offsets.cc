@@ -12,8 +12,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
 using client::PartitionOffsets;
 
 namespace {

@@ -27,6 +27,6 @@ struct ResetOffsetsOptions {
 };
 
 /// `braid group reset-offsets`. An offset outside a partition becomes its start or end.
-client::Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options);
+Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options);
 
 }  // namespace braid::broker

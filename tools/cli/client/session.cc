@@ -14,9 +14,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
-
 namespace {
 
 constexpr std::uint16_t kDefaultKafkaPort = 9092;
@@ -38,8 +35,8 @@ bool uses_security_key(const ClientSecurity& security, std::string_view key) {
 }
 
 Outcome<> apply_command_config(const SessionOptions& options, ConnectionSettings& settings) {
-  const OrProblem<ClientSecurity> security = load_client_security(options.command_config);
-  if (security.has_error()) return Failure{security.error().text};
+  const Outcome<ClientSecurity> security = load_client_security(options.command_config);
+  if (security.has_error()) return security.error();
   const ConfigFile file = load_config_file(options.command_config);
   if (!file.problem.empty()) return Failure{file.problem};
   for (const ConfigEntry& entry : file.entries) {

@@ -20,7 +20,7 @@ struct SessionOptions {
 };
 
 /// Parses HOST:PORT,HOST:PORT,…
-client::Outcome<std::vector<client::Address>> parse_servers(std::string_view text);
+Outcome<std::vector<client::Address>> parse_servers(std::string_view text);
 
 /// A running subcommand: its connected cluster and its output.
 struct ClientSession {
@@ -30,17 +30,17 @@ struct ClientSession {
   /// The bound on one operation, from now.
   client::Deadline deadline() const { return client::Deadline(options.timeout_seconds); }
   /// Fails if the topic does not exist.
-  client::Outcome<client::TopicMetadata> find_topic(const std::string& name) const;
+  Outcome<client::TopicMetadata> find_topic(const std::string& name) const;
   /// Prints one of the two forms of a result to standard output.
-  client::Outcome<> report(std::string_view text, const boost::json::value& json) const;
+  Outcome<> report(std::string_view text, const boost::json::value& json) const;
   /// Prints a line to standard error.
   void note(std::string_view message) const;
 };
 
 /// Writes to standard output and flushes it.
-client::Outcome<> write_output(std::string_view text);
+Outcome<> write_output(std::string_view text);
 
 /// Connects, runs `command` and reports its failure. Returns the exit code.
-int run_session(const SessionOptions& options, const std::function<client::Outcome<>(ClientSession&)>& command);
+int run_session(const SessionOptions& options, const std::function<Outcome<>(ClientSession&)>& command);
 
 }  // namespace braid::broker

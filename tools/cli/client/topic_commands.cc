@@ -14,8 +14,6 @@
 
 namespace braid::broker {
 
-using client::Failure;
-using client::Outcome;
 using protocol::ErrorCode;
 
 namespace {

@@ -12,29 +12,29 @@ struct CreateTopicOptions {
   client::NewTopic topic;
   bool if_not_exists = false;
 };
-client::Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options);
+Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options);
 
 struct ListTopicsOptions {
   bool internal = false;
 };
-client::Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options);
+Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& options);
 
 struct DescribeTopicOptions {
   std::string topic;
   bool all_configs = false;
 };
-client::Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options);
+Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options);
 
 struct AlterTopicOptions {
   std::string topic;
   client::TopicChange change;
 };
-client::Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& options);
+Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& options);
 
 struct DeleteTopicsOptions {
   std::vector<std::string> topics;
   bool if_exists = false;
 };
-client::Outcome<> run_topic_delete(ClientSession& session, const DeleteTopicsOptions& options);
+Outcome<> run_topic_delete(ClientSession& session, const DeleteTopicsOptions& options);
 
 }  // namespace braid::broker
