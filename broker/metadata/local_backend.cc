@@ -1,9 +1,11 @@
 #include "broker/metadata/local_backend.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "broker/metadata/local_replicas.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/write_retry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -21,22 +23,19 @@ asio::awaitable<std::string> LocalBackend::open(std::string cluster_id_if_new) {
 }
 
 asio::awaitable<protocol::Result<void>> LocalBackend::commit(DecideMetadata decide) {
-  storage::LogPosition end;
-  while (true) {
+  std::optional<storage::LogPosition> end;
+  const auto append = [&]() -> boost::system::error_code {
     const MetadataDecision decision = decide();
-    if (decision.empty()) co_return protocol::ok();
-    const auto appended = applied_.append(decision);
-    if (appended.has_value()) {
-      end = *appended;
-      break;
-    }
-    if (appended.error() != make_error_code(storage::StorageErrc::not_yet)) co_return appended.error();
-    co_await lane_.moved();
-  }
+    if (decision.empty()) return {};
+    TRY(end, applied_.append(decision));
+    return {};
+  };
+  const protocol::Result<void> appended = co_await write_when_possible(lane_, append);
+  if (!end) co_return appended;
   const auto reconciled = co_await applied_.replicas().reconciled();
   if (reconciled.has_error()) co_return reconciled.error();
   const bool synced =
-      co_await registry_.stores().metadata_store().reached(storage::Durability::kSynced, std::max(end, *reconciled));
+      co_await registry_.stores().metadata_store().reached(storage::Durability::kSynced, std::max(*end, *reconciled));
   if (!synced) co_return make_error_code(storage::StorageErrc::failed);
   co_return protocol::ok();
 }

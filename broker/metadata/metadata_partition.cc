@@ -11,6 +11,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/partition/write_retry.h"
 #include "protocol/records/record_batch_builder.h"
 #include "storage/errors.h"
 
@@ -44,14 +45,10 @@ asio::awaitable<Result<void>> MetadataPartition::open(StoredMetadata& stored) {
     co_return replay(stored);
   }
   const storage::PartitionSpec spec{.topic = log_id(), .name = std::string(kMetadataTopic), .queue = {}, .start = {}};
-  while (true) {
-    const auto created = registry_.create(store_, spec, log_settings());
-    if (created.has_value()) break;
-    if (created.error() != make_error_code(StorageErrc::not_yet)) co_return created.error();
-    co_await lane_.moved();
-  }
-  partition_ = registry_.find(log_id(), 0);
-  co_return protocol::ok();
+  const auto create = [&] { return registry_.create(store_, spec, log_settings()).error(); };
+  const Result<void> created = co_await write_when_possible(lane_, create);
+  if (created.has_value()) partition_ = registry_.find(log_id(), 0);
+  co_return created;
 }
 
 Result<void> MetadataPartition::replay(StoredMetadata& stored) {
@@ -87,18 +84,16 @@ Result<LogPosition> MetadataPartition::append(Records records) {
 
 asio::awaitable<Result<void>> MetadataPartition::write(Records records) {
   LogPosition end;
-  while (!records.empty()) {
-    const Records batch = first_batch(records);
-    const auto appended = append(batch);
-    if (appended.has_value()) {
-      end = *appended;
+  const auto append_rest = [&]() -> boost::system::error_code {
+    while (!records.empty()) {
+      const Records batch = first_batch(records);
+      TRY(end, append(batch));
       records = records.subspan(batch.size());
-    } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
-      co_await lane_.moved();
-    } else {
-      co_return appended.error();
     }
-  }
+    return {};
+  };
+  const Result<void> appended = co_await write_when_possible(lane_, append_rest);
+  if (appended.has_error()) co_return appended;
   const bool synced = co_await store_.reached(storage::Durability::kSynced, end);
   if (!synced) co_return make_error_code(StorageErrc::failed);
   co_return protocol::ok();

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <climits>
+#include <functional>
 
 #include "broker/metadata/metadata_errc.h"
 #include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/write_retry.h"
 #include "broker/runtime/spawn.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
@@ -77,25 +79,29 @@ boost::asio::awaitable<void> MirrorWriter::record_epochs(std::span<const MirrorW
 }
 
 boost::asio::awaitable<void> MirrorWriter::append(const MirrorWrite& write) {
-  using storage::StorageErrc;
   std::size_t next = 0;
+  const auto append_next = [&] {
+    Partition* const target = target_of(write);
+    if (target == nullptr) return boost::system::error_code();
+    const protocol::Result<std::size_t> bytes = append_one(*target, write.extension, next);
+    if (bytes.has_value()) turn_bytes_ += *bytes;
+    return bytes.error();
+  };
+  const WriteRetryLimits limits{.poll_interval = kMirrorRetryPause};
   while (Partition* const partition = target_of(write)) {
     const storage::Offset end = partition->view().end;
     if (end.value == write.extension.end) {
       if (partition->has_other_replicas()) uncommitted_.push_back({write.led, end});
       co_return;
     }
-    const protocol::Result<std::size_t> appended = append_one(*partition, write.extension, next);
+    const protocol::Result<void> appended =
+        co_await write_when_possible(context_.registry.lane(), std::cref(append_next), limits);
     if (appended.has_value()) {
-      turn_bytes_ += *appended;
       if (turn_bytes_ < kMirrorAppendBytesPerTurn) continue;
       turn_bytes_ = 0;
       co_await yield_to(context_.loop());
-    } else if (appended.error() == make_error_code(StorageErrc::not_yet)) {
-      const protocol::Instant deadline = context_.now() + kMirrorRetryPause;
-      static_cast<void>(co_await context_.registry.lane().moved_by(deadline));
     } else {
-      const bool too_large = appended.error() == make_error_code(StorageErrc::too_large);
+      const bool too_large = appended.error() == make_error_code(storage::StorageErrc::too_large);
       led_.fail(*write.led, mirror_error(too_large ? MirrorCause::kInvalidBatch : MirrorCause::kLocalUnavailable,
                                          "cannot append at offset " + std::to_string(end.value) + ": " +
                                              appended.error().message()));

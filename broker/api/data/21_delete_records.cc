@@ -17,6 +17,7 @@
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/write_retry.h"
 #include "protocol/messages/21_delete_records.h"
 #include "storage/errors.h"
 
@@ -50,6 +51,14 @@ void refuse(Told& told, ErrorCode why) {
   told.low_watermark = kNoLowWatermark;
 }
 
+/// Why the records below `start` cannot be deleted, or kNone.
+ErrorCode deletion_error(const TopicImage& topic, const Partition& partition, Offset start) {
+  if (!partition.is_writable()) return ErrorCode::kNotLeaderOrFollower;
+  if (is_internal_topic(topic.name)) return ErrorCode::kInvalidTopicException;
+  if (partition.settings().rules.compacted && !partition.settings().deletes) return ErrorCode::kPolicyViolation;
+  return start.value < 0 || start > partition.high_watermark() ? ErrorCode::kOffsetOutOfRange : ErrorCode::kNone;
+}
+
 boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked asked) {
   Cut cut;
   cut.told.partition_index = asked.partition_index;
@@ -58,40 +67,26 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
     co_return cut;
   }
   Offset start{asked.offset};
-  bool decided = false;
-  while (true) {
-    const auto found = find_replica(node.registry, topic, asked.partition_index);
-    if (found.has_error() || !(*found)->is_writable()) {
-      refuse(cut.told, found.has_error() ? to_kafka(found.error()) : ErrorCode::kNotLeaderOrFollower);
-      co_return cut;
-    }
-    Partition* const partition = *found;
-    if (is_internal_topic(topic->name)) {
-      refuse(cut.told, ErrorCode::kInvalidTopicException);
-      co_return cut;
-    }
-    if (partition->settings().rules.compacted && !partition->settings().deletes) {
-      refuse(cut.told, ErrorCode::kPolicyViolation);
-      co_return cut;
-    }
-    if (!decided && asked.offset == kHighWatermark) start = partition->high_watermark();
-    decided = true;
-    if (start.value < 0 || start > partition->high_watermark()) {
-      refuse(cut.told, ErrorCode::kOffsetOutOfRange);
-      co_return cut;
-    }
+  ErrorCode refusal = ErrorCode::kNone;
+  const auto trim = [&]() -> boost::system::error_code {
+    TRY(Partition* const partition, find_replica(node.registry, topic, asked.partition_index));
+    if (start.value == kHighWatermark) start = partition->high_watermark();
+    refusal = deletion_error(*topic, *partition, start);
+    if (refusal != ErrorCode::kNone) return {};
     const auto trimmed = partition->store().trim(*partition, start);
     // Nothing was to do, but what another request began may not be on the disk yet.
     const bool waits = trimmed.has_value() ? trimmed->value == 0 && partition->view().start < start
                                            : trimmed.error() == make_error_code(StorageErrc::not_yet);
-    if (!waits || node.lane.failed()) {
-      if (trimmed.has_value()) cut.position = *trimmed;
-      cut.store = &partition->store();
-      if (trimmed.has_error()) refuse(cut.told, to_kafka(trimmed.error()));
-      co_return cut;
-    }
-    co_await node.lane.moved();
-  }
+    if (waits && !node.lane.failed()) return make_error_code(StorageErrc::not_yet);
+    if (trimmed.has_value()) cut.position = *trimmed;
+    cut.store = &partition->store();
+    if (trimmed.has_error()) refusal = to_kafka(trimmed.error());
+    return {};
+  };
+  const protocol::Result<void> found = co_await write_when_possible(node.lane, trim);
+  if (found.has_error()) refusal = to_kafka(found.error());
+  if (refusal != ErrorCode::kNone) refuse(cut.told, refusal);
+  co_return cut;
 }
 
 void finish(Node& node, const TopicImage* topic, Told& told, StoreMask failed) {

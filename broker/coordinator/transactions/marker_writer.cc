@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/producers/producer_entry.h"
+#include "broker/partition/write_retry.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -84,18 +86,18 @@ bool MarkerWriter::try_append(const MarkerWrite& markers) {
 }
 
 boost::asio::awaitable<void> MarkerWriter::write(std::span<const MarkerWrite> writes, protocol::Instant deadline) {
+  const WriteRetryLimits limits{.deadline = deadline};
   std::vector<Pending> pending;
   for (const MarkerWrite& markers : writes) {
     const protocol::Bytes batch = protocol::build_end_txn_batch(markers.marker, lane_.clock().wall_now());
     for (TransactionTarget& target : markers.targets) {
-      Result<Pending> appended = append(markers, batch, target);
-      while (appended.error() == make_error_code(StorageErrc::not_yet)) {
-        const bool in_time = co_await lane_.moved_by(deadline);
-        if (!in_time) break;
-        appended = append(markers, batch, target);
-      }
-      target.error = marker_error(appended.error());
-      if (appended.has_value()) pending.push_back(*appended);
+      const auto append_marker = [&] {
+        const Result<Pending> appended = append(markers, batch, target);
+        if (appended.has_value()) pending.push_back(*appended);
+        return appended.error();
+      };
+      const Result<void> written = co_await write_when_possible(lane_, std::cref(append_marker), limits);
+      target.error = marker_error(written.error());
     }
   }
   co_await await_commit(pending, deadline);

@@ -7,6 +7,7 @@
 
 #include "broker/logging/warn_once.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/write_retry.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
@@ -283,15 +284,14 @@ asio::awaitable<protocol::Result<void>> LogCopies::replay(SharedCopy copy) {
 /// On a disk that stays full it gives up, because deleting the copy may be the only way to free space.
 asio::awaitable<protocol::Result<void>> LogCopies::apply_when_possible(SharedCopy copy, StreamMessage message) {
   const protocol::Instant give_up_at = lane_.clock().now() + kInstallSpaceWaitMax;
-  while (!copy->is_dropped) {
-    const protocol::Result<void> applied = copy->replaced_from ? apply(*copy, message) : apply_first(*copy, message);
-    const bool waits =
-        applied.error() == make_error_code(storage::StorageErrc::not_yet) ||
-        (applied.error() == make_error_code(storage::StorageErrc::disk_full) && lane_.clock().now() < give_up_at);
-    if (!waits) co_return applied;
-    co_await lane_.moved_by(lane_.clock().now() + kCopyRetryDelay);
-  }
-  co_return protocol::ok();
+  const auto attempt = [&]() -> boost::system::error_code {
+    if (copy->is_dropped) return {};
+    const auto error = (copy->replaced_from ? apply(*copy, message) : apply_first(*copy, message)).error();
+    const bool waits = error == make_error_code(storage::StorageErrc::disk_full) && lane_.clock().now() < give_up_at;
+    return waits ? make_error_code(storage::StorageErrc::not_yet) : error;
+  };
+  const WriteRetryLimits limits{.poll_interval = kCopyRetryDelay};
+  co_return co_await write_when_possible(lane_, attempt, limits);
 }
 
 protocol::Result<void> LogCopies::apply_first(Copy& copy, const StreamMessage& message) {
