@@ -8,6 +8,7 @@
 
 #include "broker/mirror/limits.h"
 #include "broker/mirror/mirror_context.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/trigger.h"
 
 namespace braid::broker {
@@ -36,12 +37,13 @@ class RoundTimer {
   boost::asio::awaitable<bool> next() {
     const protocol::Instant ended = context_.now();
     while (true) {
-      const std::chrono::milliseconds pause = urgent_ ? shortest_ : retries_ ? backoff_ : interval_;
+      const std::chrono::milliseconds pause = urgent_ ? shortest_ : retries_ ? backoff_.pause() : interval_;
       const auto left = ended + pause - context_.now();
       if (left <= left.zero()) break;
       static_cast<void>(co_await trigger_.wait(left));
     }
-    backoff_ = retries_ ? std::min(2 * backoff_, interval_) : shortest_;
+    backoff_.next();
+    if (!retries_) backoff_.reset();
     is_periodic_ = !urgent_ && !retries_;
     urgent_ = retries_ = false;
     began_ = context_.now();
@@ -65,7 +67,7 @@ class RoundTimer {
   const MirrorContext& context_;
   const std::chrono::milliseconds interval_;
   const std::chrono::milliseconds shortest_;
-  std::chrono::milliseconds backoff_ = shortest_;
+  Backoff backoff_{shortest_, interval_};
   Trigger trigger_;
   protocol::Instant began_ = {};
   std::optional<protocol::Instant> refreshed_;

@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <sys/ioctl.h>
 
-#include <algorithm>
 #include <array>
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/buffer.hpp>
@@ -19,6 +18,8 @@
 #include "broker/logging/log.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/peer/peers.h"
+#include "broker/runtime/backoff.h"
+#include "broker/runtime/timer.h"
 #include "broker/runtime/workers.h"
 #include "broker/security/sasl/authentication.h"
 #include "broker/transport/mapped_write.h"
@@ -308,18 +309,16 @@ void Connection::finish() {
 }
 
 asio::awaitable<void> Connection::linger() {
-  asio::steady_timer pause(socket_.get_executor());
-  std::chrono::milliseconds length{1};  // nothing tells when the last byte is confirmed
+  // Nothing signals that the last byte is confirmed, so the socket is polled.
+  Backoff backoff(std::chrono::milliseconds(1), std::chrono::milliseconds{kClosePollMsMax});
   std::chrono::milliseconds waited{0};
   constexpr int kEndMarkOnly = 1;
   while (socket_.is_open() && waited < std::chrono::milliseconds(kCloseLingerMsMax)) {
     const std::optional<std::size_t> dropped = discard_input();
     if (!dropped || (*dropped == 0 && unconfirmed_bytes(socket_) <= kEndMarkOnly)) break;
-    pause.expires_after(length);
-    static_cast<void>(co_await pause.async_wait(kAsTuple));  // nobody cancels it
-    waited += length;
-    length =
-        *dropped > 0 ? std::chrono::milliseconds{1} : std::min(2 * length, std::chrono::milliseconds(kClosePollMsMax));
+    waited += backoff.pause();
+    co_await delay(backoff.next());
+    if (*dropped > 0) backoff.reset();
   }
   close();
 }

@@ -127,14 +127,14 @@ asio::awaitable<void> EtcdBackend::commit_queued() {
     }
     co_return;
   }
-  PreparedEntry entry = history_.prepare(head(), update.records, pause_to_request_);
+  PreparedEntry entry = history_.prepare(head(), update.records, pause_to_request_.pause());
   for (const auto& each : batch) std::ranges::copy(each->conditions, std::back_inserter(entry.transaction.conditions));
   const HistoryAppend appended = co_await append(entry);
   if (!appended.committed) {
     co_await handle_conflict(batch);
     co_return;
   }
-  pause_to_request_ = kAppendPauseMin;
+  pause_to_request_.reset();
   if (appended.revision > 0) own_revision_ = appended.revision;
   update.position = entry.position;
   const auto copied = co_await apply(update);
@@ -179,7 +179,7 @@ asio::awaitable<HistoryAppend> EtcdBackend::append(const PreparedEntry& entry) {
 
 /// The commits stay queued and decide again. If the head has not moved, it was a condition that failed.
 asio::awaitable<void> EtcdBackend::handle_conflict(const Commits& batch) {
-  pause_to_request_ = std::min(2 * pause_to_request_, kAppendPauseMax);
+  pause_to_request_.next();
   const HistoryPosition expected = head().position;
   co_await follow();
   if (error_ || head().position != expected) co_return;

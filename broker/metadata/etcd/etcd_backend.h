@@ -9,7 +9,9 @@
 
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/etcd/etcd_history.h"
+#include "broker/metadata/etcd/limits.h"
 #include "broker/metadata/metadata_backend.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/trigger.h"
 
 namespace braid::broker {
@@ -58,7 +60,7 @@ class EtcdBackend final : public MetadataBackend {
   std::deque<std::shared_ptr<Commit>> queue_;  // in arrival order; a commit stays until it is finished or times out
   bool behind_ = true;                         // etcd may have entries that are not applied yet
   std::int64_t own_revision_ = -1;             // of this broker's latest append, whose watch event is no news
-  std::chrono::milliseconds pause_to_request_ = kAppendPauseMin;
+  Backoff pause_to_request_{kAppendPauseMin, kAppendPauseMax};
   std::size_t bytes_since_snapshot_ = 0;
   std::optional<protocol::Instant> applying_since_;
   bool writing_snapshot_ = false;

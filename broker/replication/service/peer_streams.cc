@@ -1,6 +1,5 @@
 #include "broker/replication/service/peer_streams.h"
 
-#include <algorithm>
 #include <boost/asio/error.hpp>
 #include <chrono>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "broker/logging/log.h"
 #include "broker/replication/protocol/stream_codec.h"
 #include "broker/replication/service/limits.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "protocol/base/errc.h"
@@ -101,8 +101,9 @@ void PeerStreams::dial_if_needed(BrokerId peer) {
 asio::awaitable<void> PeerStreams::keep_dialing(BrokerId peer) {
   Link& link = links_[peer];
   const protocol::Instant began = lane_.clock().now();
-  for (auto pause = kStreamRedialMin; should_dial(peer); pause = std::min(2 * pause, kStreamRedialMax)) {
-    co_await delay(pause);
+  Backoff backoff(kStreamRedialMin, kStreamRedialMax);
+  while (should_dial(peer)) {
+    co_await delay(backoff.next());
     if (!should_dial(peer)) break;
     const HostPort address = live_.at(peer).address;
     auto opening = peers_.open_stream(address, kStreamConnectTimeout);

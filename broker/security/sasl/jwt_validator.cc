@@ -54,7 +54,7 @@ Outcome<bool> JwtValidator::refresh(protocol::Instant now) {
   if (now < refresh_at_ && (is_first || !wants_refresh_ || now < retry_allowed_at_)) return false;
   Outcome<bool> changed = fetch_keys();
   wants_refresh_ = changed.has_error();
-  refresh_at_ = now + (is_first && changed.has_error() ? milliseconds(backoff_.next()) : refresh_interval_);
+  refresh_at_ = now + (is_first && changed.has_error() ? backoff_.next() : refresh_interval_);
   if (!is_first) retry_allowed_at_ = now + kOAuthRetryInterval;
   return changed;
 }

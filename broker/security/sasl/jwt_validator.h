@@ -7,8 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/published.h"
-#include "broker/security/sasl/oauth_backoff.h"
+#include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/oauth_endpoint.h"
 #include "protocol/base/clock.h"
 
@@ -51,7 +52,7 @@ class JwtValidator {
   const std::chrono::milliseconds refresh_interval_;
   Published<KeySet> keys_;
   std::atomic<bool> wants_refresh_{false};
-  OAuthBackoff backoff_;  // until the first fetch succeeds
+  Backoff backoff_{kCredentialCheckInterval, kOAuthRetryInterval};  // until the first fetch succeeds
   protocol::Instant refresh_at_{};
   protocol::Instant retry_allowed_at_{};
 };

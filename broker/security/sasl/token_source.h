@@ -3,8 +3,9 @@
 #include <memory>
 #include <string>
 
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/published.h"
-#include "broker/security/sasl/oauth_backoff.h"
+#include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/oauth_endpoint.h"
 #include "protocol/base/clock.h"
 
@@ -30,7 +31,7 @@ class BearerTokenSource {
   const std::string client_credentials_;
   const std::string form_;
   Published<std::string> token_;
-  OAuthBackoff backoff_;
+  Backoff backoff_{kCredentialCheckInterval, kOAuthRetryInterval};
   protocol::Instant refresh_at_{};
 };
 
