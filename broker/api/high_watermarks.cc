@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/cluster/model/cluster_image.h"
 #include "broker/coordinator/groups/group_coordinator.h"
 #include "broker/logging/log.h"
+#include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/together.h"
@@ -17,6 +17,7 @@
 namespace braid::broker {
 
 struct HighWatermarks::LeaderRequest {
+  HostPort address;
   std::map<std::string_view, std::vector<protocol::ListOffsetsRequest::ListOffsetsPartition>> topics;
 };
 
@@ -37,8 +38,12 @@ boost::asio::awaitable<void> HighWatermarks::load(const std::set<std::string>& n
     if (topic == nullptr || !seen.insert(topic).second) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       const PartitionState* const state = topic->partitions.find(index);
-      if (state != nullptr && !has_broker(state->isr, image->node_id))
-        requests[state->leader].topics[topic->name].push_back({index, -1, kLatestTimestamp});
+      if (state == nullptr || has_broker(state->isr, image->node_id)) continue;
+      const LeaderRoute route = route_to_leader(*image, *topic, index, node_.peers.listener_name());
+      if (!route.remote) continue;
+      LeaderRequest& request = requests[route.leader];
+      request.address = *route.remote;
+      request.topics[topic->name].push_back({index, -1, kLatestTimestamp});
     }
   }
   const auto ask = [&](std::size_t i) {
@@ -75,17 +80,14 @@ boost::asio::awaitable<std::set<std::string>> HighWatermarks::consumed_topics() 
 boost::asio::awaitable<void> HighWatermarks::ask_leader(const MetadataImage& image, BrokerId leader,
                                                         const LeaderRequest& wanted) {
   constexpr std::int16_t kListOffsetsVersion = 6;
-  const Endpoint* const endpoint = image.cluster->live_endpoint(leader, node_.peers.listener_name());
-  if (endpoint == nullptr) co_return;
   std::vector<protocol::ListOffsetsRequest::ListOffsetsTopic> topics;
   topics.reserve(wanted.topics.size());
   for (const auto& topic : wanted.topics) topics.push_back({topic.first, topic.second});
   protocol::ListOffsetsRequest request;
   request.replica_id = protocol::BrokerId{kNoBroker};
   request.topics = topics;
-  auto pending =
-      node_.peers.call<protocol::ListOffsetsResponse>({endpoint->host, endpoint->port}, protocol::ApiKey::kListOffsets,
-                                                      kListOffsetsVersion, request, kRemoteWatermarkTimeout);
+  auto pending = node_.peers.call<protocol::ListOffsetsResponse>(wanted.address, protocol::ApiKey::kListOffsets,
+                                                                 kListOffsetsVersion, request, kRemoteWatermarkTimeout);
   const auto response = co_await std::move(pending);
   if (response.has_error()) {
     log(LogLevel::kDebug, "groups", "cannot get high watermarks for consumer lag",

@@ -9,6 +9,11 @@ namespace braid::broker {
 /// Concurrent requests to one broker, each on its own connection. Further requests wait for one to finish.
 inline constexpr std::size_t kPeerRequestsMax = 64;
 
+/// Concurrent requests of one PeerBatcher to one broker. Further jobs queue, and share the next request.
+inline constexpr std::size_t kPeerBatchesMax = 8;
+/// Jobs in one such request.
+inline constexpr std::size_t kPeerBatchJobsMax = 256;
+
 /// A response from another broker. Records do not travel in these.
 inline constexpr std::int32_t kPeerResponseBytesMax = 64 * 1024 * 1024;
 

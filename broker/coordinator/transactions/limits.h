@@ -16,11 +16,6 @@ inline constexpr std::chrono::milliseconds kTransactionPeerTimeout{6'000};
 inline constexpr std::chrono::milliseconds kMarkerBackoffMin{10};
 inline constexpr std::chrono::milliseconds kMarkerBackoffMax{500};
 
-/// Concurrent requests of one API to one broker. Transactions beyond them queue, and share the next request.
-inline constexpr std::size_t kPeerBatchesMax = 8;
-/// Transactions in one such request.
-inline constexpr std::size_t kPeerBatchJobsMax = 256;
-
 /// Partitions of one transaction. Every state change writes all of them again.
 inline constexpr std::size_t kTransactionPartitionsMax = 100'000;
 

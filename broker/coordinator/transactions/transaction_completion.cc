@@ -8,6 +8,8 @@
 #include "broker/coordinator/transactions/transaction_rules.h"
 #include "broker/coordinator/transactions/transaction_stores.h"
 #include "broker/logging/log.h"
+#include "broker/peer/leader_route.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "broker/runtime/together.h"
@@ -67,10 +69,9 @@ asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<Transaction
                                                      TransactionMetadata prepared) {
   std::vector<TransactionTarget> pending = targets_of(prepared);
   MarkerWrite markers = self->markers_of(prepared);
-  Timer timer(self->lane().loop());
   ErrorCode undecided = ErrorCode::kCoordinatorNotAvailable;
-  for (auto backoff = kMarkerBackoffMin; !self->has_resigned() && !self->lane().failed();
-       backoff = std::min(2 * backoff, kMarkerBackoffMax)) {
+  Backoff backoff(kMarkerBackoffMin, kMarkerBackoffMax);
+  while (!self->has_resigned() && !self->lane().failed()) {
     const protocol::Instant deadline = self->lane().clock().now() + kTransactionCommitTimeout;
     if (undecided != ErrorCode::kNone)
       undecided = co_await self->durable_by(deadline, self->shared_.stores.has_several());
@@ -82,10 +83,9 @@ asio::awaitable<void> TransactionLog::complete_later(std::shared_ptr<Transaction
         co_return;
       }
       self->shared_.counters.marker_retries += pending.size();
-      if (!pending.empty() && backoff == kMarkerBackoffMax) self->report_retry(id, pending.front());
+      if (!pending.empty() && backoff.pause() == kMarkerBackoffMax) self->report_retry(id, pending.front());
     }
-    timer.expires_after(backoff);
-    co_await timer.wait();
+    co_await delay(backoff.next());
   }
 }
 
@@ -96,7 +96,8 @@ asio::awaitable<std::vector<TransactionTarget>> TransactionLog::deliver(MarkerWr
     const TopicImage* const topic = image->find(target.topic);
     if (topic == nullptr || topic->settings->view || target.index >= topic->partition_count)
       continue;  // it has no records
-    const std::optional<HostPort> leader = shared_.peers.remote_leader(*image, *topic, target.index);
+    const std::optional<HostPort> leader =
+        route_to_leader(*image, *topic, target.index, shared_.inter_broker_listener).remote;
     auto route = std::ranges::find(routes, leader, &MarkerRoute::leader);
     if (route == routes.end()) route = routes.insert(route, MarkerRoute{leader});
     route->targets.push_back(target);

@@ -7,6 +7,8 @@
 
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_stores.h"
+#include "broker/peer/leader_route.h"
+#include "broker/peer/peers.h"
 #include "storage/layout_kind.h"
 
 namespace braid::broker {
@@ -56,6 +58,7 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerW
           .stores = TransactionStores(with.registry, with.metadata),
           .markers = MarkerWriter(with.registry, with.metadata, std::move(marker_appended)),
           .peers = TransactionPeers(with.registry.lane(), with.peers),
+          .inter_broker_listener = with.peers.listener_name(),
           .timeout_interval = std::chrono::milliseconds(
               with.config.integer("transaction.abort.timed.out.transaction.cleanup.interval.ms")),
           .expiry_interval = std::chrono::milliseconds(
@@ -157,8 +160,10 @@ asio::awaitable<void> TransactionCoordinator::enlist(std::string_view id, Produc
   const auto image = shared_.metadata.image();
   if (enlistment.verify_only && !image->broker->boolean("transaction.partition.verification.enable")) co_return;
   std::optional<HostPort> coordinator;
-  if (const TopicImage* const topic = image->find(kTransactionStateTopic))
-    coordinator = shared_.peers.remote_leader(*image, *topic, coordinator_partition(id, topic->partition_count));
+  if (const TopicImage* const topic = image->find(kTransactionStateTopic)) {
+    const std::int32_t index = coordinator_partition(id, topic->partition_count);
+    coordinator = route_to_leader(*image, *topic, index, shared_.inter_broker_listener).remote;
+  }
   if (coordinator) {
     co_await shared_.peers.enlist(*coordinator, enlistment);
   } else {

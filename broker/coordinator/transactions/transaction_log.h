@@ -35,6 +35,7 @@ struct TransactionContext {
   TransactionStores stores;
   MarkerWriter markers;
   TransactionPeers peers;
+  const std::string& inter_broker_listener;
   std::chrono::milliseconds timeout_interval;
   std::chrono::milliseconds expiry_interval;
   std::int64_t id_expiration_ms = 0;

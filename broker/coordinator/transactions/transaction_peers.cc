@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/cluster/model/cluster_image.h"
 #include "broker/config/endpoint.h"
+#include "broker/coordinator/transactions/limits.h"
 #include "broker/logging/log.h"
 #include "broker/peer/peers.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
@@ -42,15 +42,6 @@ TransactionPeers::TransactionPeers(LaneServices& lane, Peers& peers)
                [this](const HostPort& address, std::span<const MarkerWrite> jobs) { return send(address, jobs); }),
       enlistments_(lane.loop(),
                    [this](const HostPort& address, std::span<const Enlistment> jobs) { return send(address, jobs); }) {}
-
-std::optional<HostPort> TransactionPeers::remote_leader(const MetadataImage& image, const TopicImage& topic,
-                                                        std::int32_t index) const {
-  const std::int32_t leader = image.leader(topic, index);
-  if (leader == image.node_id) return std::nullopt;
-  const Endpoint* const endpoint = image.cluster->live_endpoint(BrokerId{leader}, peers_.listener_name());
-  if (endpoint == nullptr) return std::nullopt;
-  return HostPort{endpoint->host, endpoint->port};
-}
 
 boost::asio::awaitable<void> TransactionPeers::send(HostPort address, std::span<const MarkerWrite> jobs) {
   protocol::Arena arena(SIZE_MAX);

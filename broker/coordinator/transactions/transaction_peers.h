@@ -2,13 +2,12 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <string_view>
 
 #include "broker/coordinator/transactions/marker_writer.h"
-#include "broker/coordinator/transactions/peer_batcher.h"
 #include "broker/logging/log_rate.h"
+#include "broker/peer/peer_batcher.h"
 
 namespace braid::broker {
 
@@ -29,9 +28,6 @@ class TransactionPeers {
  public:
   /// All arguments must outlive this object.
   TransactionPeers(LaneServices& lane, Peers& peers);
-
-  /// The inter-broker address of the partition's leader, if that is another broker.
-  std::optional<HostPort> remote_leader(const MetadataImage& image, const TopicImage& topic, std::int32_t index) const;
 
   /// WriteTxnMarkers.
   boost::asio::awaitable<void> write(const HostPort& leader, const MarkerWrite& markers) {

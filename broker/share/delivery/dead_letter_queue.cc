@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "broker/client/produce_messages.h"
-#include "broker/cluster/model/cluster_image.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/partition/read/visible_reader.h"
+#include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
 #include "broker/share/delivery/dead_letter_batch.h"
 #include "broker/share/delivery/limits.h"
@@ -128,12 +128,11 @@ boost::asio::awaitable<protocol::ErrorCode> DeadLetterQueue::produce(const Metad
   protocol::Bytes body = client::encode_produce_body(topic.name, {index, batch},
                                                      static_cast<std::int32_t>(kDeadLetterTimeout.count()), kVersion);
 
-  const std::int32_t leader = image.leader(topic, index);
-  const Endpoint* const endpoint = image.cluster->live_endpoint(BrokerId{leader}, peers_.listener_name());
-  if (leader != image.node_id && endpoint == nullptr) co_return protocol::ErrorCode::kLeaderNotAvailable;
-  auto pending = leader == image.node_id ? produce_locally_(kVersion, std::move(body))
-                                         : peers_.exchange({endpoint->host, endpoint->port}, protocol::ApiKey::kProduce,
-                                                           kVersion, std::move(body), 2 * kDeadLetterTimeout);
+  const LeaderRoute route = route_to_leader(image, topic, index, peers_.listener_name());
+  if (!route.remote && route.leader != image.node_id) co_return protocol::ErrorCode::kLeaderNotAvailable;
+  auto pending = route.remote ? peers_.exchange(*route.remote, protocol::ApiKey::kProduce, kVersion, std::move(body),
+                                                2 * kDeadLetterTimeout)
+                              : produce_locally_(kVersion, std::move(body));
   const protocol::Result<protocol::Bytes> received = co_await std::move(pending);
   if (received.has_error()) co_return protocol::ErrorCode::kNetworkException;
   co_return client::error_of_produce_body(*received, kVersion);

@@ -4,8 +4,9 @@
 #include <memory>
 #include <string>
 
-#include "broker/cluster/model/cluster_image.h"
+#include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "broker/runtime/together.h"
@@ -80,11 +81,8 @@ std::optional<HostPort> ShareCoordinator::remote_coordinator(const ShareKey& key
   const auto image = metadata_.image();
   const TopicImage* const topic = image->find(kShareStateTopic);
   if (topic == nullptr) return std::nullopt;
-  const std::int32_t leader =
-      image->leader(*topic, coordinator_partition(key.coordinator_key(), topic->partition_count));
-  const Endpoint* const endpoint = image->cluster->live_endpoint(BrokerId{leader}, peers_.listener_name());
-  if (leader == image->node_id || endpoint == nullptr) return std::nullopt;
-  return HostPort{endpoint->host, endpoint->port};
+  const std::int32_t index = coordinator_partition(key.coordinator_key(), topic->partition_count);
+  return route_to_leader(*image, *topic, index, peers_.listener_name()).remote;
 }
 
 boost::asio::awaitable<void> ShareCoordinator::attempt(StateCall& call, protocol::Instant until) {
@@ -100,13 +98,13 @@ boost::asio::awaitable<void> ShareCoordinator::attempt(StateCall& call, protocol
 
 boost::asio::awaitable<void> ShareCoordinator::submit(StateCall& call, protocol::Instant until) {
   const std::int32_t leader_epoch = call.state.leader_epoch;
-  for (auto pause = kShareBackoffMin;; pause = std::min(2 * pause, kShareBackoffMax)) {
+  Backoff backoff(kShareBackoffMin, kShareBackoffMax);
+  while (true) {
     call.state.leader_epoch = leader_epoch;  // the result of a read that did not commit may have replaced it
     co_await attempt(call, until);
     if (!is_worth_retrying(call)) co_return;
-    if (lane_.clock().now() + pause >= until || lane_.failed()) break;
-    Timer timer(lane_.loop(), pause);
-    co_await timer.wait();
+    if (lane_.clock().now() + backoff.pause() >= until || lane_.failed()) break;
+    co_await delay(backoff.next());
   }
   call.error = protocol::ErrorCode::kCoordinatorNotAvailable;
 }

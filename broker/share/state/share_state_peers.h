@@ -4,9 +4,9 @@
 #include <chrono>
 #include <span>
 
-#include "broker/coordinator/transactions/peer_batcher.h"
 #include "broker/logging/log_rate.h"
 #include "broker/partition/lane_services.h"
+#include "broker/peer/peer_batcher.h"
 #include "broker/share/state/share_state.h"
 
 namespace braid::broker {

@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "broker/coordinator/transactions/limits.h"
+#include "broker/peer/limits.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
 #include "broker/transport/dial.h"
 
 namespace braid::broker {
 
-/// Lets concurrent transactions share their requests to another broker. A job waits only while kPeerBatchesMax requests
+/// Lets concurrent callers share their requests to another broker. A job waits only while kPeerBatchesMax requests
 /// to that broker are in flight. Each queued job is a suspended caller, which bounds the queue. One thread.
 template <class Job>
 class PeerBatcher {
