@@ -33,10 +33,10 @@ using Message = protocol::ShareGroupHeartbeatRequest;
 using Response = protocol::ShareGroupHeartbeatResponse;
 using Request = KeptRequest<Message>;
 
-ShareError validate(const Node& node, const Request& request) {
+ApiError validate(const Node& node, const Request& request) {
   const Message& message = request.message;
-  const auto invalid = [](std::string_view defect) { return ShareError{ErrorCode::kInvalidRequest, defect}; };
-  if (const ShareError error = check_share_request(node, request.client, AclOperation::kRead, message.group_id))
+  const auto invalid = [](const char* defect) { return ApiError{ErrorCode::kInvalidRequest, defect}; };
+  if (ApiError error = check_share_request(node, request.client, AclOperation::kRead, message.group_id); !error.ok())
     return error;
   if (trimmed(message.member_id).empty() || message.member_id.size() > kShareMemberIdBytesMax)
     return invalid("The member id must have 1 to 36 characters.");
@@ -93,9 +93,8 @@ boost::asio::awaitable<ConsumerHeartbeatResult> decide(Node& node, ConsumerHeart
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
   const Message& message = request->message;
   Response response;
-  if (const ShareError error = validate(node, *request)) {
-    response.error_code = error.code;
-    response.error_message = error.message;
+  if (const ApiError error = validate(node, *request); !error.ok()) {
+    error.write_to(response);
     co_return request->reply(response);
   }
   const std::string host = shown_host(request->client);

@@ -39,9 +39,9 @@ using Request = KeptRequest<Message>;
 constexpr std::int8_t kBatchOptimized = 0;
 constexpr std::int8_t kRecordLimit = 1;
 
-ShareError validate(const Node& node, const Request& request, bool acknowledges) {
+ApiError validate(const Node& node, const Request& request, bool acknowledges) {
   const Message& message = request.message;
-  if (const ShareError error = check_session_request(node, request.client, message.group_id, message.member_id))
+  if (ApiError error = check_session_request(node, request.client, message.group_id, message.member_id); !error.ok())
     return error;
   if (message.is_renew_ack &&
       (message.max_wait_ms != 0 || message.min_bytes != 0 || message.max_bytes != 0 || message.max_records != 0))
@@ -126,10 +126,9 @@ Reply encode_results(Node& node, const Request& request, ShareFetchResults& resu
   return reply;
 }
 
-void refuse(Request& request, const ShareError& error) {
+void refuse(Request& request, const ApiError& error) {
   Response response;
-  response.error_code = error.code;
-  response.error_message = error.message;
+  error.write_to(response);
   request.reply(response);
 }
 
@@ -144,7 +143,8 @@ boost::asio::awaitable<void> refuse_session(Node& node, Request& request) {
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request, std::weak_ptr<void> connection) {
   const Message& message = request->message;
   std::vector<PartitionVerdicts> verdicts = parse_verdicts(message.topics, message.is_renew_ack, false);
-  if (const ShareError error = validate(node, *request, !verdicts.empty())) co_return refuse(*request, error);
+  if (const ApiError error = validate(node, *request, !verdicts.empty()); !error.ok())
+    co_return refuse(*request, error);
   if (connection.expired()) co_return refuse(*request, {ErrorCode::kShareSessionNotFound});
 
   const std::int32_t epoch = message.share_session_epoch;
@@ -153,7 +153,7 @@ boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request,
   if (epoch == kOpenSessionEpoch) {
     session = sessions.open(*message.group_id, *message.member_id, connection);
     if (session == nullptr) co_return co_await refuse_session(node, *request);
-  } else if (const ShareError error = continue_session(session.get(), epoch)) {
+  } else if (const ApiError error = continue_session(session.get(), epoch); !error.ok()) {
     co_return refuse(*request, error);
   }
   if (epoch != kCloseSessionEpoch && !update_partitions(*session, message))

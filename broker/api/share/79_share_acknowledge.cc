@@ -46,17 +46,16 @@ void respond(const Node& node, Request& request, ShareSession& session,
 
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
   const Message& message = request->message;
-  ShareError error = check_session_request(node, request->client, message.group_id, message.member_id);
-  if (!error && message.share_session_epoch == kOpenSessionEpoch) error = {ErrorCode::kInvalidShareSessionEpoch};
+  ApiError error = check_session_request(node, request->client, message.group_id, message.member_id);
+  if (error.ok() && message.share_session_epoch == kOpenSessionEpoch) error = {ErrorCode::kInvalidShareSessionEpoch};
   ShareSessions::Session session;
-  if (!error) {
+  if (error.ok()) {
     session = node.share_sessions.find(*message.group_id, *message.member_id);
     error = continue_session(session.get(), message.share_session_epoch);
   }
-  if (error) {
+  if (!error.ok()) {
     Response response;
-    response.error_code = error.code;
-    response.error_message = error.message;
+    error.write_to(response);
     co_return request->reply(response);
   }
   std::vector<PartitionVerdicts> verdicts = parse_verdicts(message.topics, message.is_renew_ack, true);

@@ -83,7 +83,7 @@ boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request)
   std::vector<Response::Group> groups;
   std::size_t memory_bytes = 0;
   for (const Message::Group& group : request->message.groups) {
-    ErrorCode error = check_share_request(node, request->client, AclOperation::kDescribe, group.group_id).code;
+    ErrorCode error = check_share_request(node, request->client, AclOperation::kDescribe, group.group_id).error;
     std::vector<ShareProgress>& partitions = described.emplace_back().progress;
     if (error == ErrorCode::kNone && group.topics) {
       if (!list_named(node, *request, group, partitions, memory_bytes)) co_return request->refuse_as_too_large();

@@ -62,7 +62,7 @@ boost::asio::awaitable<ErrorCode> alter(Node& node, std::string_view group_id, S
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<Request> request) {
   const std::string_view group_id = request->message.group_id;
   Response response;
-  response.error_code = check_share_request(node, request->client, AclOperation::kRead, group_id).code;
+  response.error_code = check_share_request(node, request->client, AclOperation::kRead, group_id).error;
   if (response.error_code == ErrorCode::kNone && group_id.empty()) response.error_code = ErrorCode::kInvalidGroupId;
   if (response.error_code == ErrorCode::kNone) {
     StateLifecycle::StartOffsets starts;

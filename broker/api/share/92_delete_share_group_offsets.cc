@@ -37,8 +37,8 @@ Response::Topic check_topic(const MetadataImage& image, const ShareGroup& group,
 
 boost::asio::awaitable<ErrorCode> remove(Node& node, const Request& request, std::vector<Response::Topic>& results) {
   const std::string_view group_id = request.message.group_id;
-  if (const ShareError error = check_share_request(node, request.client, AclOperation::kDelete, group_id))
-    co_return error.code;
+  if (const ApiError error = check_share_request(node, request.client, AclOperation::kDelete, group_id); !error.ok())
+    co_return error.error;
   if (group_id.empty()) co_return ErrorCode::kInvalidGroupId;
   const protocol::Instant deadline = node.groups.deadline();
   const GroupCoordinator::Access access = co_await node.groups.access(group_id, deadline);

@@ -32,16 +32,16 @@ ErrorCode apply_verdicts(Node& node, const MetadataImage& image, const ShareSess
 
 }  // namespace
 
-ShareError check_session_request(const Node& node, const ClientFacts& client, std::optional<std::string_view> group_id,
-                                 std::optional<std::string_view> member_id) {
+ApiError check_session_request(const Node& node, const ClientFacts& client, std::optional<std::string_view> group_id,
+                               std::optional<std::string_view> member_id) {
   if (!group_id) return {ErrorCode::kInvalidRequest, "The group id is null."};
-  if (const ShareError error = check_share_request(node, client, AclOperation::kRead, *group_id)) return error;
+  if (ApiError error = check_share_request(node, client, AclOperation::kRead, *group_id); !error.ok()) return error;
   if (!member_id || member_id->empty() || member_id->size() > kShareMemberIdBytesMax)
     return {ErrorCode::kInvalidRequest, "The member id must have 1 to 36 characters."};
   return {};
 }
 
-ShareError continue_session(ShareSession* session, std::int32_t epoch) {
+ApiError continue_session(ShareSession* session, std::int32_t epoch) {
   if (session == nullptr) return {ErrorCode::kShareSessionNotFound};
   if (epoch != kCloseSessionEpoch && !session->accept_epoch(epoch)) return {ErrorCode::kInvalidShareSessionEpoch};
   return {};

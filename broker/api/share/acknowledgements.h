@@ -19,10 +19,10 @@ inline constexpr std::int32_t kOpenSessionEpoch = 0;
 inline constexpr std::int32_t kCloseSessionEpoch = -1;
 
 /// check_share_request(), and the ids.
-ShareError check_session_request(const Node& node, const ClientFacts& client, std::optional<std::string_view> group_id,
-                                 std::optional<std::string_view> member_id);
+ApiError check_session_request(const Node& node, const ClientFacts& client, std::optional<std::string_view> group_id,
+                               std::optional<std::string_view> member_id);
 /// Checks the epoch of a request that continues or closes a session. `session` is null if there is none.
-ShareError continue_session(ShareSession* session, std::int32_t epoch);
+ApiError continue_session(ShareSession* session, std::int32_t epoch);
 /// Ends the session, and waits until the release of its records is stored.
 boost::asio::awaitable<void> close_session(Node& node, std::string_view group_id, std::string_view member_id);
 

@@ -6,20 +6,13 @@
 #include "broker/api/node.h"
 #include "broker/api/request.h"
 #include "broker/metadata/features.h"
+#include "broker/runtime/api_error.h"
 
 namespace braid::broker {
 
-/// An error of a whole request or group. The message is a constant.
-struct ShareError {
-  protocol::ErrorCode code = protocol::ErrorCode::kNone;
-  std::optional<std::string_view> message = {};
-
-  explicit operator bool() const { return code != protocol::ErrorCode::kNone; }
-};
-
 /// The checks with which every request of a share group begins.
-inline ShareError check_share_request(const Node& node, const ClientFacts& client, AclOperation operation,
-                                      std::string_view group_id) {
+inline ApiError check_share_request(const Node& node, const ClientFacts& client, AclOperation operation,
+                                    std::string_view group_id) {
   if (finalized_level(*node.metadata.image(), KafkaFeature::kShare) == 0)
     return {protocol::ErrorCode::kUnsupportedVersion, "Share groups need the feature share.version."};
   if (!client.permissions.authorize(operation, group_resource(group_id)))
