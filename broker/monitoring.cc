@@ -35,14 +35,14 @@ std::string Monitoring::open() {
   Node& node = of_.parts.node;
   if (!of_.settings.http) return {};
   auto bound = listen(of_.loops.first(), of_.settings.http->listener, kHttpBacklog);
-  if (auto* problem = std::get_if<std::string>(&bound)) {
-    if (of_.settings.http->asked_for) return std::move(*problem);
+  if (bound.has_error()) {
+    if (of_.settings.http->asked_for) return bound.error().message;
     // Several brokers on one machine are no fault of theirs, and none was told to serve there.
-    log(LogLevel::kWarning, "http", *problem + "; set http.listener to serve metrics elsewhere");
+    log(LogLevel::kWarning, "http", bound.error().message + "; set http.listener to serve metrics elsewhere");
     return {};
   }
-  const bool on_loopback = std::ranges::all_of(
-      std::get<Acceptors>(bound), [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
+  const bool on_loopback =
+      std::ranges::all_of(*bound, [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
   explorer_ = std::make_unique<Explorer>(ExplorerSources{node}, on_loopback);
   pages_ = std::make_unique<StatusPages>(static_cast<StatusSource&>(*this), of_.loops.first(), node.workers);
   const HttpServer::Environment environment{of_.loops.first(), node.clock, node.authentication.http_tls().get(),
@@ -50,7 +50,7 @@ std::string Monitoring::open() {
   const auto handler = [this, login = node.config.boolean("http.metrics.login.enable")](const HttpRequest& request) {
     return route_http(*explorer_, *pages_, login, request);
   };
-  for (auto& acceptor : std::get<Acceptors>(bound))
+  for (auto& acceptor : *bound)
     servers_.push_back(std::make_unique<HttpServer>(std::move(acceptor), environment, handler));
   return {};
 }

@@ -22,7 +22,7 @@
 namespace braid::broker::data_directory_test {
 namespace {
 
-using Opened = std::variant<std::unique_ptr<DataDirectory>, std::string>;
+using Opened = Outcome<std::unique_ptr<DataDirectory>>;
 
 class DataDirectoryTest : public testing::Test {
  protected:
@@ -41,15 +41,12 @@ class DataDirectoryTest : public testing::Test {
     settings.flush_bytes = 1 << 20;
     return open_data_directory(posix_volumes(), root_ + "/data", settings, clock_);
   }
-  static std::string problem(const Opened& opened) {
-    const auto* text = std::get_if<std::string>(&opened);
-    return text == nullptr ? "" : *text;
-  }
+  static std::string problem(const Opened& opened) { return opened.has_error() ? opened.error().message : ""; }
   /// A directory that a broker left as it should.
   void make() {
     const Opened opened = open();
     ASSERT_EQ(problem(opened), "");
-    ASSERT_TRUE(std::get<0>(opened)->layout.close().has_value());
+    ASSERT_TRUE((*opened)->layout.close().has_value());
   }
   /// Every file's bytes by its path, and nothing for each directory.
   std::map<std::string, std::string> content() const {

@@ -6,6 +6,7 @@
 
 #include "broker/directories/limits.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/backoff.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -47,7 +48,7 @@ void Directory::start_store() {
 
 asio::awaitable<void> Directory::run() {
   LaneServices& lane = context_.registry.lane();
-  std::chrono::milliseconds backoff = kDirectoryCheckInterval;
+  Backoff backoff(kDirectoryCheckInterval, kDirectoryRetryIntervalMax);
   while (monitors_.size() < kDirectoryOpeningsMax && !lane.failed()) {
     SurveyedDirectory found;
     const auto survey = [&] { found = context_.opened.survey_again(path_); };
@@ -58,13 +59,12 @@ asio::awaitable<void> Directory::run() {
     tried_ = true;
     lane.wake_moved();
     if (problem.empty()) {
-      backoff = kDirectoryCheckInterval;
+      backoff.reset();
       co_await watch();
     } else {
       set_problem(std::move(problem));
     }
-    const std::chrono::milliseconds pause = is_candidate ? backoff : kDirectoryCheckInterval;
-    if (is_candidate) backoff = std::min(2 * backoff, kDirectoryRetryIntervalMax);
+    const std::chrono::milliseconds pause = is_candidate ? backoff.next() : kDirectoryCheckInterval;
     co_await delay(pause);
   }
   if (!lane.failed()) set_problem("it has failed too often; restart the broker to open it again");

@@ -13,6 +13,7 @@
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/partition/write_retry.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "storage/errors.h"
@@ -197,11 +198,11 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
   if (done.has_error()) co_return done;
   co_await forget_deleted(std::move(round.deleted));
   find_unplaced(round);
-  done = create(round);
-  while (done.error() == make_error_code(StorageErrc::not_yet) && !registry_.lane().failed()) {
-    co_await registry_.lane().moved();
+  const auto create_rest = [&] {
     done = create(round);
-  }
+    return registry_.lane().failed() ? boost::system::error_code() : done.error();
+  };
+  static_cast<void>(co_await write_when_possible(registry_.lane(), create_rest));  // `done` has the result
   if (ledger_.has_file()) {
     const Result<void> recorded = co_await record_created(round);
     if (recorded.has_error()) done = recorded;

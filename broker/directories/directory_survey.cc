@@ -139,15 +139,15 @@ SurveyedDirectory survey_directory(Volumes& volumes, const std::string& path) {
   return {.path = path, .kind = storage::detect_layout(**files) ? SurveyedKind::kStandalone : SurveyedKind::kEmpty};
 }
 
-std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<std::string>& paths,
-                                                              std::chrono::milliseconds timeout, Volumes& volumes) {
+Outcome<DirectorySurvey> survey_directories(const std::vector<std::string>& paths, std::chrono::milliseconds timeout,
+                                            Volumes& volumes) {
   DirectorySurvey survey{.directories = survey_in_parallel(paths, timeout, volumes)};
   const SurveyedDirectory& first = survey.directories.front();
   // Opening a lone directory explains better what is wrong with it.
   if (paths.size() == 1 && first.kind == SurveyedKind::kUnusable && !first.needs_record) return survey;
-  if (std::string problem = find_duplicate(survey.directories); !problem.empty()) return problem;
-  if (std::string problem = find_alias(survey.directories); !problem.empty()) return problem;
-  if (std::string problem = choose_metadata_directory(survey); !problem.empty()) return problem;
+  if (std::string problem = find_duplicate(survey.directories); !problem.empty()) return Failure{problem};
+  if (std::string problem = find_alias(survey.directories); !problem.empty()) return Failure{problem};
+  if (std::string problem = choose_metadata_directory(survey); !problem.empty()) return Failure{problem};
   return survey;
 }
 

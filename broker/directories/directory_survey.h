@@ -4,11 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "broker/config/config.h"
 #include "broker/directories/volumes.h"
+#include "broker/runtime/outcome.h"
 #include "storage/layout/directory_record.h"
 
 namespace braid::broker {
@@ -43,9 +43,8 @@ struct DirectorySurvey {
 
 /// Looks at all paths in parallel. One of several that does not respond within the timeout counts as unusable. The text
 /// says why no broker may start on these directories.
-std::variant<DirectorySurvey, std::string> survey_directories(const std::vector<std::string>& paths,
-                                                              std::chrono::milliseconds timeout,
-                                                              Volumes& volumes = posix_volumes());
+Outcome<DirectorySurvey> survey_directories(const std::vector<std::string>& paths, std::chrono::milliseconds timeout,
+                                            Volumes& volumes = posix_volumes());
 
 /// The value of log.dir.failure.timeout.ms.
 std::chrono::milliseconds directory_failure_timeout(const Config& config);

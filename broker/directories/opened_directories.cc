@@ -57,14 +57,13 @@ std::string prepare_shard(Volumes& volumes, const std::string& path) {
 
 }  // namespace
 
-std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(Volumes& volumes, const std::string& path,
-                                                                              const StorageSettings& settings,
-                                                                              const protocol::Clock& clock,
-                                                                              bool clustered) {
-  if (std::string problem = prepare_shard(volumes, path); !problem.empty()) return problem;
+Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, const std::string& path,
+                                                            const StorageSettings& settings,
+                                                            const protocol::Clock& clock, bool clustered) {
+  if (std::string problem = prepare_shard(volumes, path); !problem.empty()) return Failure{problem};
   const std::string shard = shard_of(path);
   auto files = volumes.open(shard);
-  if (files.has_error()) return explain_failed_opening(files.error(), files.error().message(), shard);
+  if (files.has_error()) return Failure{explain_failed_opening(files.error(), files.error().message(), shard)};
   auto data = std::make_unique<DataDirectory>();
   data->activity = std::make_shared<storage::DiskActivity>(clock);
   *files = apply_disk_simulation(std::move(*files), shard, clock);
@@ -73,13 +72,14 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(Vo
   storage::StoreOptions options = store_options(settings, clock);
   options.commit_log.raises_epochs = options.partition.raises_epochs = !clustered;
   auto opened = storage::open_store(*data->files, options, report);
-  if (opened.has_error()) return explain_failed_opening(opened.error(), report.error, shard);
+  if (opened.has_error()) return Failure{explain_failed_opening(opened.error(), report.error, shard)};
   data->layout = *std::move(opened);
   data->lost_synced_data = report.lost_synced_data;
   // A new cluster member has topics by the time its cleaner starts, which would take the missing file for an upgrade.
   if (data->layout.store().partitions().empty()) {
     if (const auto saved = storage::GracePeriod{}.save(*data->files, options.now.milliseconds); saved.has_error())
-      return explain_failed_opening(saved.error(), "cannot write cleaner-state: " + saved.error().message(), shard);
+      return Failure{
+          explain_failed_opening(saved.error(), "cannot write cleaner-state: " + saved.error().message(), shard)};
   }
   if (report.scanned_bytes > 0)
     log(LogLevel::kInfo, "storage", "recovered the log beyond the last checkpoint",
@@ -87,23 +87,23 @@ std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(Vo
   for (const std::string& finding : report.findings) log(LogLevel::kWarning, "storage", finding, {{"directory", path}});
   auto relocating = storage::RelocatingStore::open(storage::space_of(data->layout, *data->files), clock);
   if (relocating.has_error())
-    return "cannot load the catalog of relocated segments in " + path + ": " + relocating.error().message() +
-           "; run `braid inspect verify` on the directory";
+    return Failure{"cannot load the catalog of relocated segments in " + path + ": " + relocating.error().message() +
+                   "; run `braid inspect verify` on the directory"};
   data->store = *std::move(relocating);
   return data;
 }
 
 std::string OpenedDirectories::open(const std::string& path, std::unique_ptr<DataDirectory>& into) const {
   auto opened = open_data_directory(volumes_, path, settings_, clock_, !config_.list("cluster.etcd.endpoints").empty());
-  if (auto* const problem = std::get_if<std::string>(&opened)) return std::move(*problem);
-  into = std::get<std::unique_ptr<DataDirectory>>(std::move(opened));
+  if (opened.has_error()) return opened.error().message;
+  into = *std::move(opened);
   return {};
 }
 
 std::string OpenedDirectories::open_metadata() {
   auto surveyed = survey_directories(settings_.log_dirs, directory_failure_timeout(config_), volumes_);
-  if (auto* const problem = std::get_if<std::string>(&surveyed)) return std::move(*problem);
-  survey_ = std::get<DirectorySurvey>(std::move(surveyed));
+  if (surveyed.has_error()) return surveyed.error().message;
+  survey_ = *std::move(surveyed);
   log(LogLevel::kInfo, "storage", "opening the data directory", {{"log.dirs", survey_.metadata().path}});
   if (std::string problem = open(survey_.metadata().path, metadata_); !problem.empty()) return problem;
   return survey_.has_several() ? record_metadata_directory() : std::string();

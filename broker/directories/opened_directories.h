@@ -5,22 +5,21 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "broker/config/config.h"
 #include "broker/directories/directory_survey.h"
 #include "broker/directories/volumes.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/store_set.h"
+#include "broker/runtime/outcome.h"
 
 namespace braid::broker {
 
 /// Opens what `path` holds, or creates it, and waits for the disk. The text says why that failed. Recovery raises no
 /// leader epochs for a member of a cluster.
-std::variant<std::unique_ptr<DataDirectory>, std::string> open_data_directory(Volumes& volumes, const std::string& path,
-                                                                              const StorageSettings& settings,
-                                                                              const protocol::Clock& clock,
-                                                                              bool clustered = false);
+Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, const std::string& path,
+                                                            const StorageSettings& settings,
+                                                            const protocol::Clock& clock, bool clustered = false);
 
 inline StoreParts parts_of(DataDirectory& data) { return {*data.store, &data, data.store.get()}; }
 

@@ -6,6 +6,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/suspended_ack.h"
+#include "broker/partition/write_retry.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
@@ -106,14 +107,12 @@ asio::awaitable<Result<std::size_t>> PartitionCopy::step() {
 }
 
 asio::awaitable<Result<void>> PartitionCopy::apply(Change change) {
-  while (true) {
-    const Result<const Partition*> original = unchanged_source();
-    if (original.has_error()) co_return original.error();
-    const Result<void> changed = (this->*change)(**original);
+  return write_when_possible(registry_.lane(), [this, change] {
+    TRY(const Partition* const original, unchanged_source());
+    const Result<void> changed = (this->*change)(*original);
     target_.tell_writer_soon();
-    if (changed.error() != make_error_code(StorageErrc::not_yet)) co_return changed;
-    co_await registry_.lane().moved();
-  }
+    return changed.error();
+  });
 }
 
 Result<void> PartitionCopy::note(const Result<storage::LogPosition>& position) {

@@ -82,11 +82,11 @@ protocol::Result<Acceptors> listen_on(asio::io_context& loop, const std::set<asi
   return acceptors;
 }
 
-std::variant<Acceptors, std::string> listen(asio::io_context& loop, const ListenerSettings& settings, int backlog) {
+Outcome<Acceptors> listen(asio::io_context& loop, const ListenerSettings& settings, int backlog) {
   auto bound = listen_on_host(loop, settings, backlog);
   if (bound.has_value()) return *std::move(bound);
-  return "listener " + excerpt(settings.name) + " cannot listen on " +
-         host_and_port(excerpt(settings.host), settings.port) + ": " + bound.error().message();
+  return Failure{"listener " + excerpt(settings.name) + " cannot listen on " +
+                 host_and_port(excerpt(settings.host), settings.port) + ": " + bound.error().message()};
 }
 
 Listener::Listener(std::string name, tcp::acceptor acceptor, Admission& admission, const protocol::Clock& clock,

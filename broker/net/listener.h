@@ -8,13 +8,13 @@
 #include <functional>
 #include <set>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "broker/config/listeners.h"
 #include "broker/logging/log_rate.h"
 #include "broker/net/admission.h"
 #include "broker/net/connection.h"
+#include "broker/runtime/outcome.h"
 #include "protocol/base/result.h"
 
 namespace braid::broker {
@@ -31,8 +31,7 @@ protocol::Result<Acceptors> listen_on(boost::asio::io_context& loop,
 
 /// Listens on every address of the listener's host, or returns an error message. For start-up only: it may block on
 /// DNS.
-std::variant<Acceptors, std::string> listen(boost::asio::io_context& loop, const ListenerSettings& settings,
-                                            int backlog);
+Outcome<Acceptors> listen(boost::asio::io_context& loop, const ListenerSettings& settings, int backlog);
 
 /// Accepts the connections of one address and hands them out. On the loop that accepts. `admission` and `clock` outlive
 /// it.

@@ -65,8 +65,8 @@ std::string Network::open(Node& node, BrokerFacts& facts) {
       .exempt_listener = has_broker_listener ? inter_broker_listener(node.config) : std::string()};
   for (const ListenerSettings& listener : settings_.listeners) {
     auto bound = listen(loops_.first(), listener, settings_.listen_backlog);
-    if (auto* problem = std::get_if<std::string>(&bound)) return std::move(*problem);
-    for (auto& acceptor : std::get<Acceptors>(bound))
+    if (bound.has_error()) return bound.error().message;
+    for (auto& acceptor : *bound)
       listeners_.push_back(
           std::make_unique<Listener>(listener.name, std::move(acceptor), admission_, node.clock, target));
     const std::uint16_t port =

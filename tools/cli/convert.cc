@@ -285,8 +285,8 @@ int convert(const ConvertOptions& options) {
     if (from.size() != to.size() || std::ranges::count(from, "") + std::ranges::count(to, "") > 0)
       return fail_conversion("--from and --to must list the same number of directories", kExitUsage);
     const auto surveyed = survey_directories(from, kOfflineSurveyTimeout);
-    if (const auto* problem = std::get_if<std::string>(&surveyed)) return fail_conversion(*problem, kExitFailure);
-    const DirectorySurvey& survey = std::get<DirectorySurvey>(surveyed);
+    if (surveyed.has_error()) return fail_conversion(surveyed.error().message, kExitFailure);
+    const DirectorySurvey& survey = *surveyed;
     if (const std::string problem = survey.has_several() ? check_complete(survey) : ""; !problem.empty())
       return fail_conversion(problem, kExitFailure);
     std::swap(from.front(), from[survey.metadata_index]);

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <exception>
 #include <string>
-#include <variant>
 
 #include "broker/cluster/service/metadata_restore.h"
 #include "broker/directories/directory_survey.h"
@@ -68,8 +67,8 @@ int restore_metadata(const BrokerSettings& settings, const Config& config, bool 
   if (cluster_settings(config).etcd_endpoints.empty())
     return restore_failed("cluster.etcd.endpoints is not set", kExitUsage);
   const auto survey = survey_directories(settings.storage.log_dirs, kOfflineSurveyTimeout);
-  if (const auto* problem = std::get_if<std::string>(&survey)) return restore_failed(*problem);
-  const std::string& directory = std::get<DirectorySurvey>(survey).metadata().path;
+  if (survey.has_error()) return restore_failed(survey.error().message);
+  const std::string& directory = survey->metadata().path;
   const auto files = storage::open_posix_file_system(directory + "/shard-0");
   if (files.has_error() && !storage::is_missing(files.error()))
     return restore_failed(fmt::format("cannot open {}: {}", directory, files.error().message()));
