@@ -171,7 +171,8 @@ TEST(SingleDirectory, CreatesAndAnnouncesAPartitionLaterIfTheDiskIsFull) {
   store.refusal = storage::StorageErrc::disk_full;
   EXPECT_EQ(broker.commit(broker.create_topic(1)), make_error_code(storage::StorageErrc::disk_full));
   store.refusal.reset();
-  while (was_open.size() < 2) broker.loop.context().run_one();
+  const protocol::Instant deadline = broker.clock.now() + std::chrono::seconds(10);
+  while (was_open.size() < 2 && broker.clock.now() < deadline) broker.loop.context().run_one();
   EXPECT_EQ(was_open, (std::vector{false, true}));
 }
 
