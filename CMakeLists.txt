@@ -50,6 +50,7 @@ else()
 endif()
 
 include(cmake/build_speed.cmake)
+list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/record_warnings.sh)
 include(cmake/embed.cmake)
 include(cmake/targets.cmake)
 

@@ -79,6 +79,17 @@ braid_embed(braid_explorer_assets
   kExplorerTrace http/explorer/web/trace.js
   kExplorerTransactions http/explorer/web/transactions.js)
 
+braid_unit(foundation logging runtime metrics transport client)
+braid_unit(configuration COLD config security/sasl)
+braid_unit(partitions partition/producers partition partition/read indexing)
+braid_unit(requests security/acl security/quota api api/data net)
+braid_unit(copying peer replication/service mirror)
+braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions api/groups api/transactions)
+braid_unit(shares share/state share/members share/delivery api/share)
+braid_unit(metadata COLD cluster/model cluster/controller metadata metadata/etcd cluster/service directories)
+braid_unit(administration COLD coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(assembly COLD http http/explorer .)
+
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
 set(foundation_folders logging runtime config metrics transport security/sasl client)
 braid_library(braid_broker_foundation

@@ -1,5 +1,5 @@
 # Unity builds, ccache and precompiled headers.
-option(BRAID_UNITY "Compile the sources of each folder as one translation unit" ON)
+option(BRAID_UNITY "Compile the sources of one or more folders as one translation unit" ON)
 option(BRAID_PCH "Precompile third-party headers (needs clang and GoogleTest)" OFF)
 
 find_program(BRAID_CCACHE ccache)
@@ -40,17 +40,32 @@ if(BRAID_PCH)
 endif()
 braid_precompile(standard)
 
-# Folders that no record passes through. -O1 compiles them faster.
-set(braid_cold_folders "^(broker_(config|http.*|metadata_etcd|cluster_service|security_sasl|api_cluster|api_configs|api_replicas|api_security)|tools_(cli.*|bench_compare|bench_report)|storage_inspect.*)$")
+# braid_unit(name [COLD] folder ...): compiles these folders of one library as one translation unit, because each unit pays for the same
+# headers and template instances again. COLD is for code that no record passes through, which a release build optimises less.
+# A folder that is in no unit is a unit of its own, as is every folder with precompiled headers, where a short edit cycle matters more.
+function(braid_unit name)
+  cmake_parse_arguments(ARG "COLD" "" "" ${ARGN})
+  foreach(folder ${ARG_UNPARSED_ARGUMENTS})
+    if(NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
+      message(FATAL_ERROR "braid_unit(${name}): ${folder} is not a folder")
+    endif()
+    braid_folder_id(id ${folder}/any.cc)
+    set(braid_unit_of_${id} ${name} PARENT_SCOPE)
+  endforeach()
+  set(braid_is_cold_${name} ${ARG_COLD} PARENT_SCOPE)
+endfunction()
 
-# braid_speed_up(target): one translation unit per folder. Names in anonymous namespaces must therefore be unique within a folder.
+# braid_speed_up(target): groups the sources into units. Names in anonymous namespaces must therefore be unique within a unit.
 function(braid_speed_up target)
   get_target_property(sources ${target} SOURCES)
   foreach(source ${sources})
-    braid_folder_id(id ${source})
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${id})
-    if(CMAKE_BUILD_TYPE STREQUAL "Release" AND id MATCHES ${braid_cold_folders} AND NOT source MATCHES "_test\\.cc$")
-      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${id}_cxx.cxx PROPERTIES COMPILE_OPTIONS -O1)
+    braid_folder_id(unit ${source})
+    if(DEFINED braid_unit_of_${unit} AND NOT BRAID_PCH AND NOT source MATCHES "_(test|fuzz)\\.cc$")
+      set(unit ${braid_unit_of_${unit}})
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${unit})
+    if(braid_is_cold_${unit} AND CMAKE_BUILD_TYPE STREQUAL "Release")
+      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${unit}_cxx.cxx PROPERTIES COMPILE_OPTIONS -O1)
     endif()
   endforeach()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${BRAID_UNITY} UNITY_BUILD_MODE GROUP)

@@ -1,5 +1,9 @@
 # Bytes on disk; knows no Kafka message, no API key, no Kafka error code.
 set(commitlog commitlog commitlog/format commitlog/state commitlog/write commitlog/read commitlog/recovery commitlog/maintenance)
+braid_unit(commit_log . consumequeue ${commitlog})
+braid_unit(segments segment index partition)
+braid_unit(cleaner relocation compaction cleaner)
+braid_unit(offline COLD layout inspect)
 braid_library(braid_storage_env FOLDERS env DEPS braid_base)  # the seam to the disk needs nothing of the store above it
 braid_library(braid_storage FOLDERS . segment ${commitlog} consumequeue index partition layout relocation compaction cleaner inspect DEPS braid_storage_env braid_records)
 # mutants/ replaces functions of these files at link time, which works only for calls from another object file.

@@ -4,6 +4,7 @@ find_package(fmt REQUIRED)
 
 add_subdirectory(bench)
 
+braid_unit(command_line COLD cli cli/client)
 braid_library(braid_cli FOLDERS cli cli/client DEPS braid_broker braid_bench CLI11::CLI11)
 braid_program(braid SOURCES main.cc DEPS braid_cli)
 

@@ -14,10 +14,10 @@ namespace braid::broker::job_test {
 namespace {
 
 template <std::size_t kPaddingBytes>
-void expect_capture_lives_as_long_as_the_job() {
+void expect_capture_is_released(std::array<char, kPaddingBytes> padding) {
   const auto calls = std::make_shared<int>(0);
   {
-    Job first = [calls = calls, padding = std::array<char, kPaddingBytes>{1}] { *calls += padding[0]; };
+    Job first = [calls = calls, padding] { *calls += padding[0]; };
     Job second = std::move(first);
     second();
     EXPECT_EQ(calls.use_count(), 2);
@@ -26,9 +26,9 @@ void expect_capture_lives_as_long_as_the_job() {
   EXPECT_EQ(calls.use_count(), 1);
 }
 
-TEST(Job, MovesAndReleasesASmallCapture) { expect_capture_lives_as_long_as_the_job<1>(); }
+TEST(Job, MovesAndReleasesASmallCapture) { expect_capture_is_released(std::array<char, 1>{1}); }
 
-TEST(Job, MovesAndReleasesALargeCapture) { expect_capture_lives_as_long_as_the_job<1000>(); }
+TEST(Job, MovesAndReleasesALargeCapture) { expect_capture_is_released(std::array<char, 1000>{1}); }
 
 TEST(Job, StoresASmallCaptureWithoutAllocating) {
   if (!protocol::AllocationCount::available()) GTEST_SKIP() << "a sanitizer owns the allocator";

@@ -1,11 +1,15 @@
 """Each check finds what is planted, and nothing in a clean tree."""
 
+import json
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
+import compiler_warnings
 import layers
 import links
+import lint
 import schema_users
 import style
 import test_names
@@ -111,6 +115,46 @@ class SchemaUsers(PlantedTree):
         self.assertEqual(self.rules(schema_users.check, "group_record.schema", ""), [])
         (root / "more.cc").write_text('#include "group.h"\n', encoding="utf-8")
         self.assertEqual(len(self.rules(schema_users.check, "group_record.schema", "")), 1)
+
+
+class CompilerWarnings(PlantedTree):
+    def findings_after_compiling(self, source, launcher=(str(lint.ROOT / "cmake/record_warnings.sh"),)):
+        build = pathlib.Path(self.folder.name)
+        (build / "a.cc").write_text(source)
+        command = "g++ -Wall -o a.o -c a.cc"
+        (build / "compile_commands.json").write_text(json.dumps([{"directory": str(build), "command": command, "file": "a.cc"}]))
+        subprocess.run([*launcher, *command.split()], cwd=build, check=True, capture_output=True)
+        return [finding.rule for finding in compiler_warnings.check(self.folder.name)[0]]
+
+    def test_a_warning_does_not_stop_the_build_but_fails_the_check_until_it_is_fixed(self):
+        self.assertIn("-Wunused-variable", self.findings_after_compiling("void f() { int unused; }")[0])
+        self.assertEqual(self.findings_after_compiling("void f() {}"), [])
+
+    def test_an_object_without_recorded_diagnostics_is_found(self):
+        self.assertEqual(len(self.findings_after_compiling("void f() {}", launcher=())), 1)
+
+    def test_a_compiler_error_still_fails_the_build(self):
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.findings_after_compiling("void f(")
+
+
+class LintCache(PlantedTree):
+    def test_only_a_header_that_the_source_reaches_invalidates_its_result(self):
+        root = pathlib.Path(self.folder.name)
+        (root / "generated").mkdir()
+        texts = {"a.cc": '#include "direct.h"\n', "direct.h": '#include "message.h"\n', "generated/message.h": '#include "direct.h"\n', "other.h": ""}
+        for name, text in texts.items():
+            (root / name).write_text(text)
+
+        def digest(*flags):
+            lint.scan.cache_clear()
+            return lint.inputs_digest([root / "a.cc"], [f"-I{root}", f"-I{root}/generated", *flags])
+
+        self.assertNotEqual(digest(), digest("-DOTHER"))
+        for name, text in texts.items():
+            before = digest()
+            (root / name).write_text(text + "// changed\n")
+            self.assertEqual(digest() == before, name == "other.h", name)
 
 
 class Links(PlantedTree):

@@ -3,13 +3,15 @@
 
 usage: lint.py --build BUILD_DIR [--clang-tidy PROGRAM] [--jobs N] [--quick] [FILE ...]
 
-BUILD_DIR needs compile_commands.json and the generated headers. What passed once is not looked at again while neither the file, nor a
-header of the project, nor the configuration changed: its stamp is kept in BUILD_DIR/lint.
+BUILD_DIR needs compile_commands.json and the generated headers. What passed once is not checked again until the file, a
+header that it includes, its flags or the configuration changes: its stamp is kept in BUILD_DIR/lint.
 """
 
 import argparse
 import concurrent.futures
+import functools
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -18,6 +20,7 @@ import shlex
 import subprocess
 import sys
 
+from layers import INCLUDE
 from linters import exempt_files, python_tool
 from source_tree import files
 
@@ -38,25 +41,44 @@ def format_findings(sources):
     return run.returncode == 0, run.stderr
 
 
-def headers_digest():
-    """One digest over all that can change a finding besides the file itself."""
-    digest = hashlib.sha256()
-    for path in [*files(ROOT, ".h"), ".clang-tidy", "CMakeLists.txt"]:
-        digest.update((ROOT / path).read_bytes())
-    return digest.hexdigest()
+@functools.cache
+def scan(path: pathlib.Path, include_dirs: tuple[pathlib.Path, ...]) -> tuple[bytes, list[pathlib.Path]]:
+    """The digest of a file, and the written or generated headers that it includes directly."""
+    content = path.read_bytes()
+    names = [match.group(1) for line in content.decode(errors="replace").splitlines() if (match := INCLUDE.match(line)) and match.group(1)]
+    return hashlib.sha256(content).digest(), [folder / name for name in names for folder in include_dirs if (folder / name).is_file()]
 
 
-def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: bool) -> list[tuple[list[pathlib.Path], list[str]]]:
-    """(sources, compiler flags) of each clang-tidy run: the wanted sources of each unity file together, or one by one."""
-    units, left = [], set(wanted)
-    tests: dict[tuple[str, ...], list[pathlib.Path]] = {}
+def inputs_digest(sources: list[pathlib.Path], flags: list[str]) -> str:
+    """Covers the sources, their flags and every header that they reach, besides those of the system."""
+    include_dirs = tuple(pathlib.Path(flag[2:]) for flag in flags if flag.startswith("-I"))
+    digests, left = {}, list(sources)
+    while left:
+        if (path := left.pop()) not in digests:
+            digests[path], included = scan(path, include_dirs)
+            left += included
+    return hashlib.sha256(repr((sorted(digests.items()), flags)).encode()).hexdigest()
+
+
+def folder_units(build: pathlib.Path) -> list[tuple[list[pathlib.Path], list[str]]]:
+    """(sources, compiler flags) of each translation unit, split by folder so that a change invalidates fewer results."""
+    units = []
     for entry in json.loads((build / "compile_commands.json").read_text()):
         main_file = pathlib.Path(entry["file"])
         members = re.findall(r'#include "(.+)"', main_file.read_text()) if main_file.parent.name == "Unity" else [main_file]
-        sources = [path for member in members if (path := pathlib.Path(member).resolve()) in left]
-        left.difference_update(sources)
         words = shlex.split(entry["command"])
-        flags = words[1:words.index("-o")]
+        paths = (pathlib.Path(member).resolve() for member in members)
+        units += [(list(sources), words[1:words.index("-o")]) for _, sources in itertools.groupby(paths, key=lambda path: path.parent)]
+    return units
+
+
+def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: bool) -> list[tuple[list[pathlib.Path], list[str]]]:
+    """(sources, compiler flags) of each clang-tidy run: the wanted sources of each folder together, or one by one."""
+    units, left = [], set(wanted)
+    tests: dict[tuple[str, ...], list[pathlib.Path]] = {}
+    for members, flags in folder_units(build):
+        sources = [path for path in members if path in left]
+        left.difference_update(sources)
         if unified and sources and all(source.name.endswith("_test.cc") for source in sources):
             # Each test file has a namespace of its name, so the tests of several folders can share one parse of the headers.
             shared = tests.get(tuple(flags), [])
@@ -68,10 +90,10 @@ def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: b
     return sorted(units, key=lambda unit: -len(unit[0]))
 
 
-def tidy_one(command, sources, flags, headers, stamps):
+def tidy_one(command, sources, flags, configuration, stamps):
     name = str(sources[0].relative_to(ROOT)).replace("/", "_")
     stamp = stamps / (name + ".ok")
-    digest = hashlib.sha256(b"".join(source.read_bytes() for source in sources) + f"{headers} {command}".encode()).hexdigest()
+    digest = hashlib.sha256(f"{inputs_digest(sources, flags)} {configuration} {command}".encode()).hexdigest()
     if stamp.exists() and stamp.read_text() == digest:
         return True, ""
     main_file = sources[0]
@@ -108,9 +130,9 @@ def main():
     well_formed, format_text = format_findings(written)
     print(format_text, end="")
     command = [given.clang_tidy or python_tool("clang-tidy"), "--quiet", f"--config-file={ROOT}/.clang-tidy", *EXTRA, *(QUICK if given.quick else [])]
-    headers, bad = headers_digest(), 0
+    configuration, bad = (ROOT / ".clang-tidy").read_text(), 0
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
-        for good, text in pool.map(lambda unit: tidy_one(command, *unit, headers, stamps), units):
+        for good, text in pool.map(lambda unit: tidy_one(command, *unit, configuration, stamps), units):
             print(text, end="", flush=True)
             bad += not good
     print(f"clang-format: {len(written)} files, {'clean' if well_formed else 'run ./dev format'}; clang-tidy: {len(to_tidy)} files, {bad} with findings")
