@@ -1,8 +1,8 @@
 // What a RelocatingStore adds to LogStore besides relocation: durable producer state, and the place of damage.
 #include <gtest/gtest.h>
 
-#include "storage/env/file_text.h"
 #include "storage/testing/cleaned_store.h"
+#include "storage/testing/env/file_text.h"
 
 namespace braid::storage {
 namespace {

@@ -9,9 +9,9 @@
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
 #include "storage/consumequeue/consume_queue_files.h"
-#include "storage/env/file_text.h"
 #include "storage/env/split_mix.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_seed.h"
 

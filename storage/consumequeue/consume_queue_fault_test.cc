@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "storage/consumequeue/consume_queue_files.h"
-#include "storage/env/file_text.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::consume_queue_fault_test {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "protocol/base/hex.h"
-#include "storage/env/file_text.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::consume_queue_files_test {

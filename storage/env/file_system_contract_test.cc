@@ -14,8 +14,8 @@
 
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
-#include "storage/env/file_text.h"
 #include "storage/env/posix_file_system.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/env/temporary_directory.h"
 

@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <string>
 
-#include "storage/env/file_text.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::open_files_test {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "storage/env/descriptor.h"
-#include "storage/env/file_text.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/temporary_directory.h"
 
 namespace braid::storage::posix_file_system_test {

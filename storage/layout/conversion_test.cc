@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/env/file_text.h"
 #include "storage/layout/overlay_file_system.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"

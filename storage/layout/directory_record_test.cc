@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "storage/commitlog/format/identity.h"
-#include "storage/env/file_text.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::directory_record_test {

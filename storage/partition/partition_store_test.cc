@@ -9,8 +9,8 @@
 
 #include "protocol/records/record_batch.h"
 #include "protocol/testing/document_example.h"
-#include "storage/env/file_text.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/small_partition_store.h"
 #include "storage/testing/test_batch.h"

@@ -8,12 +8,12 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
-#include "storage/env/file_text.h"
 #include "storage/env/mapping_cache.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/page_transfer.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/segment/segment.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/temporary_directory.h"
 #include "storage/testing/test_batch.h"
 

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "protocol/records/record_batch.h"
-#include "storage/env/file_text.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 #include "storage/testing/test_batch.h"
 

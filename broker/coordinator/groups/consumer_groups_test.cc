@@ -7,7 +7,7 @@
 #include <random>
 
 #include "broker/coordinator/groups/embedded_protocol.h"
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::consumer_groups_test {
 namespace {

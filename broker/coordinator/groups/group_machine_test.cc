@@ -4,7 +4,7 @@
 #include <chrono>
 #include <set>
 
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::group_machine_test {
 namespace {

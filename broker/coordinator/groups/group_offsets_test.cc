@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "broker/coordinator/groups/limits.h"
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 #include "protocol/messages/data_consumer_protocol_subscription.h"
 #include "protocol/messages/encoded.h"
 

@@ -8,7 +8,7 @@
 #include <limits>
 #include <random>
 
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 #include "storage/testing/random_seed.h"
 
 namespace braid::broker::group_timeouts_test {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::pending_offsets_test {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "broker/coordinator/groups/test_world.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::static_members_test {
 namespace {

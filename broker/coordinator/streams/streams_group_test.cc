@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "broker/coordinator/groups/test_world.h"
 #include "broker/coordinator/streams/limits.h"
 #include "broker/coordinator/streams/streams_heartbeat.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::streams_group_test {
 namespace {

@@ -85,7 +85,7 @@ json::value replica_end_json(const Node& node, const Partition* local, BrokerId 
 json::object assignment_json(const Node& node, const ClusterView& cluster, const TopicImage& topic,
                              std::int32_t index) {
   constexpr std::array kModes{"sync", "async", "majority"};
-  constexpr std::array kPhases{"serving", "handing_over", "reconfiguring", "electing"};
+  constexpr std::array kPhaseNames{"serving", "handing_over", "reconfiguring", "electing"};
   const PartitionState& state = cluster.state(topic, index);
   json::array replicas;
   for (const BrokerId broker : state.replicas) {
@@ -101,7 +101,7 @@ json::object assignment_json(const Node& node, const ClusterView& cluster, const
   return {{"topic", topic.name},
           {"partition", index},
           {"mode", kModes.at(static_cast<std::size_t>(clustered ? state.mode : topic.settings->replication_mode))},
-          {"phase", kPhases.at(static_cast<std::size_t>(state.phase))},
+          {"phase", kPhaseNames.at(static_cast<std::size_t>(state.phase))},
           {"leader", state.leader},
           {"leader_epoch", clustered ? state.leader_epoch : node.metadata.leader_epoch(topic.id, index)},
           {"replicas", std::move(replicas)}};

@@ -9,8 +9,8 @@
 #include "broker/replication/service/high_watermark_file.h"
 #include "broker/replication/service/limits.h"
 #include "broker/replication/service/side_files.h"
-#include "storage/env/file_text.h"
 #include "storage/errors.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::broker::service_parts_test {

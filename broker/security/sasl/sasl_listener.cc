@@ -17,10 +17,10 @@ protocol::Bytes plain_password_hash(std::string_view password) {
 }
 
 Outcome<> add_plain_users(const SecurityConfig& config, const JaasOptions& options, SaslListener& listener) {
-  constexpr std::string_view kPrefix = "user_";
+  constexpr std::string_view kUserPrefix = "user_";
   for (const auto& [option, password] : options)
-    if (option.starts_with(kPrefix) && !password.empty())
-      listener.plain_password_hashes[option.substr(kPrefix.size())] = plain_password_hash(password);
+    if (option.starts_with(kUserPrefix) && !password.empty())
+      listener.plain_password_hashes[option.substr(kUserPrefix.size())] = plain_password_hash(password);
   if (listener.plain_password_hashes.empty())
     return config.problem(
         "sasl.jaas.config",

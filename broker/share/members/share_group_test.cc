@@ -8,9 +8,9 @@
 #include <array>
 #include <numeric>
 
-#include "broker/coordinator/groups/test_world.h"
 #include "broker/share/members/share_assignor.h"
 #include "broker/share/state/share_state_table.h"
+#include "broker/testing/test_world.h"
 
 namespace braid::broker::share_group_test {
 namespace {

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "storage/env/aligned_buffer.h"
-#include "storage/env/file_text.h"
 #include "storage/limits.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::file_system_fault_test {

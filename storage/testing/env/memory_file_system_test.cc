@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/env/file_text.h"
 #include "storage/limits.h"
+#include "storage/testing/env/file_text.h"
 
 namespace braid::storage::memory_file_system_test {
 namespace {

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/env/file_text.h"
 #include "storage/env/split_mix.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::power_cut_property_test {

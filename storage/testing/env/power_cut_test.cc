@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/env/file_text.h"
+#include "storage/testing/env/file_text.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::power_cut_test {

@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::uint16_t kDefaultKafkaPort = 9092;
 
-struct ConnectionSettings {
+struct ClientSettings {
   std::vector<client::Address> servers;
   client::ClusterOptions cluster;
 };
@@ -34,7 +34,7 @@ bool uses_security_key(const ClientSecurity& security, std::string_view key) {
   return key == "security.protocol" || key.starts_with("config.providers");
 }
 
-Outcome<> apply_command_config(const SessionOptions& options, ConnectionSettings& settings) {
+Outcome<> apply_command_config(const SessionOptions& options, ClientSettings& settings) {
   const Outcome<ClientSecurity> security = load_client_security(options.command_config);
   if (security.has_error()) return security.error();
   const ConfigFile file = load_config_file(options.command_config);
@@ -96,7 +96,7 @@ void ClientSession::note(std::string_view message) const { print_note(options, m
 
 int run_session(const SessionOptions& options, const std::function<Outcome<>(ClientSession&)>& command) {
   constexpr int kExitSignalBase = 128;
-  ConnectionSettings settings{options.servers, {}};
+  ClientSettings settings{options.servers, {}};
   if (settings.servers.empty()) settings.servers.push_back({.port = kDefaultKafkaPort});
   if (!options.command_config.empty()) {
     if (const Outcome<> applied = apply_command_config(options, settings); applied.has_error()) {
