@@ -97,6 +97,7 @@ braid_library(braid_broker_foundation
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
   DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
 add_dependencies(braid_broker_foundation braid_revision)
+set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # every commit changes it
 
 set(folders
   .
