@@ -218,6 +218,7 @@ Result<std::unique_ptr<File>> DirectoryView::open(std::string_view path, OpenOpt
   }
   auto file = files_.open(path, options);
   observe(name, fingerprint_of(file));
+  if (is_missing(file.error())) last_missing_ = name;
   if (file.has_error()) return file.error();
   return std::make_unique<ObservedFile>(*this, std::move(name), *std::move(file));
 }
@@ -227,6 +228,9 @@ Result<std::vector<DirectoryEntry>> DirectoryView::list(std::string_view directo
   auto entries =
       captured != listings_.end() ? Result<std::vector<DirectoryEntry>>(captured->second) : files_.list(directory);
   observe(std::string(directory) + "/", fingerprint_of(entries));
+  // Searching a running broker's preallocated files for entries takes so long that it frees other files meanwhile.
+  if (entries.has_value() && directory == path_in(shard_, "commitlog") && log_has_grown())
+    std::erase_if(*entries, [this](const DirectoryEntry& entry) { return log_file_position(entry.name) > log_end_; });
   return entries;
 }
 

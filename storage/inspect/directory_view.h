@@ -21,7 +21,7 @@ namespace braid::storage {
 ///
 /// 1. the files that make claims about others: the identity, the checkpoints and the partition catalog;
 /// 2. the names in the shard's directory and in `commitlog/`;
-/// 3. the end of the CommitLog. Entries that are appended later read as zeros.
+/// 3. the end of the CommitLog. Entries that are appended later read as zeros, and the files after it are not listed.
 ///
 /// A broker writes data before it refers to it, so everything that the view claims has been written. Other files are
 /// read as they are now, and the broker may have deleted or truncated them. is_current() tells whether that can be so.
@@ -37,6 +37,8 @@ class DirectoryView final : public PassingFileSystem {
   /// Whether everything that was read so far belongs to the captured state. Once false, it stays false. The cost is
   /// proportional to the files that were used since the last call.
   bool is_current();
+  /// The last file that open() did not find.
+  const std::string& last_missing() const { return last_missing_; }
 
  private:
   class ObservedFile;
@@ -67,6 +69,7 @@ class DirectoryView final : public PassingFileSystem {
 
   std::map<std::string, std::int64_t> fingerprints_;  // of each path, when it was first used
   std::set<std::string> unchecked_;                   // the paths that were used since is_current()
+  std::string last_missing_;
   bool log_has_grown_ = false;
   bool is_current_ = true;
 };

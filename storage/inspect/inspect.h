@@ -39,6 +39,8 @@ class InspectSink {
   virtual void progress(std::string_view line) { static_cast<void>(line); }
   /// Begins a part that is checked on its own, such as a file or a queue. Returns false if it is to be skipped.
   virtual bool begin_part(std::string_view /*name*/) { return true; }
+  /// Whether an earlier pass has left a finding in this part unconfirmed.
+  virtual bool is_suspect(std::string_view /*part*/) const { return false; }
 };
 
 /// Discards rows, findings and notes.
@@ -73,6 +75,7 @@ class InspectOutput {
   void note(std::string_view line) { sink_.note(line); }
   void progress(std::string_view line) { sink_.progress(line); }
   bool begin_part(std::string_view name) { return sink_.begin_part(name); }
+  bool is_suspect(std::string_view part) const { return sink_.is_suspect(part); }
 
  private:
   const InspectFormat format_;

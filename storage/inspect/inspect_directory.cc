@@ -1,5 +1,6 @@
 #include "storage/inspect/inspect_directory.h"
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -31,6 +32,7 @@ class PassFilter final : public InspectSink {
   void note(std::string_view line) override;
   void progress(std::string_view line) override { sink_.progress(line); }
   bool begin_part(std::string_view name) override;
+  bool is_suspect(std::string_view part) const override { return suspect_parts_.contains(part); }
 
  private:
   enum class Rows {
@@ -44,6 +46,11 @@ class PassFilter final : public InspectSink {
     bool is_note = false;
   };
 
+  struct Sightings {
+    int count = 0;  // of consecutive passes that made the finding, not counting those that did not reach its part
+    std::string part;
+  };
+
   void hold(std::string_view line, bool is_note);
   void show_held();
   void suspect(const InspectFinding& finding);
@@ -54,8 +61,9 @@ class PassFilter final : public InspectSink {
   InspectSummary summary_;
   bool wants_more_ = true;
   std::set<std::string, std::less<>> settled_parts_;
-  std::map<std::string, int> earlier_sightings_;  // by finding: in how many consecutive passes, up to the previous one
-  std::int64_t unexplained_gaps_ = 0;             // suspects among the shown rows, less those confirmed since
+  std::set<std::string, std::less<>> suspect_parts_;
+  std::map<std::string, Sightings> earlier_sightings_;  // by finding, up to the previous pass
+  std::int64_t unexplained_gaps_ = 0;                   // suspects among the shown rows, less those confirmed since
 
   // These describe the running pass.
   DirectoryView* view_ = nullptr;
@@ -66,7 +74,7 @@ class PassFilter final : public InspectSink {
   std::vector<HeldLine> held_;
   std::size_t held_bytes_ = 0;
   std::string part_;
-  std::map<std::string, int> sightings_;
+  std::map<std::string, Sightings> sightings_;
   std::optional<InspectFinding> first_suspect_;
 };
 
@@ -78,6 +86,8 @@ bool PassFilter::run(DirectoryView& view, const InspectionPass& pass, bool is_la
   mutes_notes_ = rows_ == Rows::kMuted || !settled_parts_.empty();
   has_rows_ = false;
   part_.clear();
+  for (auto& [key, seen] : earlier_sightings_)
+    if (is_suspect(seen.part) && sightings_.size() < kRememberedFindingsMax) sightings_.emplace(key, std::move(seen));
   earlier_sightings_ = std::exchange(sightings_, {});
   first_suspect_.reset();
 
@@ -133,8 +143,10 @@ void PassFilter::show_held() {
 
 bool PassFilter::finding(const InspectFinding& finding) {
   std::string key = finding_line(InspectFormat::kText, finding);
+  // Races for different files must not confirm each other.
+  if (finding.what.ends_with(file_error(ENOENT).message())) key += view_->last_missing();
   const auto earlier = earlier_sightings_.find(key);
-  int sightings = earlier == earlier_sightings_.end() ? 1 : earlier->second + 1;
+  int sightings = earlier == earlier_sightings_.end() ? 1 : earlier->second.count + 1;
   const bool was_reported = sightings > kPassesToConfirm;
   if (sightings < kPassesToConfirm && !finding.is_final && !view_->is_current()) {
     suspect(finding);
@@ -144,13 +156,13 @@ bool PassFilter::finding(const InspectFinding& finding) {
     show_held();
     report(finding);
   }
-  if (sightings_.size() < kRememberedFindingsMax) sightings_.emplace(std::move(key), sightings);
+  if (sightings_.size() < kRememberedFindingsMax) sightings_.emplace(std::move(key), Sightings{sightings, part_});
   return wants_more_;
 }
 
 void PassFilter::suspect(const InspectFinding& finding) {
   if (!first_suspect_) first_suspect_ = finding;
-  settled_parts_.erase(part_);
+  if (settled_parts_.erase(part_) > 0) suspect_parts_.insert(part_);
   if (rows_ == Rows::kShown) ++unexplained_gaps_;
   if (rows_ != Rows::kHeld || is_last_) return;
   rows_ = Rows::kDiscarded;
@@ -167,6 +179,7 @@ void PassFilter::report(const InspectFinding& finding) {
 bool PassFilter::begin_part(std::string_view name) {
   const bool is_new = settled_parts_.emplace(name).second;
   part_ = is_new ? name : std::string_view();
+  suspect_parts_.erase(part_);
   return is_new;
 }
 

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
@@ -21,8 +22,9 @@ class InspectDirectory : public testing::Test {
 
   void run(bool is_live, const std::function<void(InspectOutput&)>& script) {
     const InspectSummary summary =
-        inspect_directory(store_.files(), "", InspectFormat::kText, lines_, [&](FileSystem&, InspectOutput& out) {
+        inspect_directory(store_.files(), "", InspectFormat::kText, lines_, [&](FileSystem& view, InspectOutput& out) {
           ++passes_;
+          view_ = &view;
           if (is_live) store_.append(store_.named("orders"));
           store_.settle();
           script(out);
@@ -34,6 +36,7 @@ class InspectDirectory : public testing::Test {
   InspectedStore store_;
   InspectLines lines_;
   int passes_ = 0;
+  FileSystem* view_ = nullptr;  // of the running pass
 };
 
 TEST_F(InspectDirectory, AStoppedDirectoryTakesOnePass) {
@@ -60,6 +63,33 @@ TEST_F(InspectDirectory, OnlyPartsWithFindingsAreCheckedAgain) {
   EXPECT_EQ(lines_.findings, Lines{"! damage"});
   EXPECT_EQ(healthy_checks, 1);
   EXPECT_EQ(passes_, kPassesToConfirm);
+}
+
+TEST_F(InspectDirectory, APassThatDoesNotReachAPartDoesNotClearItsFinding) {
+  run(true, [this](InspectOutput& out) {
+    if (passes_ % 2 == 0) return out.finding({.what = "race " + std::to_string(passes_)});
+    if (out.begin_part("damaged")) out.finding({.what = "damage"});
+  });
+  EXPECT_EQ(lines_.findings, Lines{"! damage"});
+}
+
+TEST_F(InspectDirectory, RacesForDifferentFilesDoNotConfirmEachOther) {
+  run(true, [this](InspectOutput& out) {
+    const auto file = view_->open("freed-" + std::to_string(passes_), {});
+    if (passes_ <= kPassesToConfirm) out.finding({.what = "cannot load: " + file.error().message()});
+  });
+  EXPECT_EQ(lines_.findings, Lines());
+}
+
+TEST_F(InspectDirectory, LogFilesAfterTheEndAreListedOnlyIfTheLogHasNotGrown) {
+  const std::string preallocated = "00000001099511627776";
+  ASSERT_TRUE(store_.files().open("commitlog/" + preallocated, {.mode = OpenMode::kCreate}).has_value());
+  for (const bool is_live : {false, true}) {
+    run(is_live, [&](InspectOutput&) {
+      const std::vector<DirectoryEntry> listed = view_->list("commitlog").value();
+      EXPECT_EQ(std::ranges::count(listed, preallocated, &DirectoryEntry::name), is_live ? 0 : 1);
+    });
+  }
 }
 
 TEST_F(InspectDirectory, PassesAreBoundedAndAnOpenQuestionIsNoSuccess) {

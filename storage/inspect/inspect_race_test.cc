@@ -229,6 +229,31 @@ TEST_P(RandomRaces, VerifyEndsBesideAStoreThatNeverRests) {
   EXPECT_EQ(verify_beside_a_writer(store).findings, Lines());
 }
 
+/// Compacts whenever verification reaches a segment of the compacted topic, which replaces that segment.
+class CompactingSink final : public InspectLines {
+ public:
+  explicit CompactingSink(LiveStore& store) : store_(store) {}
+
+  void progress(std::string_view path) override {
+    if (!path.starts_with("relocated/00000000000000070000000000000003-0/")) return;
+    store_.compact();
+    ++compactions;
+  }
+
+  int compactions = 0;
+
+ private:
+  LiveStore& store_;
+};
+
+TEST_P(RandomRaces, VerifyEndsBesideACleanerThatReplacesEverySegment) {
+  LiveStore store(GetParam());
+  CompactingSink lines(store);
+  verify_shard(store.disk(), "", InspectFormat::kText, lines);
+  EXPECT_EQ(lines.findings, Lines());
+  EXPECT_GT(lines.compactions, 0);
+}
+
 TEST(RaceAtEachStoreCall, VerifyFindsNothingInTheMiddleOfAnOperation) {
   for (const Layout layout : kTestLayouts) {
     LiveStore store(layout);

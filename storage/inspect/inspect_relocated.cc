@@ -60,9 +60,11 @@ void verify_relocated(FileSystem& files, const std::string& shard, InspectOutput
   const std::map<std::string, SegmentInfo> segments = list_relocated(files, shard, out);
   if (segments.empty()) return;
   FileCache cache(files, 1, OpenMode::kRead);
+  // A busy cleaner replaces segments during every pass, so later passes leave out those that it has written meanwhile.
+  const bool is_first_list = out.begin_part(path_in(shard, kRelocatedDirectory));
   for (const auto& [stem, info] : segments) {
     const std::string path = path_in(shard, stem);
-    if (!out.begin_part(path)) continue;
+    if (!(is_first_list || out.is_suspect(path)) || !out.begin_part(path)) continue;
     out.progress(path);
     for (const FileFinding& finding : Segment(cache, path, info).verify())
       out.finding({.what = finding.text, .path = finding.path});

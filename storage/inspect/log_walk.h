@@ -35,7 +35,6 @@ class LogWalk {
   /// Behind the last entry.
   LogPosition end() const { return end_; }
   /// The walk came to where no valid entry follows: the end of the log.
-  bool reached_end() const { return reached_end_; }
 
  private:
   void walk_file(LogPosition file, const Range& range, const Visit& visit);

@@ -10,7 +10,7 @@
 namespace braid::storage {
 
 /// What an inspection said, for tests; findings as people read them.
-struct InspectLines final : InspectSink {
+struct InspectLines : InspectSink {
   bool row(std::string_view line) override {
     rows.emplace_back(line);
     return rows.size() < rows_max;
