@@ -209,7 +209,7 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
   }
   metadata_.applied().announce_late_replicas(serve(open_recorded(round)));
   if (done.has_value() && has_spare_copies_) {
-    done = spare_copies_.remove(*round.durable);  // those of what is open now
+    if (ledger_.has_file()) done = spare_copies_.remove(*round.durable);  // those of what is open now
     has_spare_copies_ = done.has_error();
   }
   co_return done;
@@ -282,7 +282,7 @@ void DirectoryPlacement::find_unplaced(Round& round) {
 /// or if another broker has the partition.
 bool DirectoryPlacement::must_create(const Key& key) {
   const std::optional<storage::DirectoryId> id = ledger_.find(key);
-  if (!id) return true;
+  if (!id || !ledger_.has_file()) return !id;
   const HostedStore* const store = ledger_.store_of(*id);
   if (store != nullptr && find_stored(*store, key.first, key.second)) return false;
   if (lost_.contains(*id) || (store != nullptr && has_other_leader(*metadata_.image(), key))) {
