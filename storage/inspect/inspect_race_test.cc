@@ -75,8 +75,9 @@ class LiveStore {
     world_.clean(1000, 2);
   }
   void convert_queues() {
+    is_compact_ = !is_compact_;
     if (auto* const store = dynamic_cast<CommitLogStore*>(&world_.store->layout().store()))
-      choose_queue_formats(*store, (is_compact_ = !is_compact_) ? kAllCompact : 0);
+      choose_queue_formats(*store, is_compact_ ? kAllCompact : 0);
     world_.settle();
   }
 
