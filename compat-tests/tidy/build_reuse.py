@@ -25,7 +25,8 @@ def check(root: str) -> tuple[list[Finding], int]:
     with tempfile.TemporaryDirectory() as build:
         product = configure(root, build)
         with_tests = configure(root, build, "-DBRAID_TESTS=ON")
-    return [Finding(unit[0], 1, "compiled again when BRAID_TESTS is switched on") for unit, time in product.items() if with_tests.get(unit) != time], len(product)
+    changed = [unit[0] for unit, time in product.items() if with_tests.get(unit) != time]
+    return [Finding(source, 1, "compiled again when BRAID_TESTS is switched on") for source in changed], len(product)
 
 
 if __name__ == "__main__":
