@@ -86,8 +86,8 @@ braid_unit(requests security/acl security/quota api api/data net)
 braid_unit(copying peer replication/service mirror)
 braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions api/groups api/transactions)
 braid_unit(shares share/state share/members share/delivery api/share)
-braid_unit(metadata COLD cluster/model cluster/controller metadata metadata/etcd cluster/service directories)
-braid_unit(administration COLD coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(metadata cluster/model cluster/controller metadata directories)
+braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(assembly COLD http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.

@@ -268,7 +268,8 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) 
 void DirectoryPlacement::find_unplaced(Round& round) {
   const auto image = metadata_.image();
   for (const Key& key : round.assigned) {
-    if (find(key) != nullptr || !is_assigned_in(*round.durable, key) || !is_assigned_in(*image, key)) continue;
+    if (find(key) != nullptr) continue;
+    if (image != round.durable && !(is_assigned_in(*round.durable, key) && is_assigned_in(*image, key))) continue;
     spare_copies_.prefer_newest(*round.durable, key);
     if (must_create(key)) round.unplaced.push_back(key);
   }
@@ -326,7 +327,7 @@ Result<void> DirectoryPlacement::create(Round& round) {
   const auto image = metadata_.image();
   for (; !round.unplaced.empty(); round.unplaced.pop_back()) {
     const Key key = round.unplaced.back();
-    if (!is_assigned_in(*image, key)) continue;
+    if (image != round.durable && !is_assigned_in(*image, key)) continue;
     const TopicImage& topic = *image->find(key.first);
     if (registry_.lane().failed()) return make_error_code(StorageErrc::failed);
     const LogDirectory& directory = choose_directory(topic, key);
@@ -371,7 +372,7 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
   for (const Key& key : round.assigned) {
     const std::optional<storage::DirectoryId> id = ledger_.find(key);
     if (!id || find(key) != nullptr) continue;
-    if (!is_assigned_in(*image, key)) {
+    if (image != round.durable && !is_assigned_in(*image, key)) {
       enqueue(key);  // it was deleted during this round
       continue;
     }

@@ -113,7 +113,8 @@ void Network::drain(std::function<void()> drained) {
 }
 
 void Network::set_drained() {
-  if (sets_to_drain_ > 0 && --sets_to_drain_ == 0) drained_();
+  if (sets_to_drain_ == 0) return;
+  if (--sets_to_drain_ == 0) drained_();
 }
 
 /// Connections without a reply under way close within one turn of their loop, however early the timer was. The first

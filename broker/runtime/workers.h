@@ -8,7 +8,7 @@
 #include "broker/runtime/job.h"
 
 namespace boost::asio {
-class thread_pool;
+class thread_pool;  // NOLINT(readability-identifier-naming): Asio's name
 }  // namespace boost::asio
 
 namespace braid::broker {

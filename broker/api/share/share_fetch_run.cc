@@ -142,7 +142,6 @@ std::vector<ShareFetchRun::Candidate> ShareFetchRun::plan_round(std::span<const 
 
 boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate> round) {
   VisibleReader reader(node_.registry, node_.workers);
-  reader.allow_mappings(node_.mapped_reads);
   reader.allow_large_first_batches();
   for (const Candidate& each : round) {
     const Partition& source = *each.partition->source();
@@ -151,6 +150,7 @@ boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate>
     if (const auto& view = each.settings->view)
       reader.filter(index, view_read(node_.indexer, *view, source, Isolation::kReadUncommitted));
   }
+  if (reader.expected_bytes() >= kShareMappedBytesMin) reader.allow_mappings(node_.mapped_reads);
   ByteShare share = std::move(granted_);
   lacks_memory_ =
       !take_fetch_memory(node_.fetch_bytes, std::min(bytes_left(), round.size() * kShareReadBytesMax), share);

@@ -60,6 +60,8 @@ class VisibleReader {
   bool empty() const { return reads_.empty(); }
   /// The sum of the partitions' limits.
   std::size_t requested_bytes() const { return totals_.requested_bytes; }
+  /// An estimate of what the reads will return. It stops growing once it is large.
+  std::size_t expected_bytes() const { return totals_.expected_bytes; }
   /// Reduces a response of `requested` bytes to the preferred size, and returns that. Called after the last add().
   std::size_t shrink(std::size_t requested, std::int64_t bytes_min);
 

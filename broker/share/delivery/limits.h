@@ -18,6 +18,8 @@ inline constexpr std::size_t kShareMemberIdBytesMax = 36;
 
 /// One read of a partition. Delivering it occupies the lane for less than a millisecond.
 inline constexpr std::size_t kShareReadBytesMax = std::size_t{4} << 20;
+/// Smaller reads are copied, which costs less than the extra trip to a worker that mapped batches need.
+inline constexpr std::size_t kShareMappedBytesMin = std::size_t{128} << 10;
 /// The least that is read where offsets say little about the number of records: in a view, or after compaction.
 inline constexpr std::size_t kSparseReadBytesMin = std::size_t{64} << 10;
 
