@@ -333,7 +333,7 @@ Result<void> DirectoryPlacement::create(Round& round) {
     const LogDirectory& directory = choose_directory(topic, key);
     HostedStore& store = *directory.store;
     store.tell_writer_soon();
-    const auto found = find_stored(store, key.first, key.second);
+    const auto found = ledger_.has_file() ? find_stored(store, key.first, key.second) : std::nullopt;  // a spare copy
     if (found && started_) TRY_DO(store.log().remove(*found));
     if (!found || started_) {
       TRY(const storage::Created created,
