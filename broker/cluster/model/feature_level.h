@@ -13,8 +13,9 @@ namespace braid::broker {
 enum class FeatureLevel : std::int16_t {
   kInitial = 0,        // of a broker that announces no level
   kFaultRecovery = 1,  // safety rules 11 to 13 of docs/decisions/replication.md
+  kMigration = 2,      // what docs/upgrading.md lists for level 2
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kFaultRecovery;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kMigration;
 
 }  // namespace braid::broker
