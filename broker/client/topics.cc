@@ -176,6 +176,7 @@ Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection
                                                                       const Deadline& deadline) {
   using Request = protocol::DescribeConfigsRequest;
   constexpr std::int8_t kDynamicTopicSource = 1;
+  constexpr std::int8_t kDefaultSource = 5;
   std::vector<Request::DescribeConfigsResource> resources;
   std::vector<Outcome<TopicConfigs>> described;
   std::map<std::string_view, std::size_t> places;
@@ -201,7 +202,8 @@ Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection
       configs = TopicConfigs();
       for (const auto& config : result.configs)
         (*configs)[std::string(config.name)] = {std::optional<std::string>(config.value),
-                                                config.config_source == kDynamicTopicSource};
+                                                config.config_source == kDynamicTopicSource,
+                                                config.config_source == kDefaultSource};
     }
   }
   return described;

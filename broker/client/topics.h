@@ -44,6 +44,7 @@ Outcome<std::vector<Outcome<>>> delete_topics(Cluster& cluster, std::span<const 
 struct TopicConfig {
   std::optional<std::string> value = {};  // none if it is null or sensitive
   bool set_on_topic = false;
+  bool is_built_in = false;  // neither the topic nor a broker sets it
 };
 using TopicConfigs = std::map<std::string, TopicConfig>;
 

@@ -45,6 +45,8 @@ inline constexpr std::int16_t kFetchVersionKeepingLastBatch = 18;
 inline constexpr std::int64_t kMirrorSaveIntervalMsMin = 10'000;
 /// A larger gap between two batches is taken for corruption. It bounds the gap batches that one response causes.
 inline constexpr std::int64_t kMirrorGapOffsetsMax = std::int64_t{1} << 36;
+/// The topic keys for which a difference from the source is logged. The source chooses their names.
+inline constexpr std::size_t kMirrorLoggedKeysMax = 256;
 /// Of an error message, parts of which the source chooses.
 inline constexpr std::size_t kMirrorMessageBytesMax = 1000;
 

@@ -25,10 +25,7 @@ void warn_of_unused_mirror_keys(const Config& config, bool has_source, const Cli
 
 Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config) {
   constexpr std::string_view kServers = "mirror.bootstrap.servers";
-  MirrorSettings settings{{},
-                          JavaRegex(config.text("mirror.topics")),
-                          JavaRegex(config.text("mirror.groups")),
-                          std::chrono::milliseconds(config.integer("mirror.refresh.interval.ms"))};
+  MirrorSettings settings{{}, {}, {}, std::chrono::milliseconds(config.integer("mirror.refresh.interval.ms"))};
   for (const std::string_view item : config.list(kServers)) {
     auto address = client::parse_address(item);
     if (address.has_error()) return Failure{problem_with(config, kServers, address.error().message)};
@@ -38,10 +35,10 @@ Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config
     warn_of_unused_mirror_keys(config, false, {});
     return std::optional<MirrorSettings>();
   }
-  if (!settings.topics.problem().empty())
-    return Failure{problem_with(config, "mirror.topics", settings.topics.problem())};
-  if (!settings.groups.problem().empty())
-    return Failure{problem_with(config, "mirror.groups", settings.groups.problem())};
+  TRY(settings.topics, NameFilter::load(config, "mirror.topics"));
+  TRY(settings.groups, NameFilter::load(config, "mirror.groups"));
+  if (split_patterns(config.text("mirror.topics")).empty())
+    warn_once("config", "mirror.topics has no pattern, so no topic is mirrored");
   TRY(const ClientSecurity security, load_client_security(config, "mirror."));
   warn_of_unused_mirror_keys(config, true, security);
   return std::optional(std::move(settings));

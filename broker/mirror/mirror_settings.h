@@ -6,7 +6,7 @@
 
 #include "broker/client/address.h"
 #include "broker/config/config.h"
-#include "broker/config/java_regex.h"
+#include "broker/mirror/name_filter.h"
 #include "broker/runtime/outcome.h"
 
 namespace braid::broker {
@@ -14,8 +14,8 @@ namespace braid::broker {
 /// The `mirror.*` keys that are fixed at startup. Immutable.
 struct MirrorSettings {
   std::vector<client::Address> servers;  // without their security settings, which each thread loads for itself
-  JavaRegex topics;
-  JavaRegex groups;
+  NameFilter topics;
+  NameFilter groups;
   std::chrono::milliseconds refresh_interval;
 };
 

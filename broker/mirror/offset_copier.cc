@@ -72,8 +72,11 @@ asio::awaitable<std::vector<OffsetCopier::SourceGroup>> OffsetCopier::list_own_g
   const auto list = [this]() -> decltype(listed) {
     TRY(client::Cluster* const cluster, link_.cluster());
     TRY(auto all, client::list_groups(*cluster, link_.deadline()));
+    std::vector<std::string_view> ids(all.size());
+    std::ranges::transform(all, ids.begin(), &client::GroupSummary::id);
+    unmatched_.warn(settings_.groups.unmatched(ids));
     std::erase_if(all, [this](const client::GroupSummary& group) {
-      return group.type == "share" || !settings_.groups.matches(group.id).value_or(false);
+      return group.type == "share" || !settings_.groups.selects(group.id);
     });
     return all;
   };

@@ -68,6 +68,7 @@ class OffsetCopier {
   MirrorError error_;
   std::map<std::string, MirrorError> refresh_errors_;
   std::map<std::string, Seen> seen_;  // by group: the source's commits that have been dealt with
+  UnmatchedPatternLog unmatched_;
   SourceLink link_;
 };
 

@@ -1,13 +1,9 @@
 #include "broker/mirror/source_topics.h"
 
 #include <algorithm>
-#include <array>
 
 #include "broker/client/fetch_messages.h"
 #include "broker/client/offsets.h"
-#include "broker/config/excerpt.h"
-#include "broker/config/value_rule.h"
-#include "broker/logging/warn_once.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/mirror/causes.h"
 #include "protocol/records/record_batch.h"
@@ -45,13 +41,6 @@ Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& lead
   return start.offset;
 }
 
-bool decides_contents(std::string_view key) {
-  constexpr std::array<std::string_view, 7> kKeys = {
-      "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
-      "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
-  return std::ranges::count(kKeys, key) > 0;
-}
-
 }  // namespace
 
 bool is_same_listing(const SourceTopics& one, const SourceTopics& other) {
@@ -77,17 +66,24 @@ Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings&
   for (const std::int32_t id : cluster->live_brokers()) {
     TRY(found.brokers[id], cluster->address_of(id));
   }
+  std::erase_if(listed, [](const client::TopicMetadata& topic) {
+    return topic.internal || is_internal_topic(topic.name) || !is_topic_name(topic.name);
+  });
+  std::vector<std::string_view> names(listed.size());
+  std::ranges::transform(listed, names.begin(), &client::TopicMetadata::name);
+  found.unmatched = settings.topics.unmatched(names);
   for (client::TopicMetadata& topic : listed) {
-    if (topic.internal || is_internal_topic(topic.name) || !is_topic_name(topic.name)) continue;
-    if (!settings.topics.matches(topic.name).value_or(false)) continue;
+    if (!settings.topics.selects(topic.name)) continue;
     const std::string name = topic.name;
     found.selected.emplace(name, std::move(topic));
   }
   for (const std::string& name : mirrored) {
     if (found.selected.contains(name)) continue;
-    found.missing[name] = settings.topics.matches(name).value_or(false)
-                              ? why_unlisted(*cluster, name, link.deadline())
-                              : mirror_error(MirrorCause::kNotConfigured, "the topic no longer matches mirror.topics");
+    found.missing[name] =
+        settings.topics.selects(name)
+            ? why_unlisted(*cluster, name, link.deadline())
+            : mirror_error(MirrorCause::kNotConfigured,
+                           "the topic no longer matches mirror.topics, or matches mirror.topics.exclude");
   }
   return found;
 }
@@ -114,23 +110,6 @@ Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink
     }
   }
   return found;
-}
-
-OwnConfigs mirrored_configs(const std::string& topic, const client::TopicConfigs& source, OwnConfigs local,
-                            const Config& broker) {
-  std::erase_if(local, [](const auto& entry) { return follows_source(entry.first); });
-  for (const auto& [key, config] : source) {
-    if (!config.value || (!config.set_on_topic && !decides_contents(key))) continue;
-    const ResourceKey* const known = find_resource_key(ConfigResource::kTopic, key);
-    if (known == nullptr || objection(known->key, *config.value)) {
-      warn_once("mirror", "a topic setting of the source is not supported, and is not copied",
-                {{"topic", topic}, {"key", excerpt(key)}});
-    } else if (config.set_on_topic ? known->key.own || follows_source(key)
-                                   : config.value != value_in_force(*known, {}, broker)) {
-      local[key] = *config.value;
-    }
-  }
-  return local;
 }
 
 }  // namespace braid::broker

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "broker/client/topics.h"
-#include "broker/config/resource_key.h"
 #include "broker/mirror/source_link.h"
 #include "broker/partition/mirror_state.h"
 
@@ -17,6 +16,7 @@ struct SourceTopics {
   std::map<std::string, client::TopicMetadata> selected = {};
   std::map<std::string, MirrorError> missing = {};  // why mirrored topics are not among them
   std::map<std::int32_t, client::Address> brokers = {};
+  std::vector<NamePattern> unmatched = {};
 };
 
 /// Compares what mirroring depends on. In-sync replicas do not matter.
@@ -30,10 +30,5 @@ Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings&
 Outcome<std::map<std::int32_t, MirroredPartition>> find_source_starts(SourceLink& link,
                                                                       const client::TopicMetadata& topic,
                                                                       std::int32_t first);
-
-/// The configuration that a local topic with `local` should have. The source's defaults are copied where they differ
-/// from this broker's and decide which records are kept or accepted. It warns of what it cannot copy.
-OwnConfigs mirrored_configs(const std::string& topic, const client::TopicConfigs& source, OwnConfigs local,
-                            const Config& broker);
 
 }  // namespace braid::broker

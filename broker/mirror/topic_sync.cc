@@ -6,6 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
@@ -47,6 +49,13 @@ std::int16_t mirror_replication_factor(const MetadataImage& image, const client:
   return static_cast<std::int16_t>(std::max(possible, default_replication_factor(image, topic.name)));
 }
 
+TopicConfigPlan plan_configs_of(const TopicImage& topic, const client::TopicConfigs& source,
+                                const MetadataImage& image) {
+  const PartitionState* const first = topic.partitions.find(0);
+  const auto replicas = static_cast<std::int32_t>(first != nullptr ? first->replicas.size() : 1);
+  return plan_topic_configs(source, {topic_config_defaults(*image.broker), topic.configs, replicas});
+}
+
 }  // namespace
 
 asio::awaitable<bool> TopicSync::list() {
@@ -59,6 +68,7 @@ asio::awaitable<bool> TopicSync::list() {
   bool is_same = false;
   const auto job = [&] {
     listed = list_source_topics(link_, settings_, mirrored);
+    if (listed.has_value()) unmatched_.warn(listed->unmatched);
     is_same = listed.has_value() && is_same_listing(*listed, source_);
     if (is_same) *listed = {};  // freeing it is no work for the lane
   };
@@ -215,8 +225,9 @@ asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names)
 asio::awaitable<MirrorError> TopicSync::create(const client::TopicMetadata& topic,
                                                const client::TopicConfigs& configs) {
   const auto image = context_.metadata.image();
-  NewTopic wanted{topic.name, topic.partition_count(), mirror_replication_factor(*image, topic),
-                  mirrored_configs(topic.name, configs, {}, *image->broker)};
+  const std::int16_t replicas = mirror_replication_factor(*image, topic);
+  NewTopic wanted{topic.name, topic.partition_count(), replicas,
+                  plan_topic_configs(configs, {topic_config_defaults(*image->broker), {}, replicas}).configs};
   if (wanted.configs.contains("view.source")) {
     // A view of another Braid has no records of its own, and becomes the same view of the copy.
     const TopicImage* const viewed = view_source(*image, wanted.configs);
@@ -253,17 +264,29 @@ asio::awaitable<MirrorError> TopicSync::grow(const client::TopicMetadata& topic,
   co_return change_error(outcome);
 }
 
+// A default of the source concerns all of its topics, so each key is logged only for the first of them.
+void TopicSync::log_differences(const std::string& topic, std::span<const TopicConfigDifference> differences) {
+  for (const TopicConfigDifference& each : differences) {
+    const std::string key = excerpt(each.key);
+    if (logged_keys_.size() == kMirrorLoggedKeysMax || !logged_keys_.insert(key).second) continue;
+    log(LogLevel::kWarning, "mirror",
+        "a topic setting differs from the source's; other topics with this key are not logged",
+        {{"topic", topic}, {"key", key}, {"source_value", excerpt(each.source_value)}, {"reason", each.reason}});
+  }
+}
+
 asio::awaitable<MirrorError> TopicSync::configure(const client::TopicConfigs& configs,
                                                   MetadataImage::TopicPointer local) {
-  if (mirrored_configs(local->name, configs, local->configs, *context_.metadata.image()->broker) == local->configs)
-    co_return MirrorError();
+  const TopicConfigPlan plan = plan_configs_of(*local, configs, *context_.metadata.image());
+  log_differences(local->name, plan.differences);
+  if (plan.configs == local->configs) co_return MirrorError();
   MirrorError failure;
   const auto decide = [&] {
     MetadataDecision records;
     const auto image = context_.metadata.state().image();
     const TopicImage* const topic = image->find(local->id);
     if (topic == nullptr || !topic->settings->mirror->follows_source()) return records;
-    const OwnConfigs wanted = mirrored_configs(topic->name, configs, topic->configs, *image->broker);
+    const OwnConfigs wanted = plan_configs_of(*topic, configs, *image).configs;
     auto why = view_config_error(*image, topic->name, wanted);
     if (const auto no = configs_objection(ConfigResource::kTopic, topic->name, wanted, *image->broker))
       why = no->message;

@@ -4,11 +4,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "broker/mirror/mirror_context.h"
 #include "broker/mirror/source_topics.h"
+#include "broker/mirror/topic_configs.h"
 
 namespace braid::broker {
 
@@ -42,6 +45,7 @@ class TopicSync {
   boost::asio::awaitable<MirrorError> create(const client::TopicMetadata& topic, const client::TopicConfigs& configs);
   boost::asio::awaitable<MirrorError> grow(const client::TopicMetadata& topic, MetadataImage::TopicPointer local);
   boost::asio::awaitable<MirrorError> configure(const client::TopicConfigs& configs, MetadataImage::TopicPointer local);
+  void log_differences(const std::string& topic, std::span<const TopicConfigDifference> differences);
   boost::asio::awaitable<void> stop_deleted();
 
   const MirrorContext& context_;
@@ -53,6 +57,8 @@ class TopicSync {
   std::string last_settled_;
   std::shared_ptr<const MetadataImage> image_;  // as of the last list()
   std::uint64_t version_ = 1;
+  UnmatchedPatternLog unmatched_;
+  std::set<std::string> logged_keys_;  // of the settings that differ from the source's
 
   // The topics to follow, sorted, as of `classified_version_`.
   std::vector<std::string> unsettled_;
