@@ -1,16 +1,19 @@
 #include "broker/metadata/producer_ids.h"
 
+#include "broker/metadata/producer_id_floor.h"
+
 namespace braid::broker {
 
 using protocol::ProducerId;
 using protocol::Result;
 
 boost::asio::awaitable<Result<ProducerId>> ProducerIds::next() {
-  while (next_ == block_end_) {
+  while (true) {
+    if (next_ < producer_id_floor(metadata_.state().next_producer_id())) next_ = block_end_;
+    if (next_ < block_end_) co_return ProducerId{next_++};
     const auto reserved = co_await reserve_block();
     if (reserved.has_error()) co_return reserved.error();
   }
-  co_return ProducerId{next_++};
 }
 
 boost::asio::awaitable<Result<void>> ProducerIds::reserve_block() {
