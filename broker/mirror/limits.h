@@ -49,5 +49,11 @@ inline constexpr std::int64_t kMirrorGapOffsetsMax = std::int64_t{1} << 36;
 inline constexpr std::size_t kMirrorLoggedKeysMax = 256;
 /// Of an error message, parts of which the source chooses.
 inline constexpr std::size_t kMirrorMessageBytesMax = 1000;
+/// A promotion names this many items for each kind of notice, and counts the others.
+inline constexpr std::size_t kMirrorNoticesPerKindMax = 1000;
+/// Before a promotion, the source's end offsets must stand still for this long after the mirror has caught up.
+inline constexpr double kMirrorQuietSeconds = 1;
+/// A forced promotion waits this long for a last copy of the transactional ids from a source that may be lost.
+inline constexpr double kMirrorForcedWaitSeconds = 10;
 
 }  // namespace braid::broker

@@ -47,6 +47,8 @@ std::int64_t MirrorTopicReport::open_transactions() const {
 void MirrorReport::merge(const MirrorReport& other) {
   keep_worse(error, other.error);
   refresh_age_ms = std::max(refresh_age_ms, other.refresh_age_ms);
+  notices.merge(other.notices);
+  transactions_attempt_age_ms = std::max(transactions_attempt_age_ms, other.transactions_attempt_age_ms);
   for (const auto& [name, theirs] : other.topics) {
     const auto [place, is_new] = topics.try_emplace(name, theirs);
     if (is_new) continue;
@@ -97,9 +99,18 @@ protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
     topics.push_back({name, static_cast<std::int8_t>(topic.phase), topic.is_sealed, topic.partition_count,
                       topic.error.cause, topic.error.message, listed});
   }
-  return protocol::encode_to_bytes(Data{response.error_code, response.error_message, report.error.cause,
-                                        report.error.message, report.refresh_age_ms, topics},
-                                   0);
+  std::deque<std::vector<Data::Notice>> notices;
+  std::vector<Data::NoticeKind> kinds;
+  for (const auto& [kind, known] : report.notices.by_kind()) {
+    auto& listed = notices.emplace_back();
+    for (const auto& [item, message] : known.messages) listed.push_back({item, message});
+    kinds.push_back({kind, known.omitted, listed});
+  }
+  Data data{response.error_code,  response.error_message, report.error.cause,
+            report.error.message, report.refresh_age_ms,  topics};
+  data.notice_kinds = kinds;
+  data.transactions_attempt_age_ms = report.transactions_attempt_age_ms;
+  return protocol::encode_to_bytes(data, 0);
 }
 
 protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body) {
@@ -122,6 +133,11 @@ protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body)
       topic.partitions[each.index] = {each.leader_epoch, each.end, each.source_end, each.age_ms,
                                       each.open_transactions};
   }
+  for (const auto& listed : data.notice_kinds) {
+    for (const auto& each : listed.notices) response.report.notices.add(listed.kind, each.item, each.message);
+    response.report.notices.add_omitted(listed.kind, listed.omitted);
+  }
+  response.report.transactions_attempt_age_ms = data.transactions_attempt_age_ms;
   return response;
 }
 

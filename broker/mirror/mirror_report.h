@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/mirror/mirror_notices.h"
 #include "broker/partition/mirror_state.h"
 #include "protocol/base/bytes.h"
 #include "protocol/base/result.h"
@@ -66,6 +67,10 @@ struct MirrorReport {
   /// How long ago the last complete refresh that a MirrorRequest asked for began.
   std::int64_t refresh_age_ms = kNeverMs;
   std::map<std::string, MirrorTopicReport> topics = {};
+  /// What a promotion would leave behind. Only a request with `refresh` gets them, which needs Alter on the cluster.
+  MirrorNotices notices = {};
+  /// Like `refresh_age_ms` for the transactional ids alone, but a failed attempt counts too. 0 if none is to be made.
+  std::int64_t transactions_attempt_age_ms = 0;
 
   /// Adds another broker's report. A topic is as far as it is on the broker that is furthest behind.
   void merge(const MirrorReport& other);

@@ -270,7 +270,9 @@ class Promotion(Pair):
         self.await_status("orders", lambda row: row["lag"] == 2)
         self.source.kill()
         self.assert_refused("timed out", "promote", "--all", "--timeout", "1")
-        self.assertEqual(self.command("promote", "--all", "--force"), [{"topic": "orders", "state": "promoted", "lag": 2, "aborted_transactions": 1}])
+        row, = self.command("promote", "--all", "--force")
+        self.assertIn(("forced", "source_unavailable"), [(notice["kind"], notice["item"]) for notice in row.pop("notices")])
+        self.assertEqual(row, {"topic": "orders", "state": "promoted", "lag": 2, "aborted_transactions": 1})
         self.assertEqual(self.mirror.stop(), 0)
         self.mirror.settings["mirror.bootstrap.servers"] = None
         self.mirror.start()
