@@ -8,6 +8,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/read_progress.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -76,6 +77,7 @@ Result<std::size_t> File::read(std::uint64_t at, MutableBytes into) {
   std::size_t done = 0;
   Interruptions interruptions;
   while (done < into.size()) {
+    ReadProgress::step();
     const Result<std::size_t> read = read_some(at + done, into.subspan(done));
     if (read.has_error()) {
       if (interruptions.may_try_again(read.error())) continue;

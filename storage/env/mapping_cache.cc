@@ -1,10 +1,13 @@
 #include "storage/env/mapping_cache.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
+#include <set>
 #include <vector>
 
 #include "storage/env/mapping_limits.h"
+#include "storage/env/mapping_registry.h"
 
 namespace braid::storage {
 
@@ -13,7 +16,6 @@ std::shared_ptr<MappedFile> MappingCache::find(const std::shared_ptr<File>& file
   if (file->descriptor() < 0) return nullptr;
   const Key key(file.get(), pattern);
   const protocol::Instant time = now();
-  Entries::node_type evicted;
   std::unique_lock lock(mutex_);
   if (const auto [begin, end] = entries_.equal_range(key); begin != end) {
     Entry& newest = std::prev(end)->second;
@@ -23,21 +25,29 @@ std::shared_ptr<MappedFile> MappingCache::find(const std::shared_ptr<File>& file
       return newest.mapping;
     }
   }
-  if (entries_.size() + being_mapped_ >= mappings_max_) {
-    evicted = evict();
-    if (evicted.empty()) return nullptr;
-  }
-  ++being_mapped_;
   lock.unlock();
-  evicted = {};
-  std::shared_ptr<MappedFile> mapping = MappedFile::map(file, std::max(bytes_min, bytes_max), pattern);
+  const std::size_t bytes = std::max(bytes_min, bytes_max);
+  if (!make_room(bytes)) return nullptr;
+  std::shared_ptr<MappedFile> mapping = MappedFile::map(file, bytes, pattern, disk_);
+  if (mapping == nullptr) {
+    MappingRegistry::shared().release(bytes);
+    return nullptr;
+  }
   lock.lock();
-  --being_mapped_;
-  if (mapping != nullptr) entries_.emplace(key, Entry{mapping, time, time});
+  entries_.emplace(key, Entry{mapping, time, time});
   return mapping;
 }
 
+bool MappingCache::make_room(std::size_t bytes) {
+  while (true) {
+    const AddressSpace space = AddressSpace::of_this_process();
+    if (MappingRegistry::shared().reserve(bytes, mappings_max_, space)) return true;
+    if (bytes > space.mapped_bytes_max() || evict().empty()) return false;
+  }
+}
+
 MappingCache::Entries::node_type MappingCache::evict() {
+  const std::lock_guard lock(mutex_);
   auto oldest = entries_.end();
   for (auto each = entries_.begin(); each != entries_.end(); ++each) {
     if (each->second.mapping.use_count() > 1) continue;
@@ -46,34 +56,56 @@ MappingCache::Entries::node_type MappingCache::evict() {
   return oldest == entries_.end() ? Entries::node_type() : entries_.extract(oldest);
 }
 
-void MappingCache::sweep() {
-  const protocol::Instant time = now();
+std::map<FileId, std::uint64_t> MappingCache::inspect_files(protocol::Instant time) {
   std::vector<std::shared_ptr<MappedFile>> idle;
-  std::vector<std::shared_ptr<MappedFile>> deleted;
+  std::vector<std::shared_ptr<MappedFile>> all;
   std::unique_lock lock(mutex_);
   for (auto& [key, entry] : entries_) {
     entry.is_releasing = time >= entry.used_at + kMappingIdleTime && std::exchange(entry.has_pages, false);
     if (entry.is_releasing) idle.push_back(entry.mapping);
-    deleted.push_back(entry.mapping);
+    all.push_back(entry.mapping);
   }
   lock.unlock();
 
   for (const std::shared_ptr<MappedFile>& mapping : idle) mapping->release_pages();
-  idle.clear();
-  std::erase_if(deleted, [](const std::shared_ptr<MappedFile>& mapping) { return !mapping->is_deleted(); });
-  std::ranges::sort(deleted);
+  std::map<FileId, std::uint64_t> deleted;
+  for (const std::shared_ptr<MappedFile>& mapping : all)
+    if (const std::optional<std::uint64_t> bytes = mapping->deleted_bytes()) deleted.emplace(mapping->id(), *bytes);
+  return deleted;
+}
 
+MappingCache::Held MappingCache::sweep(const DeletedFileLimits& limits) {
+  const protocol::Instant time = now();
+  const std::map<FileId, std::uint64_t> deleted = inspect_files(time);
+  std::map<FileId, DeletedFile> kept;
   std::vector<Entries::node_type> dropped;  // unmapped after the mutex is released
-  lock.lock();
+  const std::lock_guard lock(mutex_);
   for (auto next = entries_.begin(); next != entries_.end();) {
     const auto each = next++;
-    each->second.is_releasing = false;
-    const bool is_deleted = std::ranges::binary_search(deleted, each->second.mapping);
-    const bool is_unused = each->second.mapping.use_count() == (is_deleted ? 2 : 1);
-    if (is_unused && (is_deleted || time >= each->second.mapped_at + kMappingLifetime))
+    Entry& entry = each->second;
+    entry.is_releasing = false;
+    const auto size = deleted.find(entry.mapping->id());
+    const bool is_deleted = size != deleted.end();
+    if (entry.mapping.use_count() == 1 && (is_deleted || time >= entry.mapped_at + kMappingLifetime)) {
       dropped.push_back(entries_.extract(each));
+    } else if (is_deleted) {
+      entry.deleted_at = entry.deleted_at.value_or(time);
+      DeletedFile& file = kept[size->first];
+      file = {size->second,
+              std::max(file.age, std::chrono::floor<std::chrono::milliseconds>(time - *entry.deleted_at))};
+    } else {
+      entry.deleted_at.reset();  // a new file had the inode of one that was closed during the last sweep
+    }
   }
-  lock.unlock();
+
+  const std::set<FileId> abandoned = select_abandoned(kept, limits);
+  Held held;
+  for (const auto& [id, file] : kept) held.bytes += file.bytes;
+  for (const auto& [key, entry] : entries_) {
+    if (abandoned.contains(entry.mapping->id())) entry.mapping->abandon();
+    if (entry.mapping->is_abandoned()) held.abandoned.push_back(entry.mapping->bytes());
+  }
+  return held;
 }
 
 std::size_t MappingCache::active_count() const {

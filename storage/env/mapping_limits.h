@@ -14,6 +14,15 @@ inline constexpr std::chrono::seconds kMappingLifetime{5};
 /// resident memory and the kernel can evict them cheaply.
 inline constexpr std::chrono::milliseconds kMappingIdleTime{500};
 
+/// All mappings of the process cover at most this much, and at most this fraction of RLIMIT_AS.
+inline constexpr std::uint64_t kMappedBytesMax = std::uint64_t{1} << 40;
+inline constexpr std::uint64_t kAddressSpacePerMappedByte = 8;
+/// A new mapping leaves this fraction of RLIMIT_AS free, because a failed allocation ends the process.
+inline constexpr std::uint64_t kAddressSpacePerFreeByte = 4;
+
+/// A response may keep a deleted file of any size for this long, so that a consumer that is reading can finish it.
+inline constexpr std::chrono::seconds kDeletedFileGrace{5};
+
 /// Verified ranges that one mapping remembers, at about 64 bytes each. A partition that is read in order needs one.
 inline constexpr std::size_t kVerifiedRangesMax = 1024;
 

@@ -11,10 +11,14 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/env/read_progress.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
+
+/// A larger read takes several system calls, so that a slow disk shows progress.
+constexpr std::size_t kPreadBytesMax = std::size_t{8} << 20;
 
 Result<std::size_t> count(ssize_t result) {
   if (result < 0) return file_error(errno);
@@ -40,7 +44,8 @@ PosixFile::~PosixFile() {
 }
 
 Result<std::size_t> PosixFile::read_some(std::uint64_t at, MutableBytes into) {
-  return count(::pread(descriptor_.number(), into.data(), into.size(), static_cast<off_t>(at)));
+  return count(
+      ::pread(descriptor_.number(), into.data(), std::min(into.size(), kPreadBytesMax), static_cast<off_t>(at)));
 }
 
 Result<std::size_t> PosixFile::write_some(std::uint64_t at, std::span<const ByteView> pieces) {
@@ -79,6 +84,7 @@ std::uint64_t PosixFile::skip_hole(std::uint64_t at) {
 void PosixFile::prefetch(std::span<const FileRange> ranges) {
   if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
   for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower
+    ReadProgress::step();
     static_cast<void>(::posix_fadvise(descriptor_.number(), static_cast<off_t>(range.at),
                                       static_cast<off_t>(range.bytes), POSIX_FADV_WILLNEED));
   }

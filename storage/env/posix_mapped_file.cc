@@ -9,12 +9,12 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <mutex>
-#include <set>
 #include <utility>
 
 #include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
+#include "storage/env/mapping_registry.h"
+#include "storage/env/read_progress.h"
 
 namespace braid::storage {
 namespace {
@@ -67,15 +67,25 @@ ByteView last_neighbour(std::span<const ByteView> parts) {
   return last;
 }
 
-/// All mappings of the process. One file can be mapped through several descriptors, and by several owners.
-struct AllMappings {
-  std::mutex mutex;
-  std::set<MappedFile*> files;
-};
+/// Only a memfd can lack F_SEAL_SEAL. The in-memory file system provides those, and no socket gets their pages.
+bool uses_page_cache(const File& file) {
+  const int descriptor = file.descriptor();
+  if (descriptor < 0) return false;
+  const int seals = ::fcntl(descriptor, F_GET_SEALS);
+  return seals < 0 || (seals & F_SEAL_SEAL) != 0;
+}
 
-AllMappings& all_mappings() {
-  static AllMappings all;
-  return all;
+/// Whether any of at most kResidencyPagesMax pages is in the page cache. True if the kernel does not tell.
+bool is_any_page_cached(const File& file, std::uint64_t first_page, std::size_t count) {
+  const std::size_t bytes = count * page_bytes();
+  void* const address =
+      ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file.descriptor(), static_cast<off_t>(first_page * page_bytes()));
+  if (address == MAP_FAILED) return true;
+  ResidencyWindow window({static_cast<const std::byte*>(address), bytes});
+  bool is_cached = !window.move_to(0, count);
+  for (std::size_t page = 0; page < count && !is_cached; ++page) is_cached = window.is_resident(page);
+  static_cast<void>(::munmap(address, bytes));  // the range is valid
+  return is_cached;
 }
 
 thread_local std::atomic<sigjmp_buf*> sigbus_target{nullptr};
@@ -102,44 +112,47 @@ bool install_sigbus_handler() {
 
 }  // namespace
 
-std::shared_ptr<MappedFile> MappedFile::map(std::shared_ptr<File> file, std::size_t size_bytes, ReadPattern pattern) {
+Result<FileId> FileId::of(const File& file) {
+  struct stat status{};
+  if (::fstat(file.descriptor(), &status) != 0) return file_error(errno);
+  return FileId{status.st_dev, status.st_ino};
+}
+
+std::shared_ptr<MappedFile> MappedFile::map(std::shared_ptr<File> file, std::size_t size_bytes, ReadPattern pattern,
+                                            std::size_t disk_number) {
   if (file->descriptor() < 0) return nullptr;
   static const bool catches_sigbus = install_sigbus_handler();
-  if (!catches_sigbus) return nullptr;
+  const Result<FileId> file_id = FileId::of(*file);
+  if (!catches_sigbus || file_id.has_error()) return nullptr;
   void* const address = ::mmap(nullptr, size_bytes, PROT_READ, MAP_SHARED, file->descriptor(), 0);
   if (address == MAP_FAILED) return nullptr;
   const ByteView mapped(static_cast<const std::byte*>(address), size_bytes);
   // With MADV_SEQUENTIAL or MADV_HUGEPAGE, the kernel reads ahead asynchronously only for a reader that began at byte
   // 0.
   if (pattern == ReadPattern::kScattered) advise(mapped, MADV_RANDOM);
-  return std::shared_ptr<MappedFile>(new MappedFile(std::move(file), mapped));
+  return std::shared_ptr<MappedFile>(new MappedFile(std::move(file), *file_id, mapped, disk_number));
 }
 
-MappedFile::MappedFile(std::shared_ptr<File> file, ByteView mapped)
-    : file_(std::move(file)), descriptor_(file_->descriptor()), bytes_(mapped), valid_bytes_(mapped.size()) {
-  const std::lock_guard lock(all_mappings().mutex);
-  all_mappings().files.insert(this);
+MappedFile::MappedFile(std::shared_ptr<File> file, FileId file_id, ByteView mapped, std::size_t disk_number)
+    : file_(std::move(file)),
+      descriptor_(file_->descriptor()),
+      id_(file_id),
+      disk_(disk_number),
+      bytes_(mapped),
+      valid_bytes_(mapped.size()) {
+  MappingRegistry::shared().add(*this);
 }
 
 MappedFile::~MappedFile() {
   static_cast<void>(::munmap(address_of(bytes_), bytes_.size()));  // the range is valid
-  const std::lock_guard lock(all_mappings().mutex);
-  all_mappings().files.erase(this);
+  MappingRegistry::shared().remove(*this);
+  MappingRegistry::shared().release(bytes_.size());
 }
 
-Result<void> MappedFile::revoke(const File& file, std::uint64_t position) {
-  if (file.descriptor() < 0) return protocol::ok();
-  struct stat truncated{};
-  if (::fstat(file.descriptor(), &truncated) != 0) return file_error(errno);
-  const std::lock_guard lock(all_mappings().mutex);
-  for (MappedFile* const mapping : all_mappings().files) {
-    struct stat mapped{};
-    if (::fstat(mapping->descriptor_, &mapped) != 0) return file_error(errno);
-    if (mapped.st_dev != truncated.st_dev || mapped.st_ino != truncated.st_ino) continue;
-    const std::lock_guard sends(mapping->send_mutex_);
-    mapping->valid_bytes_ = std::min<std::size_t>(mapping->valid_bytes_, position);
-  }
-  return protocol::ok();
+void MappedFile::lend(ByteView part) {
+  const std::size_t end = position_of(part) + part.size();
+  std::size_t known = lent_bytes_.load();
+  while (known < end && !lent_bytes_.compare_exchange_weak(known, end)) continue;
 }
 
 protocol::RecycledVector<ByteView> MappedFile::find_missing(std::span<const ByteView> parts) const {
@@ -168,19 +181,25 @@ protocol::RecycledVector<ByteView> MappedFile::find_missing(std::span<const Byte
 void MappedFile::prefetch(std::span<const ByteView> parts) const {
   for (const ByteView part : parts) {
     const std::size_t end = position_of(part) + part.size();
-    for (std::size_t at = position_of(part) / page_bytes() * page_bytes(); at < end; at += kPrefetchBytesMax)
+    for (std::size_t at = position_of(part) / page_bytes() * page_bytes(); at < end; at += kPrefetchBytesMax) {
+      ReadProgress::step();
       advise(bytes_.subspan(at, std::min(kPrefetchBytesMax, end - at)), MADV_WILLNEED);
+    }
   }
 }
 
 void MappedFile::release_pages() const { advise(bytes_, MADV_DONTNEED); }
 
-bool MappedFile::is_deleted() const {
+std::optional<std::uint64_t> MappedFile::deleted_bytes() const {
+  constexpr std::uint64_t kStatBlockBytes = 512;
   struct stat status{};
-  return ::fstat(descriptor_, &status) != 0 || status.st_nlink == 0;
+  if (::fstat(descriptor_, &status) != 0) return 0;  // as for a stale NFS handle
+  if (status.st_nlink > 0) return std::nullopt;
+  return static_cast<std::uint64_t>(status.st_blocks) * kStatBlockBytes;
 }
 
 bool call_catching_sigbus(void (*function)(const void*), const void* argument) {
+  ReadProgress::step();
   sigjmp_buf target;
   if (sigsetjmp(target, 0) != 0) {
     sigbus_target.store(nullptr, std::memory_order_relaxed);
@@ -195,7 +214,7 @@ bool call_catching_sigbus(void (*function)(const void*), const void* argument) {
 }
 
 bool evict_pages(File& file, std::uint64_t position) {
-  if (file.descriptor() < 0) return true;
+  if (!uses_page_cache(file)) return true;
   const Result<std::uint64_t> size = file.size();
   if (size.has_error()) return false;
   if (position >= *size) return true;
@@ -203,24 +222,15 @@ bool evict_pages(File& file, std::uint64_t position) {
   // The kernel evicts only clean folios that lie wholly in the range. If it does not, mincore shows that.
   const auto begin = static_cast<off_t>(position / kFolioBytesMax * kFolioBytesMax);
   static_cast<void>(::posix_fadvise(file.descriptor(), begin, 0, POSIX_FADV_DONTNEED));
-  void* const address = ::mmap(nullptr, *size, PROT_READ, MAP_SHARED, file.descriptor(), 0);
-  if (address == MAP_FAILED) return false;
-  ResidencyWindow window({static_cast<const std::byte*>(address), *size});
-  const std::size_t end = (*size + page_bytes() - 1) / page_bytes();
-  std::size_t page = position / page_bytes();
-  while (page < end && (window.covers(page) || window.move_to(page, end)) && !window.is_resident(page)) ++page;
-  static_cast<void>(::munmap(address, *size));  // the range is valid
-  return page == end;
+  // The file is mapped piece by piece, because all of it might not fit into a limited address space.
+  const std::uint64_t end = (*size + page_bytes() - 1) / page_bytes();
+  for (std::uint64_t page = position / page_bytes(); page < end; page += kResidencyPagesMax)
+    if (is_any_page_cached(file, page, std::min<std::size_t>(kResidencyPagesMax, end - page))) return false;
+  return true;
 }
 
 bool is_page_cached(const File& file, std::uint64_t position) {
-  const auto begin = static_cast<off_t>(position / page_bytes() * page_bytes());
-  void* const address = ::mmap(nullptr, page_bytes(), PROT_READ, MAP_SHARED, file.descriptor(), begin);
-  if (address == MAP_FAILED) return true;
-  ResidencyWindow window({static_cast<const std::byte*>(address), page_bytes()});
-  const bool is_cached = !window.move_to(0, 1) || window.is_resident(0);
-  static_cast<void>(::munmap(address, page_bytes()));  // the range is valid
-  return is_cached;
+  return uses_page_cache(file) && is_any_page_cached(file, position / page_bytes(), 1);
 }
 
 }  // namespace braid::storage

@@ -18,7 +18,7 @@ inline constexpr std::size_t kSegmentSeekWindowBytes = 4096 + 512;
 /// Recovery and verification read this much at a time, on each of their threads.
 inline constexpr std::size_t kSegmentScanWindowBytes = std::size_t{256} << 10;
 
-/// A mapping extends this far beyond the end of its segment, so that it can serve later appends.
-inline constexpr std::size_t kSegmentGrowthBytes = std::size_t{256} << 20;
+/// A mapping extends beyond the end of its segment by this fraction of its size, so that it can serve later appends.
+inline constexpr std::size_t kSegmentBytesPerGrowthByte = 8;
 
 }  // namespace braid::storage

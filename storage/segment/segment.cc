@@ -24,9 +24,13 @@ Result<std::shared_ptr<Segment>> Segment::create(FileCache& cache, const std::st
   auto segment = std::make_shared<Segment>(cache, stem, SegmentInfo{.base = base, .end = base});
   TRY_DO(segment->offsets_.truncate(0));
   TRY_DO(segment->times_.truncate(0));
-  TRY(const std::unique_ptr<File> file, cache.file_system().open(segment->log_path(), {.mode = OpenMode::kCreate}));
+  FileSystem& files = cache.file_system();
+  TRY(const std::unique_ptr<File> file, files.open(segment->log_path(), {.mode = OpenMode::kCreate}));
   TRY(const std::uint64_t old_bytes, file->size());
-  if (old_bytes > 0) TRY_DO(file->truncate(0));
+  if (old_bytes > 0) {  // a response or a socket may still refer to them
+    TRY_DO(files.remove_file(segment->log_path()));
+    TRY_DO(files.open(segment->log_path(), {.mode = OpenMode::kCreateNew}));
+  }
   segment->names_synced_ = false;
   ++segment->version_;
   return segment;

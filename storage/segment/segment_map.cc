@@ -44,10 +44,12 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
   const auto opened = open_log();
   if (opened.has_error()) return std::nullopt;
   const auto file_bytes = static_cast<std::size_t>(state.bytes);
-  const auto file = mappings.find(*opened, ReadPattern::kSequential, file_bytes, file_bytes + kSegmentGrowthBytes);
+  const auto begin = static_cast<std::size_t>(first.position);
+  const std::size_t bytes_max = std::min(file_bytes - begin, std::max(first_bytes, request.bytes_max));
+  const auto file = mappings.find(*opened, ReadPattern::kSequential, begin + bytes_max,
+                                  file_bytes + file_bytes / kSegmentBytesPerGrowthByte);
   if (file == nullptr) return std::nullopt;
-  ByteView range = file->bytes().first(file_bytes).subspan(static_cast<std::size_t>(first.position));
-  range = range.first(std::min(range.size(), std::max(first_bytes, request.bytes_max)));
+  const ByteView range = file->bytes().subspan(begin, bytes_max);
   const std::size_t trusted_bytes = verified_bytes(*file, truncations, range);
 
   Cursor at{first.batch.base, first.position};
@@ -72,6 +74,7 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
   if (!is_intact) file->verified().clear();
   if (!is_intact || at.position == first.position) return std::nullopt;
   file->verified().add(truncations, first.position, at.position);
+  file->lend(out.batches.back());
   out.files.add(file, mappings.now());
 
   lock.lock();

@@ -4,12 +4,16 @@
 #include <unistd.h>
 
 #include <array>
+#include <chrono>
 #include <filesystem>
+#include <map>
+#include <set>
 
 #include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
 #include "storage/env/mapping_cache.h"
 #include "storage/env/mapping_limits.h"
+#include "storage/env/mapping_registry.h"
 #include "storage/env/page_transfer.h"
 #include "storage/env/posix_file_system.h"
 #include "storage/segment/segment.h"
@@ -60,6 +64,14 @@ class SegmentMapTest : public testing::Test {
     expect_ok(segment_->truncate(*segment_->prefix(Offset{3})));
     fill(3, 2);
   }
+  /// The response has waited for so long that its pages are unmapped, and the kernel would evict them.
+  ReadBatches stalled_response() {
+    ReadBatches response = *map_all();
+    expect_ok(segment_->sync());
+    clock_.time += kMappingLifetime;
+    mappings_.sweep();
+    return response;
+  }
   void corrupt() {
     const auto file = *files_->open(segment_->log_path(), {.mode = OpenMode::kWrite});
     expect_ok(file->write(2 * kBatchBytes + 100, protocol::as_bytes("corrupt")));
@@ -104,6 +116,30 @@ TEST_F(SegmentMapTest, TruncationLeavesAnUnsentResponseAsItWas) {
   EXPECT_EQ(copy_all().size(), original_.size());
   EXPECT_EQ(bytes_of(*map_all()), copy_all());
   EXPECT_TRUE(segment_->verify().empty());
+}
+
+TEST_F(SegmentMapTest, TruncationByALaterStoreLeavesAStalledResponseAsItWas) {
+  const ReadBatches response = stalled_response();
+  segment_ = std::make_shared<Segment>(cache_, stem_, segment_->info());
+  ASSERT_TRUE(segment_->recover().has_value());
+  truncate_and_refill();
+  EXPECT_TRUE(bytes_of(response) == original_);
+}
+
+TEST_F(SegmentMapTest, RecoveryThatDropsBatchesLeavesAStalledResponseAsItWas) {
+  const ReadBatches response = stalled_response();
+  segment_ = std::make_shared<Segment>(cache_, stem_, *segment_->prefix(Offset{3}));
+  ASSERT_TRUE(segment_->recover().has_value());
+  fill(3, 2);
+  EXPECT_TRUE(bytes_of(response) == original_);
+}
+
+TEST_F(SegmentMapTest, ANewSegmentOfTheSameNameLeavesAStalledResponseAsItWas) {
+  const ReadBatches response = stalled_response();
+  segment_ = *Segment::create(cache_, stem_, Offset{0});
+  fill(0, 2);
+  EXPECT_TRUE(bytes_of(response) == original_);
+  EXPECT_NE(copy_all(), original_);
 }
 
 TEST_F(SegmentMapTest, TruncationAfterARestartLeavesTheBytesInASocketAsTheyWere) {
@@ -151,6 +187,57 @@ TEST_F(SegmentMapTest, TheMappingOfADeletedFileEndsWithItsLastResponse) {
   response.reset();
   mappings_.sweep();
   EXPECT_EQ(mappings_.size(), 0U);
+}
+
+TEST_F(SegmentMapTest, ADeletedFileIsAbandonedBeyondTheLimits) {
+  const ReadBatches response = stalled_response();
+  const MappedFile& file = *response.files.find(response.batches.front());
+  const DeletedFileLimits no_space{.bytes = 0};
+  EXPECT_EQ(mappings_.sweep(no_space).bytes, 0U);
+  expect_ok(segment_->remove());
+  EXPECT_GE(mappings_.sweep(no_space).bytes, original_.size());
+  EXPECT_FALSE(file.is_abandoned());
+  clock_.time += kDeletedFileGrace;
+  EXPECT_TRUE(mappings_.sweep({.bytes = 1 << 20, .time = 2 * kDeletedFileGrace}).abandoned.empty());
+  EXPECT_EQ(mappings_.sweep(no_space).abandoned.size(), 1U);
+  EXPECT_EQ(file.valid_bytes(), 0U);
+}
+
+TEST(DeletedFiles, TheOldestAndThenTheLargestAreAbandoned) {
+  using std::chrono::seconds;
+  const std::map<FileId, DeletedFile> files{{{0, 1}, {1, seconds(30)}},
+                                            {{0, 2}, {70, seconds(10)}},
+                                            {{0, 3}, {60, seconds(10)}},
+                                            {{0, 4}, {40, seconds(29)}},
+                                            {{0, 5}, {900, seconds(1)}}};
+  EXPECT_EQ(select_abandoned(files, {100, seconds(30)}), (std::set<FileId>{{0, 1}, {0, 2}}));
+  EXPECT_TRUE(select_abandoned(files, {}).empty());
+}
+
+TEST_F(SegmentMapTest, AMappingIsLittleLargerThanItsSegment) {
+  const std::uint64_t before = MappingRegistry::shared().mapped_bytes();
+  ASSERT_TRUE(map_all().has_value());
+  EXPECT_EQ(MappingRegistry::shared().mapped_bytes() - before, original_.size() + original_.size() / 8);
+}
+
+TEST_F(SegmentMapTest, AReadCopiesWhileTheProcessHasNoRoomForItsMapping) {
+  const AddressSpace space = AddressSpace::of_this_process();
+  const std::size_t rest = space.mapped_bytes_max() - MappingRegistry::shared().mapped_bytes();
+  if (!MappingRegistry::shared().reserve(rest, SIZE_MAX, space)) GTEST_SKIP() << "the address space is nearly full";
+  const ReadBatches read = *read_segments({&segment_, 1}, request(), &mappings_);
+  MappingRegistry::shared().release(rest);
+  EXPECT_TRUE(read.files.empty());
+  EXPECT_TRUE(bytes_of(read) == original_);
+  EXPECT_TRUE(map_all().has_value());
+}
+
+TEST(MappedAddressSpace, IsAnEighthOfTheLimitAndLeavesAQuarterFree) {
+  EXPECT_TRUE((AddressSpace{800, 100}.admits(40, 60)));
+  EXPECT_FALSE((AddressSpace{800, 100}.admits(41, 60)));
+  EXPECT_TRUE((AddressSpace{800, 590}.admits(10, 0)));
+  EXPECT_FALSE((AddressSpace{800, 590}.admits(11, 0)));
+  EXPECT_TRUE(AddressSpace{}.admits(kMappedBytesMax, 0));
+  EXPECT_FALSE(AddressSpace{}.admits(kMappedBytesMax, 1));
 }
 
 }  // namespace

@@ -114,16 +114,18 @@ Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSum
     adopted(*batch);
   }
   result.truncated_bytes = file_bytes - state.bytes;
+  bool has_whole_batch = !adopted;
   if (trailing == TrailingBatches::kSave) {
     TRY(const std::optional<BatchSummary> whole, find_whole_batch(scanner, state.bytes, file_bytes));
     if (whole) {
+      has_whole_batch = true;
       TRY(result.copy_path, copy_tail_aside(files_, log_path(), static_cast<std::uint64_t>(state.bytes)));
     }
   }
   if (result.truncated_bytes > 0) {
-    // Bytes that cannot be adopted are no valid batches, and were never sent.
+    // Only whole batches are ever sent.
     TRY_DO(shrink_log(files_, log_path(), static_cast<std::uint64_t>(state.bytes),
-                      adopted ? DroppedBytes::kNeverSent : DroppedBytes::kMaybeSent));
+                      has_whole_batch ? DroppedBytes::kMaybeSent : DroppedBytes::kNeverSent));
     log_.close();
   }
   inherited_bytes_ = state.bytes;

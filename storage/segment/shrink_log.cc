@@ -4,8 +4,7 @@
 #include <cerrno>
 #include <memory>
 
-#include "storage/env/aligned_buffer.h"
-#include "storage/env/mapped_file.h"
+#include "storage/env/mapping_registry.h"
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
 
@@ -25,24 +24,18 @@ Result<void> copy_head(FileSystem& files, File& source, std::uint64_t size_bytes
   return copy->sync();
 }
 
-/// Writes the block at `position` over itself. Unlike eviction, a direct write also removes a folio that a socket holds
-/// from the page cache, and the socket keeps it unchanged.
-Result<void> rewrite_block(FileSystem& files, const std::string& path, std::uint64_t position) {
-  TRY(const std::unique_ptr<File> file, files.open(path, {.mode = OpenMode::kWrite, .direct = true}));
-  if (!file->direct()) return protocol::ok();
-  TRY(AlignedBuffer block, AlignedBuffer::allocate(kDirectAlignmentBytes));
-  const std::uint64_t at = position / kDirectAlignmentBytes * kDirectAlignmentBytes;
-  TRY_DO(file->read(at, block.bytes()));
-  return file->write(at, ByteView(block.bytes()));
+bool may_truncate_in_place(File& file, std::uint64_t size_bytes, DroppedBytes dropped) {
+  if (dropped == DroppedBytes::kNeverSent) return !MappingRegistry::shared().is_lent(file, size_bytes);
+  return dropped == DroppedBytes::kMaybeSent && may_overwrite(file, size_bytes);
 }
 
 /// Ensures that a truncation in place cannot change what a peer receives. It modifies only the folio at the new end,
 /// and drops the later ones from the page cache as they are. Fails with a full disk while that folio cannot be
 /// detached.
 Result<void> detach_dropped_bytes(FileSystem& files, const std::string& path, File& file, std::uint64_t size_bytes) {
-  TRY_DO(MappedFile::revoke(file, size_bytes));
+  TRY_DO(MappingRegistry::shared().revoke(file, size_bytes));
   if (evict_pages(file, size_bytes)) return protocol::ok();
-  TRY_DO(rewrite_block(files, path, size_bytes));
+  TRY_DO(detach_page(files, path, size_bytes));
   if (is_page_cached(file, size_bytes)) return file_error(ENOSPC);
   return protocol::ok();
 }
@@ -51,7 +44,7 @@ Result<void> detach_dropped_bytes(FileSystem& files, const std::string& path, Fi
 
 Result<void> shrink_log(FileSystem& files, const std::string& path, std::uint64_t size_bytes, DroppedBytes dropped) {
   TRY(const std::unique_ptr<File> file, files.open(path, {.mode = OpenMode::kWrite}));
-  if (dropped == DroppedBytes::kSent || (dropped == DroppedBytes::kMaybeSent && !evict_pages(*file, size_bytes))) {
+  if (!may_truncate_in_place(*file, size_bytes, dropped)) {
     const std::string copy = path + kShrinkingSuffix;
     Result<void> replaced = copy_head(files, *file, size_bytes, copy);
     if (replaced.has_value()) replaced = files.rename(copy, path);

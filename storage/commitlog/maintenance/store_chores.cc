@@ -2,7 +2,7 @@
 
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/env/file_system.h"
-#include "storage/env/mapped_file.h"
+#include "storage/env/mapping_registry.h"
 
 namespace braid::storage {
 
@@ -45,13 +45,13 @@ Result<void> RemoveFiles::work() {
   return protocol::ok();
 }
 
-/// Nobody reads it, all its blocks are there, and no socket holds a page that the next writes would change.
+/// Nobody reads it, all its blocks are there, and the next writes cannot change a response or what a socket holds.
 bool RemoveFiles::is_of_use(const std::string& path) {
   if (open_files_.is_used(path)) return false;
   const auto file = files_.open(path, {.mode = OpenMode::kRead});
   if (file.has_error()) return false;
   const auto size = (*file)->size();
-  return size.has_value() && static_cast<std::int64_t>(*size) == options_.file_bytes && evict_pages(**file, 0);
+  return size.has_value() && static_cast<std::int64_t>(*size) == options_.file_bytes && may_overwrite(**file, 0);
 }
 
 }  // namespace braid::storage

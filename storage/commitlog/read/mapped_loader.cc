@@ -87,6 +87,7 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
     read.is_good = verify(read, entries[i].extent, views[i]);
     loaded_bytes_ += views[i].size();
   }
+  file->lend(views.back());
   const protocol::Instant now = mappings_->now();
   for (Read& read : reached) {
     read.result.files.add(file, now);

@@ -16,6 +16,7 @@
 #include "storage/commitlog/state/slice_map.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
+#include "storage/env/mapping_registry.h"
 #include "storage/errors.h"
 #include "storage/segment/set_aside.h"
 
@@ -71,6 +72,7 @@ class Recovery {
     leave_unreadable_block();
     TRY_DO(keep_cut_aside());
     TRY_DO(move_stray_files_aside());
+    TRY_DO(revoke_behind_end());
     TRY_DO(write_again());
     TRY_DO(drop_behind_end());
     TRY_DO(remove_orphaned_slice_maps(files_, reading_->state));
@@ -84,6 +86,7 @@ class Recovery {
   void leave_unreadable_block();
   Result<void> keep_cut_aside();
   Result<void> move_stray_files_aside();
+  Result<void> revoke_behind_end();
   Result<void> write_again();
   Result<void> drop_behind_end();
   Result<RecoveredShard> finish();
@@ -209,6 +212,22 @@ Result<void> Recovery::copy_aside(LogScan& scan, LogPosition torn_end, File& asi
     from =
         piece_bytes == 0 ? geometry_.next_file(from) : LogPosition{from.value + static_cast<std::int64_t>(piece_bytes)};
   }
+  return protocol::ok();
+}
+
+/// An earlier store may have served entries that the disk then lost, and other partitions' entries will take their
+/// place. Its unsent responses lose them. A socket keeps its pages: write_again() detaches the last block, and the
+/// truncation drops later folios unchanged, except for one that spans the cut.
+Result<void> Recovery::revoke_behind_end() {
+  const LogPosition last = geometry_.file_of(end_);
+  if (last == end_ || !existing_.contains(last)) return protocol::ok();
+  const std::string path = log_file_path(last);
+  const std::int64_t place = geometry_.place_in_file(end_);
+  TRY(const std::unique_ptr<File> opened, files_.open(path, {.mode = OpenMode::kRead}));
+  TRY_DO(MappingRegistry::shared().revoke(*opened, static_cast<std::uint64_t>(place)));
+  const auto cut = static_cast<std::uint64_t>(round_up(place, kBlockBytes));
+  // A full disk or a bad block behind the end must not prevent the start. The socket's peer would then see zeros.
+  if (is_page_cached(*opened, cut)) static_cast<void>(detach_page(files_, path, cut).has_value());
   return protocol::ok();
 }
 

@@ -102,6 +102,7 @@ bool MemoryFileSystem::has_power() const {
 void MemoryFileSystem::restart(PowerCut cut) {
   const std::lock_guard lock(state_->mutex);
   state_->disk.cut(cut);
+  if (cut.variant != CutVariant::kKeepAll) state_->mirrors.clear();  // the page cache is gone
   ++state_->boot;
   state_->locked.clear();
   state_->faults.clear();
@@ -158,6 +159,7 @@ Result<void> MemoryFileSystem::damage(std::string_view path, std::uint64_t at, B
   const std::lock_guard lock(state_->mutex);
   TRY(const std::uint64_t file, state_->disk.find_file(path));
   state_->disk.damage(file, at, bytes);
+  state_->update_mirror(file, {at, bytes.size()});
   return protocol::ok();
 }
 

@@ -74,13 +74,28 @@ Result<std::size_t> MemoryHandle::write_some(std::uint64_t at, std::span<const B
     if (progress.struck()) {
       // How far it came stays unknown to the caller; a full disk may cut it shorter still.
       const auto part = first_bytes(pieces, static_cast<std::size_t>(state_->chance.below(bytes + 1)));
-      static_cast<void>(state_->disk.write(file_, at, part));
+      static_cast<void>(write_to_disk(at, part));
     }
     return *progress.failure();
   }
-  if (!progress.is_short()) return state_->disk.write(file_, at, pieces);
-  return state_->disk.write(file_, at,
-                            first_bytes(pieces, part_of(bytes, direct() ? kSectorBytes : 1, state_->chance)));
+  if (!progress.is_short()) return write_to_disk(at, pieces);
+  return write_to_disk(at, first_bytes(pieces, part_of(bytes, direct() ? kSectorBytes : 1, state_->chance)));
+}
+
+Result<std::size_t> MemoryHandle::write_to_disk(std::uint64_t at, std::span<const ByteView> pieces) {
+  Result<std::size_t> written = state_->disk.write(file_, at, pieces);
+  state_->update_mirror(file_, {at, total_bytes(pieces)});
+  return written;
+}
+
+int MemoryHandle::descriptor() const {
+  const std::lock_guard lock(state_->mutex);
+  if (mirror_ != nullptr) return mirror_->descriptor();
+  if (boot_ != state_->boot || !state_->has_power || !state_->unreadable.empty()) return -1;
+  std::weak_ptr<MemoryMirror>& shared = state_->mirrors[file_];
+  mirror_ = shared.lock();
+  if (mirror_ == nullptr) shared = mirror_ = std::make_shared<MemoryMirror>(state_->disk, file_);
+  return mirror_->descriptor();
 }
 
 Result<void> MemoryHandle::sync() {
@@ -98,14 +113,18 @@ Result<void> MemoryHandle::truncate(std::uint64_t size_bytes) {
   const CallInProgress progress(*state_, call(Operation::kTruncate, true));
   TRY_DO(usable(true));
   if (progress.failure()) return *progress.failure();
-  return state_->disk.truncate(file_, size_bytes);
+  TRY_DO(state_->disk.truncate(file_, size_bytes));
+  state_->update_mirror(file_);
+  return protocol::ok();
 }
 
 Result<void> MemoryHandle::allocate(std::uint64_t at, std::uint64_t bytes) {
   const CallInProgress progress(*state_, call(Operation::kAllocate, true));
   TRY_DO(usable(true));
   if (progress.failure()) return *progress.failure();
-  return state_->disk.allocate(file_, at, bytes);
+  TRY_DO(state_->disk.allocate(file_, at, bytes));
+  state_->update_mirror(file_);
+  return protocol::ok();
 }
 
 Result<std::uint64_t> MemoryHandle::size() {

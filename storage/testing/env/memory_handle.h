@@ -22,11 +22,15 @@ class MemoryHandle final : public File {
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override;
   Result<std::uint64_t> size() override;
   void read_ahead(std::uint64_t, std::uint64_t) override {}
+  /// That of the file's MemoryMirror. Reads of a mapping are not observed and meet no faults, so a file has no
+  /// descriptor while any range is unreadable or the power is off, unless this handle has had one before.
+  int descriptor() const override;
 
  private:
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override;
   Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) override;
 
+  Result<std::size_t> write_to_disk(std::uint64_t at, std::span<const ByteView> pieces);
   MemoryCall call(Operation operation, bool changes_disk) const { return {operation, path_, changes_disk}; }
   /// Of an earlier boot, or not opened for what is asked.
   Result<void> usable(bool for_writing) const;
@@ -36,6 +40,7 @@ class MemoryHandle final : public File {
   const std::uint64_t file_;
   const std::string path_;
   const bool writable_;
+  mutable std::shared_ptr<MemoryMirror> mirror_;  // guarded by the state's mutex
 };
 
 /// A lock of a MemoryFileSystem.

@@ -4,6 +4,13 @@
 
 namespace braid::storage {
 
+void MemoryState::update_mirror(std::uint64_t file, FileRange changed) {
+  const auto found = mirrors.find(file);
+  if (found == mirrors.end()) return;
+  if (const std::shared_ptr<MemoryMirror> mirror = found->second.lock()) return mirror->update(disk, changed);
+  mirrors.erase(found);
+}
+
 CallInProgress::CallInProgress(MemoryState& state, const MemoryCall& call) {
   if (state.observer) state.observer(call);
   lock_ = std::unique_lock(state.mutex);

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -14,6 +16,7 @@
 #include "storage/testing/env/fault_plan.h"
 #include "storage/testing/env/memory_disk.h"
 #include "storage/testing/env/memory_file_system.h"
+#include "storage/testing/env/memory_mirror.h"
 
 namespace braid::storage {
 
@@ -30,11 +33,15 @@ struct UnreadableRange {
 struct MemoryState {
   explicit MemoryState(MemoryOptions options) : allows_direct(options.allows_direct), disk(options.capacity_bytes) {}
 
+  /// Repeats a change of the file's size or bytes in its mirror, if it has one.
+  void update_mirror(std::uint64_t file, FileRange changed = {});
+
   const bool allows_direct;
   std::function<void(const MemoryCall&)> observer;
 
   mutable std::mutex mutex;
   MemoryDisk disk;
+  std::map<std::uint64_t, std::weak_ptr<MemoryMirror>> mirrors;  // by file; its handles own them
   FaultPlan faults;
   std::vector<UnreadableRange> unreadable;
   Lies lies;
