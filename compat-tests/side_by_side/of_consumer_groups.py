@@ -53,7 +53,7 @@ SCENARIOS = {
         *READY, full(""), full(" "), full("a", group_id=""), full("a", instance_id=""), full("a", rack_id=""), full("a", rebalance_timeout_ms=-1),
         full("a", owns=None), full("a", owns=[0]), full("a", subscribed_topic_names=None), full("a", server_assignor="sticky"), beat("a", -2), beat("a", -3),
         beat("", 1, version=0), beat("", -1, version=0), beat("a", 1), beat("a", -1), beat("a", -2, instance_id="i"),
-        *(full("a", subscribed_topic_regex=pattern) for pattern in ("[", "(?=t)", r"(t)\1")), describe("g", "", "h"), LISTED],
+        *(full("a", subscribed_topic_regex=pattern) for pattern in ("[", "(?=t)", r"(t)\1", "(?<=t)u", "(?<>t)")), describe("g", "", "h"), LISTED],
     "consumer protocol: one member": [
         *READY, full("", version=0, server_assignor=None, rack_id="r"), describe(version=0), describe(), beat(MEMBER[1], 2), full(MEMBER[1], 2, range(4)),
         beat(MEMBER[1], 3, subscribed_topic_names=[]), describe(), beat(MEMBER[1], 3, []), beat(MEMBER[1], -1), describe(), beat(MEMBER[1], 4),
@@ -76,7 +76,7 @@ SCENARIOS = {
     "consumer protocol: a regular expression": [
         *READY, made({"name": "tt"}, {"name": "u"}),
         until(lambda response: response["assignment"]["topic_partitions"],
-              full("a", subscribed_topic_names=None, subscribed_topic_regex="t|[uv]", server_assignor=None)),
+              full("a", subscribed_topic_names=None, subscribed_topic_regex="(?<one>t)|[uv]", server_assignor=None)),
         describe(), OFFSET_DELETED],
     "consumer protocol: offsets": [
         *PAIR, commits(), commits(member="c", generation=3), commits(version=8, member="a", generation=3),

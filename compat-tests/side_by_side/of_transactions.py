@@ -128,7 +128,7 @@ def listing():
     yield from (TOPIC, *empty.begin(), *ongoing.begin(), ongoing.add(0))
     yield from every_version("list_transactions", *({**ours, "state_filters": states} for states in ([], ["Ongoing"], ["Dead"], ["ongoing"], ["Empty", "x"])))
     yield call("list_transactions", 1, duration_filter=3_600_000, **ours)
-    yield from (call("list_transactions", 2, transactional_id_pattern=pattern, **ours) for pattern in ("", ".*", empty.name, empty.name[:4], "("))
+    yield from (call("list_transactions", 2, transactional_id_pattern=pattern, **ours) for pattern in ("", ".*", empty.name, empty.name[:4], "(", "(?<id>.*)"))
 
 
 def timeout():

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/api/later.h"
+#include "broker/config/re2j_syntax.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "protocol/messages/66_list_transactions.h"
 
@@ -60,7 +61,7 @@ TransactionFilters prepare_filters(const ListTransactionsRequest& request) {
 
 /// Returns false if the pattern is invalid.
 bool keep_matching(std::string_view pattern, std::vector<ListedTransaction>& listed) {
-  const re2::RE2 expression(re2::StringPiece(pattern.data(), pattern.size()), re2::RE2::Quiet);
+  const re2::RE2 expression(from_re2j_syntax(pattern), re2::RE2::Quiet);
   if (!expression.ok()) return false;
   std::erase_if(listed, [&](const ListedTransaction& each) { return !re2::RE2::FullMatch(each.id, expression); });
   return true;

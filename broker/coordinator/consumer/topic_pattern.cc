@@ -2,6 +2,7 @@
 
 #include <re2/re2.h>
 
+#include "broker/config/re2j_syntax.h"
 #include "broker/coordinator/consumer/limits.h"
 
 namespace braid::broker {
@@ -11,7 +12,7 @@ ResolvedPattern resolve_pattern(const std::string& pattern, std::span<const std:
   RE2::Options options;
   options.set_log_errors(false);
   options.set_max_mem(kTopicPatternBytesMax);
-  const RE2 compiled(pattern, options);
+  const RE2 compiled(from_re2j_syntax(pattern), options);
   ResolvedPattern resolved{pattern, version, {}, compiled.error()};
   if (!compiled.ok()) return resolved;
   for (const std::string_view name : names)

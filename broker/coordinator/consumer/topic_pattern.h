@@ -17,7 +17,7 @@ struct ResolvedPattern {
   std::string problem;  // why the expression is invalid, or empty
 };
 
-/// Selects the names that match `pattern` as a whole, in RE2 syntax. The client determines the cost, so call it on a
+/// Selects the names that match `pattern` as a whole, in RE2/J syntax. The client determines the cost, so call it on a
 /// worker.
 ResolvedPattern resolve_pattern(const std::string& pattern, std::span<const std::string_view> names,
                                 std::int64_t version);
