@@ -79,7 +79,8 @@ def enumerator(text):
 def cpp_row(row):
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
     effect = "kRefused" if row["effect"].startswith("refused") else "kActs" if row["effect"] else "kNone"
-    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["own"]))
+    shown_only_if_set = row["internal"] == "y" or row.get("static_config") == "n"
+    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", shown_only_if_set, row["own"]))
     about = row["effect"] or "accepted and validated, but has no effect"
     return (f"    {{{cpp_string(row['key'])}, ConfigType::{enumerator(row['type'])}, {cpp_default(row['default'])}, {cpp_string(rule)}, "
             f"Importance::{enumerator(row['importance'])}, UpdateMode::{enumerator(row['update_mode'])}, Effect::{effect}, {flags},\n"

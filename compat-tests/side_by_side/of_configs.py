@@ -76,6 +76,8 @@ ELSEWHERE = [  # kind, name, change
     (BROKER, "1", ("background.threads", DELETE, None)),
     (BROKER, "", ("background.threads", DELETE, None)),
     (BROKER, "", ("log.retention.ms", DELETE, None)),
+    *((BROKER, name, (key, operation, value)) for name in ("1", "") for operation, value in ((SET, "1000000"), (DELETE, None))
+      for key in ("leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second")),
     (GROUP, "g", ("consumer.session.timeout.ms", SET, "50000")),
     (GROUP, "g", ("consumer.session.timeout.ms", SET, "1")),
     (GROUP, "g", ("consumer.heartbeat.interval.ms", SET, "6000")),

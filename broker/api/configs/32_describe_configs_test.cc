@@ -198,6 +198,17 @@ TEST(DescribeConfigs, LeavesOutSynonymsAndDocumentationThatAreNotAskedFor) {
   }
 }
 
+// Rebalancing tools remove a throttle and then wait for its key to disappear.
+TEST(DescribeConfigs, ShowsAThrottleRateOnlyWhileItIsSet) {
+  TestNode node({{"leader.replication.throttled.rate", "1000"}, {"num.partitions", "2"}});
+  const Told told = describe(node, all_of(kBroker, "1"));
+  EXPECT_EQ(entry_of(told, "leader.replication.throttled.rate").value, "1000");
+  for (const Entry& entry : told.configs) {
+    EXPECT_NE(entry.name, "follower.replication.throttled.rate");
+    EXPECT_NE(entry.name, "replica.alter.log.dirs.io.max.bytes.per.second");
+  }
+}
+
 TEST(DescribeConfigs, ShowsEveryKeyOfTheBrokerAndNoSecret) {
   TestNode node({{"ssl.key.password", "s3cret"},
                  {"log.cleanup.policy", "compact"},
