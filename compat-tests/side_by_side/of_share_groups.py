@@ -133,6 +133,10 @@ SCENARIOS = {
     "share groups: the delivery limit isolates failing records": [
         *READY, altered(0), configured(share_delivery_count_limit=3), produced(2), fetch("a", 0), acknowledge("a", 1, (0, 1, RELEASE)), fetch("a", 2),
         acknowledge("a", 3, (0, 1, RELEASE)), fetch("a", 4), acknowledge("a", 5, (0, 0, RELEASE)), fetch("a", 6), acknowledge("a", -1), *leftovers()],
+    "share groups: the range that was acquired together is halved": [
+        *READY, altered(0), *(produced(1) for _ in range(8)),
+        *(step for epoch in (0, 2, 4) for step in (fetch("a", epoch), acknowledge("a", epoch + 1, (0, 7, RELEASE)))),
+        fetch("a", 6), fetch("a", 7), acknowledge("a", -1, (0, 7, ACCEPT))],
     "share groups: offsets": [
         *READY, produced(), offsets(), offsets_deleted("t"), altered(0, group=""), offsets_deleted("t", group=""), altered(1, topic="missing"),
         altered(1, partition=7),

@@ -40,7 +40,8 @@ InFlightRecords::InFlightRecords(const ShareState& stored, const DeliveryRules& 
     extend_to(batch.first);
     const DeliveryState state = batch.state == DeliveryState::kAcquired ? DeliveryState::kAvailable : batch.state;
     // The cause is not stored.
-    const Span span{batch.last + 1, state, batch.delivery_count, batch.delivery_count < rules.delivery_limit};
+    Span span{batch.last + 1, state, batch.delivery_count, batch.delivery_count < rules.delivery_limit};
+    span.range_size = span.end - batch.first;
     count(*spans_.emplace_hint(spans_.end(), end_, span), 1);
     end_ = span.end;
   }
@@ -98,6 +99,7 @@ void InFlightRecords::tidy(std::int64_t begin, std::int64_t end) {
     const bool changed = first.changed || second.changed;
     if (first.delivery_count == 0) first = second;
     first.end = second.end;
+    first.range_size = std::max(first.range_size, second.range_size);
     first.changed = changed;
     spans_.erase(std::next(left));
   }
@@ -142,6 +144,8 @@ std::vector<AcquiredRange> InFlightRecords::acquire(const ReadOffsets& read, con
     if (ends_early) break;
   }
   if (!ends_early) skip_gap(at, read.end);
+  for (const AcquiredRange& range : acquisition.ranges)
+    if (range.delivery_count == 1) record_range_size(range);
   tidy(begin, std::max(at, read.end));
   return std::move(acquisition.ranges);
 }
@@ -154,13 +158,20 @@ void InFlightRecords::skip_gap(std::int64_t begin, std::int64_t end) {
     if (span->second.state == DeliveryState::kAvailable) set_state(*span, DeliveryState::kArchived);
 }
 
-/// A record that keeps failing must not take its whole batch to the delivery limit. So from half of the limit on, each
-/// delivery has half as many records, and the last attempt has one.
+void InFlightRecords::record_range_size(const AcquiredRange& range) {
+  for (auto span = spans_.find(range.first); span != spans_.end() && span->first <= range.last; ++span)
+    span->second.range_size = range.last + 1 - range.first;
+}
+
+/// A record that keeps failing must not take the records that were acquired with it to the delivery limit. So from half
+/// of the limit on, each delivery has half as many records, and the last attempt has one. As in Kafka, the size that is
+/// halved is at least that of the producer's batch.
 std::optional<std::int64_t> InFlightRecords::isolation_size(const Span& span, const RecordRun& run) const {
   const int threshold = std::max(2, (rules_.delivery_limit + 1) / 2);
   if (span.delivery_count < threshold) return std::nullopt;
   if (span.delivery_count + 1 >= rules_.delivery_limit) return 1;
-  return std::max<std::int64_t>(1, run.batch_record_count >> (span.delivery_count - threshold + 1));
+  const int halvings = std::min(span.delivery_count - threshold + 1, std::numeric_limits<std::int64_t>::digits);
+  return std::max<std::int64_t>(1, std::max(span.range_size, run.batch_record_count) >> halvings);
 }
 
 bool InFlightRecords::acquire_run(const RecordRun& run, std::int64_t from, Acquisition& acquisition) {

@@ -124,6 +124,7 @@ class InFlightRecords {
     bool changed = false;
     LockHolder holder = 0;
     protocol::Instant lock_due{};
+    std::int64_t range_size = 0;  // of the range in which it was first acquired, or stored
   };
   using Spans = std::map<std::int64_t, Span>;  // by first offset; they cover [start_, end_)
   struct Acquisition;
@@ -138,6 +139,7 @@ class InFlightRecords {
   void skip_gap(std::int64_t begin, std::int64_t end);
   /// Returns false if the acquisition must end.
   bool acquire_run(const RecordRun& run, std::int64_t from, Acquisition& acquisition);
+  void record_range_size(const AcquiredRange& range);
   std::optional<std::int64_t> isolation_size(const Span& span, const RecordRun& run) const;
   protocol::ErrorCode check_held(LockHolder holder, std::int64_t first, std::int64_t last) const;
   /// Merges alike neighbours from `begin` to `end`, and moves the start over complete spans.

@@ -102,6 +102,23 @@ TEST_F(InFlight, RecordsThatKeepFailingComeInSmallerPortionsAndEndInTheDeadLette
   EXPECT_EQ(records.start_offset(), 4);
 }
 
+TEST_F(InFlight, TheRangeThatWasAcquiredTogetherIsHalvedAlsoByALaterLeader) {
+  ReadOffsets read{0, 100};
+  for (std::int64_t offset = 0; offset < read.end; ++offset) read.runs.push_back({offset, offset + 1, offset, 1});
+  const AcquireRequest request{1, kNow + 30s, 500, false, 500};
+  for (std::int16_t delivery = 1; delivery <= 3; ++delivery) {
+    ASSERT_EQ(records.acquire(read, request), (Ranges{{0, 99, delivery}}));
+    records.release_all(1);
+  }
+  InFlightRecords reloaded(records.take_changes(), {});
+  for (InFlightRecords* const leader : {&records, &reloaded}) {
+    EXPECT_EQ(leader->acquire(read, request), (Ranges{{0, 49, 4}}));
+    EXPECT_EQ(leader->acquire(read, request), (Ranges{{50, 99, 4}}));
+    leader->release_all(1);
+    EXPECT_EQ(leader->acquire(read, request), (Ranges{{0, 0, 5}}));
+  }
+}
+
 TEST_F(InFlight, OffsetsWithoutRecordsAreCompleteAndNotStored) {
   const ReadOffsets read{0, 1'000'000, {{5, 6, 0, 1}, {900'000, 900'002, 900'000, 2}}};
   EXPECT_EQ(records.acquire(read, {1, kNow, 10, true, 10}), (Ranges{{5, 5, 1}, {900'000, 900'001, 1}}));
