@@ -20,6 +20,7 @@ from harness.share_calls import (
     heartbeat,
     progress,
     set_start_offsets,
+    topic_id,
     values_of,
 )
 from harness.tagged_batches import START_MS, Row
@@ -157,6 +158,18 @@ class Delivery(ShareCase):
         self.restart()
         self.produce(1)
         self.assertEqual(list(delivery_counts(self.member().fetch())), [3])
+
+    def test_a_new_partition_of_a_known_topic_is_delivered_from_its_start_unless_it_has_one(self):
+        self.start()
+        self.session.call(None, "create_partitions", 2, topics=[{"name": "t", "count": 3, "assignments": None}], timeout_ms=60_000)
+        for partition in (1, 2):
+            self.produce(3, partition=partition)
+        # As after an initialization whose response was lost.
+        stored = {"topic_id": topic_id(self.session, "t"), "partitions": [{"partition": 2, "start_offset": 2}]}
+        self.session.call(None, "initialize_share_group_state", 0, group_id="g", topics=[stored])
+        eventually(lambda: len(heartbeat(self.session, "g", "m", 0, ["t"])["assignment"]["topic_partitions"][0]["partitions"]) == 3, "all partitions")
+        delivered = [list(delivery_counts(self.member(partition=partition).fetch(wait_ms=5000))) for partition in (1, 2)]
+        self.assertEqual(delivered, [[0, 1, 2], [2]])
 
     def test_the_state_topic_stays_small(self):
         self.start({"flush.mode": "async"})

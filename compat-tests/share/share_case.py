@@ -33,14 +33,14 @@ class ShareCase(unittest.TestCase):
         self.broker.kill()
         self.broker = self.enterContext(Broker(self.settings))
 
-    def produce(self, rows, topic="t", compressed=False):
+    def produce(self, rows, topic="t", compressed=False, partition=0):
         """One batch. A number stands for that many records."""
         rows = [Row(f"key-{i}", {}, value=b"value-%d" % i) for i in range(rows)] if isinstance(rows, int) else rows
-        self.session.call((topic, 0), "produce", 9, acks=-1, timeout_ms=60_000,
-                          topic_data=[{"name": topic, "partition_data": [{"index": 0, "records": encode(rows, compressed)}]}])
+        self.session.call((topic, partition), "produce", 9, acks=-1, timeout_ms=60_000,
+                          topic_data=[{"name": topic, "partition_data": [{"index": partition, "records": encode(rows, compressed)}]}])
 
-    def member(self, topic="t", group="g"):
-        member = ShareSession(self.broker.port, group, topic_id(self.session, topic))
+    def member(self, topic="t", group="g", partition=0):
+        member = ShareSession(self.broker.port, group, topic_id(self.session, topic), partition)
         self.addCleanup(member.client.close)
         return member
 

@@ -264,9 +264,12 @@ std::vector<StateCall> ShareGroup::pending_calls() const {
     for (std::int32_t index = 0; topic && index < topic->partition_count; ++index)
       calls.push_back({StateOperation::kDelete, {stored_.id, id, index}});
   }
-  for (const auto& [id, listed] : stored_.initializing)
+  for (const auto& [id, listed] : stored_.initializing) {
+    const ShareState state{.state_epoch = stored_.epoch,
+                           .start_offset = stored_.initialized.contains(id) ? 0 : kNoStartOffset};
     for (const std::int32_t index : listed.partitions)
-      calls.push_back({StateOperation::kInitialize, {stored_.id, id, index}, {.state_epoch = stored_.epoch}});
+      calls.push_back({StateOperation::kInitialize, {stored_.id, id, index}, state});
+  }
   return calls;
 }
 

@@ -46,7 +46,8 @@ class ShareGroup final : public LiveGroup {
   /// Lists as deleting those of the topics that have state.
   void begin_deletion(const std::set<protocol::Uuid>& topics, GroupOutcome& out);
   bool has_state_of(const protocol::Uuid& topic) const;
-  /// The calls that the initializing and the deleting partitions need.
+  /// The calls that the initializing and the deleting partitions need. A further partition of a topic that the group
+  /// already reads starts at offset 0, so that nothing is skipped that was written before the group noticed it.
   std::vector<StateCall> pending_calls() const;
   bool has_pending_calls() const { return !stored_.initializing.empty() || !stored_.deleting.empty(); }
   /// Takes the results of pending_calls(). What failed stays pending.

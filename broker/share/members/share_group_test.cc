@@ -56,6 +56,17 @@ TEST_F(ShareGroups, OnlyPartitionsWithStateAreAssignedAndFailedCallsStayPendingO
   EXPECT_EQ(partitions_of("a"), (std::vector{0, 1, 2}));
 }
 
+TEST_F(ShareGroups, OnlyFurtherPartitionsOfAKnownTopicStartAtZero) {
+  beat("a");
+  for (const StateCall& call : group().pending_calls()) EXPECT_EQ(call.state.start_offset, kNoStartOffset);
+  finish(group().pending_calls());
+  world.environment().set_topic("t", 3);
+  beat("a");
+  world.restart();
+  ASSERT_EQ(group().pending_calls().size(), 1U);
+  EXPECT_EQ(group().pending_calls().front().state.start_offset, 0);
+}
+
 TEST_F(ShareGroups, AStableGroupWritesNothingAndASilentMemberIsRemoved) {
   beat("a");
   finish(group().pending_calls());

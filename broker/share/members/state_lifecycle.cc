@@ -35,11 +35,35 @@ boost::asio::awaitable<ErrorCode> StateLifecycle::complete_pending(StartOffsets 
   co_return error;
 }
 
+/// An initialization with a start offset replaces the stored state. Only a reset may do that, so a partition that is
+/// pending after an interrupted call keeps its start offset. A call that cannot be checked gets an error.
+boost::asio::awaitable<void> StateLifecycle::keep_stored_starts(std::vector<StateCall>& calls,
+                                                                const StartOffsets& starts) {
+  std::vector<StateCall*> checked;
+  std::vector<StateCall> summaries;
+  for (StateCall& call : calls) {
+    if (call.state.start_offset < 0 || starts.contains({call.key.topic, call.key.partition})) continue;
+    checked.push_back(&call);
+    summaries.push_back({StateOperation::kSummarize, call.key});
+  }
+  co_await coordinator_.submit_all(summaries, deadline_);
+  for (std::size_t index = 0; index < checked.size(); ++index) {
+    checked[index]->error = summaries[index].error;
+    if (summaries[index].state.start_offset >= 0) checked[index]->state.start_offset = kNoStartOffset;
+  }
+}
+
 /// Deletions go first, because the same partition may be initialized again.
 boost::asio::awaitable<void> StateLifecycle::submit(std::vector<StateCall>& calls, const StartOffsets& starts) {
+  co_await keep_stored_starts(calls, starts);
   std::vector<StateCall> initializations;
   std::vector<StateCall> deletions;
+  std::vector<StateCall> failed;
   for (StateCall& call : calls) {
+    if (call.error != ErrorCode::kNone) {
+      failed.push_back(std::move(call));
+      continue;
+    }
     const auto start = starts.find({call.key.topic, call.key.partition});
     if (call.operation == StateOperation::kInitialize && start != starts.end()) {
       call.state.start_offset = start->second;
@@ -53,6 +77,7 @@ boost::asio::awaitable<void> StateLifecycle::submit(std::vector<StateCall>& call
   if (std::ranges::count(calls, ErrorCode::kCoordinatorNotAvailable, &StateCall::error) > 0) co_return;
   co_await coordinator_.submit_all(initializations, deadline_);
   calls.insert(calls.end(), initializations.begin(), initializations.end());
+  calls.insert(calls.end(), failed.begin(), failed.end());
 }
 
 boost::asio::awaitable<ErrorCode> StateLifecycle::reset(StartOffsets starts) {

@@ -28,7 +28,7 @@ class StateLifecycle {
       : coordinator_(coordinator), log_(std::move(log)), group_id_(group_id), deadline_(deadline) {}
 
   /// Makes the group's pending calls, and returns the first error. COORDINATOR_LOAD_IN_PROGRESS, which clients retry,
-  /// while another request is doing so. Partitions that are not in `starts` begin by share.auto.offset.reset.
+  /// while another request is doing so. Partitions that are not in `starts` keep a start offset that they have.
   boost::asio::awaitable<protocol::ErrorCode> complete_pending(StartOffsets starts);
   /// These two also fail with NON_EMPTY_GROUP.
   boost::asio::awaitable<protocol::ErrorCode> reset(StartOffsets starts);
@@ -40,6 +40,7 @@ class StateLifecycle {
   ShareGroup* group() const { return log_->machine().groups().find_as<ShareGroup>(group_id_); }
   protocol::ErrorCode check_idle() const;
   boost::asio::awaitable<void> submit(std::vector<StateCall>& calls, const StartOffsets& starts);
+  boost::asio::awaitable<void> keep_stored_starts(std::vector<StateCall>& calls, const StartOffsets& starts);
 
   ShareCoordinator& coordinator_;
   const std::shared_ptr<GroupLog> log_;
