@@ -25,7 +25,8 @@ from harness.server_process import wait_until
 from harness.transaction_calls import Session, sized
 from rules import findings
 
-PREVIOUS_RELEASE = "4e5d17a"
+PREVIOUS_RELEASE = "8c9d365"
+PREVIOUS_LEVEL, LEVEL = 1, 2
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
@@ -49,10 +50,11 @@ def previous_program():
     return str(source / "build/release/braid")
 
 
-def streams_versions(cluster):
+def feature_levels(cluster):
+    """Without updates of Kafka's features, their epoch is the cluster's feature level."""
     software = {"client_software_name": "test", "client_software_version": "1"}
     responses = [call(broker.port, "api_versions", 4, software) for broker in cluster.brokers.values()]
-    return {sum(each["max_version_level"] for each in response["finalized_features"] if each["name"] == "streams.version") for response in responses}
+    return {response["finalized_features_epoch"] for response in responses}
 
 
 class RollingUpgrade(unittest.TestCase):
@@ -73,22 +75,21 @@ class RollingUpgrade(unittest.TestCase):
     def replace_program(self, name, node, program):
         def inject(cluster, _victim):
             self.delete_a_key(cluster)
-            self.assertFalse(any(LEVEL_RAISED in broker.log() for broker in cluster.brokers.values()), "the level rose in a mixed cluster")
-            self.assertEqual(streams_versions(cluster), {0}, "streams groups are on in a mixed cluster")
+            self.assertEqual(feature_levels(cluster), {PREVIOUS_LEVEL}, "the level rose in a mixed cluster")
             self.assertEqual(cluster.brokers[node].stop(), 0)
             cluster.brokers[node].program = program
         return Fault(f"{name} of broker {node}", inject, stays_writable=True)
 
     def force_snapshot(self, cluster, _victim):
-        """The previous release drops the other brokers' announcements when it writes one."""
+        """The other brokers' announcements must survive a snapshot that the previous release writes."""
         admin = Admin(cluster.brokers[3].port)
         for number in range(ENTRIES_PER_SNAPSHOT + 10):
             wait_until(lambda number=number: admin.configure(TOPIC, "compacted", {"segment.bytes": (1 << 30) + number}) == 0, "a change")
 
     def await_level(self, cluster, _victim):
+        wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
         for broker in cluster.brokers.values():
             broker.logged(LEVEL_RAISED)
-        wait_until(lambda: streams_versions(cluster) == {1}, "streams groups to be on")
         self.delete_a_key(cluster)
 
     def steps(self, previous):
@@ -108,6 +109,7 @@ class RollingUpgrade(unittest.TestCase):
                 broker.program = previous
                 stack.callback(shutil.copy, broker.log_path, directory)
             cluster.start_brokers()
+            wait_until(lambda: feature_levels(cluster) == {PREVIOUS_LEVEL}, "the previous release's feature level")
             self.session = stack.enter_context(contextlib.closing(Session(*(broker.port for broker in cluster.brokers.values()))))
             self.session.create("compacted", configs=COMPACTED, replicas=3)
             self.put("kept", "value")
