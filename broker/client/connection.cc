@@ -40,6 +40,8 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kCreatePartitions, 0, 3},
     {ApiKey::kDeleteGroups, 0, 2},
     {ApiKey::kIncrementalAlterConfigs, 0, 1},
+    {ApiKey::kDescribeTransactions, 0, 0},
+    {ApiKey::kListTransactions, 0, 0},
     {ApiKey::kConsumerGroupDescribe, 0, 1},
     {ApiKey::kShareGroupDescribe, 1, 1},
     {ApiKey::kStreamsGroupDescribe, 0, 1},

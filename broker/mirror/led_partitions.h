@@ -34,6 +34,8 @@ struct LedPartition {
   std::int64_t source_end = -1;
   std::optional<protocol::Instant> confirmed_at = {};  // `source_end` was still the end then
   std::int64_t confirmed_at_ms = 0;
+  std::int64_t last_transaction_producer = -1;  // of the last transactional batch that this leader has fetched
+  std::int64_t last_transaction_at_ms = 0;
 
   // How far the local log follows it.
   std::int64_t trimmed_to = 0;

@@ -32,6 +32,19 @@ inline constexpr std::size_t kMirrorTopicsPerStep = 200;
 /// Groups whose offsets are held at a time, and offsets in one commit, which must fit into a coordinator's batch.
 inline constexpr std::size_t kMirrorGroupsPerStep = 200;
 inline constexpr std::size_t kMirrorOffsetsPerCommit = 100;
+/// The source's transactional ids that are copied. A listing of that many takes about 100 MiB.
+inline constexpr std::size_t kMirrorTransactionalIdsMax = 1'000'000;
+/// The ids of one DescribeTransactions request and their names. Storing them takes a few milliseconds of the lane.
+inline constexpr std::size_t kMirrorTransactionsPerRequest = 2000;
+inline constexpr std::size_t kMirrorTransactionRequestBytes = 512 << 10;
+/// Between two listings of the transactional ids, which the source cannot page: 10 s for 100,000 ids.
+inline constexpr std::chrono::microseconds kMirrorRestPerTransactionalId{100};
+/// An unchanged copy is written again this often within transactional.id.expiration.ms, so it ages from the promotion.
+inline constexpr std::int64_t kMirrorRenewalsPerExpiration = 100;
+/// Braid's producer ids stay this far above the highest that it has seen of the source, which goes on issuing ids.
+inline constexpr std::int64_t kMirrorProducerIdMargin = std::int64_t{1} << 30;
+/// No cluster issues a higher id, but a client may put one into a batch. Following it would use up Braid's ids.
+inline constexpr std::int64_t kMirrorProducerIdMax = std::int64_t{1} << 62;
 /// The partitions that one metadata commit updates, which must fit into a request to etcd.
 inline constexpr std::size_t kMirrorPartitionsPerCommit = 4096;
 /// The source epochs that are kept of a partition. Older ones matter only if a failover drops unreplicated batches.

@@ -8,6 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/mirror/causes.h"
 #include "broker/mirror/source_follower.h"
+#include "broker/mirror/transaction_copier.h"
 
 namespace braid::broker {
 
@@ -101,7 +102,13 @@ MirrorReport Mirror::local_report(const MirrorRequest& request) {
 
   const auto is_promoted = [](const auto& entry) { return entry.second.phase != MirrorPhase::kMirroring; };
   if (report.topics.empty() || !std::ranges::all_of(report.topics, is_promoted)) report.error = why_idle();
-  if (follower_ == nullptr) return report;
+  if (follower_ == nullptr) {
+    if (request.refresh && !report.error.empty())
+      report.notices.add(TransactionNotice::kOutdated, "",
+                         "newer transactional ids and commits of the source are not copied: " + report.error.message);
+    return report;
+  }
+  if (request.refresh) follower_->transactions().report(request, report);
   keep_worse(report.error, follower_->error());
   report.refresh_age_ms = follower_->refresh_age_ms();
   if (request.refresh) follower_->refresh();
@@ -113,6 +120,8 @@ boost::asio::awaitable<MirrorResponse> Mirror::respond(MirrorRequest request) {
   if (request.action == MirrorRequest::Action::kPromote) {
     std::vector<std::string> names = request.topics.value_or(std::vector<std::string>());
     response = co_await promoter_.begin(std::move(names));
+  } else if (request.action == MirrorRequest::Action::kAbortCopies) {
+    response.error_code = co_await abort_transaction_copies(context_, std::move(request.producer_ids));
   } else if (request.action == MirrorRequest::Action::kLocalStatus) {
     response.report = local_report(request);
   } else {

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/metadata/mirror_records.h"
+#include "broker/metadata/producer_id_floor.h"
 #include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
 #include "broker/peer/peers.h"
@@ -54,9 +56,22 @@ bool has_leader_epoch(const TopicImage& topic, std::int32_t index, storage::Lead
   return state == nullptr || state->leader_epoch == epoch.value;
 }
 
+boost::asio::awaitable<protocol::Result<void>> keep_producer_ids_above(const MirrorContext& context,
+                                                                       std::int64_t source_id) {
+  const protocol::ProducerId used{std::clamp<std::int64_t>(source_id, 0, kMirrorProducerIdMax) +
+                                  kMirrorProducerIdMargin};
+  if (used.value < producer_id_floor(context.metadata.state().next_producer_id())) co_return protocol::ok();
+  co_return co_await raise_producer_ids_above(context.metadata, used);
+}
+
 boost::asio::awaitable<ClusterReport> gather_reports(const MirrorContext& context, MirrorRequest request) {
   request.action = MirrorRequest::Action::kLocalStatus;
   ClusterReport all{context.local_report(request)};
+  return ask_other_brokers(context, std::move(request), std::move(all));
+}
+
+boost::asio::awaitable<ClusterReport> ask_other_brokers(const MirrorContext& context, MirrorRequest request,
+                                                        ClusterReport all) {
   const auto image = context.metadata.image();
   if (!context.cluster_can_mirror()) co_return all;
   for (const auto& entry : image->cluster->brokers) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstdint>
 #include <functional>
 #include <set>
 
@@ -15,6 +16,7 @@ namespace braid::broker {
 class GroupCoordinator;
 class Peers;
 class Topics;
+class TransactionCoordinator;
 
 /// The parts of the broker that mirroring uses. They outlive the last job of the lane. Lane only.
 struct MirrorContext {
@@ -22,6 +24,7 @@ struct MirrorContext {
   MetadataLog& metadata;
   Topics& topics;
   GroupCoordinator& groups;
+  TransactionCoordinator& transactions;
   Peers& peers;
   const Config& config;
   std::function<MirrorReport(const MirrorRequest&)> local_report = {};
@@ -48,11 +51,19 @@ boost::asio::awaitable<protocol::Result<void>> change_mirrors(MetadataLog& metad
 /// state.
 bool has_leader_epoch(const TopicImage& topic, std::int32_t index, storage::LeaderEpoch epoch);
 
+/// Makes the cluster issue only producer ids well above this one of the source. It rarely needs a commit, and then
+/// fails like MetadataLog::commit().
+boost::asio::awaitable<protocol::Result<void>> keep_producer_ids_above(const MirrorContext& context,
+                                                                       std::int64_t source_id);
+
 struct ClusterReport {
   MirrorReport report = {};
   bool is_complete = true;  // every live broker has responded
 };
 
+/// Sends the request to the other live brokers, and merges their reports into `all`.
+boost::asio::awaitable<ClusterReport> ask_other_brokers(const MirrorContext& context, MirrorRequest request,
+                                                        ClusterReport all);
 /// Merges the reports of all live brokers.
 boost::asio::awaitable<ClusterReport> gather_reports(const MirrorContext& context, MirrorRequest request);
 

@@ -71,6 +71,7 @@ protocol::Bytes encode_mirror_request(const MirrorRequest& request) {
     names.assign(request.topics->begin(), request.topics->end());
     data.topics = names;
   }
+  data.producer_ids = request.producer_ids;
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -79,10 +80,11 @@ protocol::Result<MirrorRequest> decode_mirror_request(protocol::ByteView body) {
   protocol::Arena arena;
   protocol::MirrorRequestData data;
   TRY_DO(protocol::decode(in, 0, arena, data));
-  if (data.action < 0 || data.action > static_cast<std::int8_t>(MirrorRequest::Action::kPromote))
+  if (data.action < 0 || data.action > static_cast<std::int8_t>(MirrorRequest::Action::kAbortCopies))
     return make_error_code(protocol::Errc::malformed);
   MirrorRequest request{static_cast<MirrorRequest::Action>(data.action), data.refresh};
   if (data.topics) request.topics.emplace(data.topics->begin(), data.topics->end());
+  request.producer_ids.assign(data.producer_ids.begin(), data.producer_ids.end());
   return request;
 }
 

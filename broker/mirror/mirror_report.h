@@ -28,10 +28,12 @@ struct MirrorRequest {
     kStatus = 0,       // of the cluster
     kLocalStatus = 1,  // of the broker that is asked
     kPromote = 2,      // begins to promote the topics, without any check
+    kAbortCopies = 3,  // between brokers: a promotion aborts the transactions of `producer_ids`
   };
   Action action = Action::kStatus;
   bool refresh = false;                                 // read all configuration and offsets from the source now
   std::optional<std::vector<std::string>> topics = {};  // none: all
+  std::vector<std::int64_t> producer_ids = {};
 };
 
 /// What the leader of a mirrored partition knows.

@@ -29,6 +29,7 @@ Partition* MirrorWriter::target_of(const MirrorWrite& write) const {
 
 boost::asio::awaitable<void> MirrorWriter::write(std::span<const MirrorWrite> writes) {
   co_await await_followers();
+  co_await follow_producers(writes);
   for (std::size_t first = 0; first < writes.size(); first += kMirrorPartitionsPerCommit) {
     const auto some = writes.subspan(first, std::min(kMirrorPartitionsPerCommit, writes.size() - first));
     co_await record_epochs(some);
@@ -45,6 +46,25 @@ boost::asio::awaitable<void> MirrorWriter::await_followers() {
     static_cast<void>(
         co_await partition->store().committed(*partition, each.end, deadline));  // it only paces the writer
   }
+}
+
+boost::asio::awaitable<void> MirrorWriter::follow_producers(std::span<const MirrorWrite> writes) {
+  std::int64_t highest = -1;
+  for (const MirrorWrite& each : writes) {
+    for (const protocol::RecordBatch& batch : each.extension.batches) {
+      if (batch.producer_id() <= kMirrorProducerIdMax) highest = std::max(highest, batch.producer_id());
+      if (!batch.transactional()) continue;
+      each.led->last_transaction_producer = batch.producer_id();
+      each.led->last_transaction_at_ms = batch.max_timestamp();
+    }
+  }
+  if (highest < 0) co_return;
+  const protocol::Result<void> raised = co_await keep_producer_ids_above(context_, highest);
+  if (raised.has_value()) co_return;
+  const MirrorError error = mirror_error(MirrorCause::kLocalUnavailable,
+                                         "cannot raise the next producer id: " + commit_error_message(raised.error()));
+  for (const MirrorWrite& each : writes)
+    if (target_of(each) != nullptr) led_.fail(*each.led, error);
 }
 
 // The stored batches have Braid's epochs, so the source's must be durable elsewhere before the batches are.

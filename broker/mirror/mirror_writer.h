@@ -34,6 +34,8 @@ class MirrorWriter {
 
   Partition* target_of(const MirrorWrite& write) const;
   boost::asio::awaitable<void> await_followers();
+  /// Notes the producers of the batches, and keeps Braid's producer ids above them.
+  boost::asio::awaitable<void> follow_producers(std::span<const MirrorWrite> writes);
   boost::asio::awaitable<void> record_epochs(std::span<const MirrorWrite> writes);
   boost::asio::awaitable<void> append(const MirrorWrite& write);
   /// Appends the batch at `next`, or a gap batch that precedes it. Returns its size.

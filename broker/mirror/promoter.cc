@@ -4,7 +4,9 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/features.h"
 #include "broker/mirror/limits.h"
+#include "broker/mirror/transaction_copier.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -52,6 +54,8 @@ asio::awaitable<MirrorResponse> Promoter::begin(std::vector<std::string> names) 
   const ChangeMirror promote = [](const TopicImage& /*topic*/, MirrorState& change) {
     return std::exchange(change.phase, MirrorPhase::kPromoting) == MirrorPhase::kMirroring;
   };
+  // This covers a source whose producer ids are unknown, and batches that an earlier release has mirrored.
+  if (committed.has_value()) committed = co_await keep_producer_ids_above(context_, 0);
   if (committed.has_value()) committed = co_await change_mirrors(context_.metadata, ids, promote);
   if (committed.has_value()) co_return MirrorResponse();
   co_return MirrorResponse{commit_error_code(committed.error()), commit_error_message(committed.error())};
@@ -70,6 +74,7 @@ asio::awaitable<void> Promoter::run() {
       if (topic->settings->mirror != nullptr && topic->settings->mirror->phase == MirrorPhase::kPromoting)
         topics.push_back(topic);
     if (topics.empty()) break;
+    co_await abort_copies(topics);
     Seals seals = close_logs(topics);
     if (!seals.empty()) co_await seal(std::move(seals));
     if (context_.is_controller()) co_await finish(topics);
@@ -78,17 +83,50 @@ asio::awaitable<void> Promoter::run() {
   running_ = false;
 }
 
-Promoter::Seals Promoter::close_logs(const std::vector<MetadataImage::TopicPointer>& topics) {
-  Seals seals;
+void Promoter::for_each_unsealed(const std::vector<MetadataImage::TopicPointer>& topics,
+                                 const std::function<void(Partition&)>& visit) const {
+  std::size_t count = 0;
   for (const auto& topic : topics) {
-    for (std::int32_t index = 0; index < topic->partition_count && seals.size() < kMirrorPartitionsPerCommit; ++index) {
+    for (std::int32_t index = 0; index < topic->partition_count && count < kMirrorPartitionsPerCommit; ++index) {
       Partition* const partition = context_.registry.find(topic->id, index);
-      if (partition == nullptr || !partition->is_writable() || topic->settings->mirror->partition(index).end >= 0)
+      if (partition == nullptr || !partition->is_writable() || partition->settings().mirror->partition(index).end >= 0)
         continue;
-      if (abort_open_transactions(*partition, context_.wall_now()).has_value())
-        seals[{topic->id, index}] = {partition->leader_epoch(), partition->view().end};
+      ++count;
+      visit(*partition);
     }
   }
+}
+
+// A copy of a transactional id may say that a transaction was committed whose marker has not arrived. A missing
+// coordinator must not keep the topics read-only, so this gives up after a while.
+asio::awaitable<void> Promoter::abort_copies(const std::vector<MetadataImage::TopicPointer>& topics) {
+  std::set<std::int64_t> producers;
+  for_each_unsealed(topics, [&producers](Partition& partition) {
+    for (const ProducerTable::Listed& open : partition.producers().list())
+      if (open.transaction_first) producers.insert(open.producer.value);
+  });
+  if (producers.empty() || !all_brokers_support(*context_.metadata.image(), FeatureLevel::kMigration)) co_return;
+  MirrorRequest request{MirrorRequest::Action::kAbortCopies};
+  request.producer_ids.assign(producers.begin(), producers.end());
+  const protocol::Instant deadline = context_.now() + kMirrorPeerTimeout;
+  while (context_.now() < deadline) {
+    const protocol::ErrorCode error = co_await abort_transaction_copies(context_, request.producer_ids);
+    auto asking = ask_other_brokers(context_, request, ClusterReport());
+    const ClusterReport others = co_await std::move(asking);
+    if (error == protocol::ErrorCode::kNone && others.is_complete) co_return;
+    co_await delay(kMirrorRetryPause);
+  }
+  log(LogLevel::kWarning, "mirror",
+      "a transaction coordinator is unavailable, so it may accept a repeated commit of an aborted transaction",
+      {{"producers", std::to_string(producers.size())}});
+}
+
+Promoter::Seals Promoter::close_logs(const std::vector<MetadataImage::TopicPointer>& topics) {
+  Seals seals;
+  for_each_unsealed(topics, [&](Partition& partition) {
+    if (abort_open_transactions(partition, context_.wall_now()).has_value())
+      seals[{partition.topic().id, partition.place().index}] = {partition.leader_epoch(), partition.view().end};
+  });
   return seals;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -30,6 +31,11 @@ class Promoter {
   using Seals = std::map<std::pair<protocol::Uuid, std::int32_t>, Seal>;
 
   boost::asio::awaitable<void> run();
+  /// Calls `visit` for the first partitions that this broker leads and that have no recorded end.
+  void for_each_unsealed(const std::vector<MetadataImage::TopicPointer>& topics,
+                         const std::function<void(Partition&)>& visit) const;
+  /// Tells the transaction coordinators which transactions close_logs() is about to abort.
+  boost::asio::awaitable<void> abort_copies(const std::vector<MetadataImage::TopicPointer>& topics);
   /// Aborts the open transactions of the partitions that this broker leads, and returns where their logs end.
   Seals close_logs(const std::vector<MetadataImage::TopicPointer>& topics);
   boost::asio::awaitable<void> seal(Seals seals);

@@ -15,7 +15,8 @@ SourceFollower::SourceFollower(const MirrorContext& context, MirrorSettings sett
       timer_(context, settings_.refresh_interval),
       led_(context, [this] { timer_.retry(); }),
       topics_(context, settings_),
-      offsets_(context, settings_) {}
+      offsets_(context, settings_),
+      transactions_(context, settings_, led_) {}
 
 void SourceFollower::start() {
   log(LogLevel::kInfo, "mirror", "mirroring another cluster",
@@ -23,10 +24,11 @@ void SourceFollower::start() {
   context_.registry.add_listener(*this);
   spawn(context_.loop(), run());
   spawn(context_.loop(), offsets_.run());
+  spawn(context_.loop(), transactions_.run());
 }
 
 void SourceFollower::stop() {
-  std::vector<SourceLink*> links{&topics_.link(), &offsets_.link()};
+  std::vector<SourceLink*> links{&topics_.link(), &offsets_.link(), &transactions_.link()};
   for (const auto& [id, fetcher] : fetchers_) links.push_back(&fetcher->link());
   for (SourceLink* const link : links) link->cancel();
   for (SourceLink* const link : links) link->join();
@@ -41,15 +43,17 @@ void SourceFollower::pause(const protocol::Uuid& topic) {
 void SourceFollower::refresh() {
   timer_.refresh();
   offsets_.timer().refresh();
+  transactions_.timer().refresh();
 }
 
 std::int64_t SourceFollower::refresh_age_ms() {
-  return std::max(timer_.refresh_age_ms(), offsets_.timer().refresh_age_ms());
+  return std::max({timer_.refresh_age_ms(), offsets_.timer().refresh_age_ms(), transactions_.refresh_age_ms()});
 }
 
 MirrorError SourceFollower::error() const {
   MirrorError found = topics_.error();
   keep_worse(found, offsets_.error());
+  keep_worse(found, transactions_.error());
   return found;
 }
 

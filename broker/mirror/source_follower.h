@@ -9,6 +9,7 @@
 #include "broker/mirror/offset_copier.h"
 #include "broker/mirror/round_timer.h"
 #include "broker/mirror/topic_sync.h"
+#include "broker/mirror/transaction_copier.h"
 
 namespace braid::broker {
 
@@ -25,10 +26,11 @@ class SourceFollower final : private LeadershipListener {
   void stop();
   /// Stops fetching the topic, until a round finds that it may continue.
   void pause(const protocol::Uuid& topic);
-  /// Reads all configuration and offsets soon.
+  /// Reads all configuration, offsets and transactional ids soon.
   void refresh();
 
   const TopicSync& topics() const { return topics_; }
+  const TransactionCopier& transactions() const { return transactions_; }
   const LedPartitions& led() const { return led_; }
   /// About no particular topic.
   MirrorError error() const;
@@ -55,6 +57,7 @@ class SourceFollower final : private LeadershipListener {
   FetchAllowance allowance_;
   TopicSync topics_;
   OffsetCopier offsets_;
+  TransactionCopier transactions_;
   std::map<std::int32_t, std::shared_ptr<MirrorFetcher>> fetchers_;  // by the source's broker id
   std::map<std::string, std::string> logged_causes_;                 // by topic; the empty name is the source
   std::uint64_t assigned_topics_version_ = 0;

@@ -8,7 +8,7 @@ from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.server_process import wait_until
-from harness.transaction_calls import Producer
+from harness.transaction_calls import FENCED, Producer, Refused
 from mirror_case import QUICK, SMALL, MirrorCase, commit, keyed, send, trim
 
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "partition"}, 3: {"storage.layout": "commitlog"}}
@@ -33,6 +33,19 @@ class InACluster(MirrorCase):
             self.writer.send("orders", value, partition)
         self.writer.end(commits)
         wait_until(lambda: self.theirs.describe("writer")["transaction_state"].startswith("Complete"), "the markers")
+
+    def force_open_transactions(self):
+        """Each partition's leader tells the one coordinator, which then ignores that the source commits."""
+        self.theirs.create("open", PARTITIONS)
+        producers = [Producer(self.theirs, f"open-{index}", version=1) for index in range(PARTITIONS)]
+        for index, producer in enumerate(producers):
+            producer.send("open", "undecided", index)
+        self.await_status("open", lambda row: row["open_transactions"] == PARTITIONS)
+        self.command("promote", "--force", "open")
+        for producer in producers:
+            producer.end(True)
+            producer.session = self.ours
+        self.aborted = producers
 
     def test_failover_and_promotion_with_colliding_producer_ids(self):
         source = self.broker()
@@ -69,7 +82,11 @@ class InACluster(MirrorCase):
             send(theirs, "orders", record_batch(3), 2)
             for partition in range(PARTITIONS):
                 commit(theirs, f"group-{partition}", "orders", 5, partition)
-            self.assertEqual([(row["topic"], row["lag"]) for row in self.command("promote", "--all")], [("orders", 0), ("trimmed", 0)])
+            self.force_open_transactions()
+            self.assertEqual([(row["topic"], row["lag"]) for row in self.command("promote", "orders", "trimmed")], [("orders", 0), ("trimmed", 0)])
+            self.writer.session = ours
+            for producer in self.aborted:
+                self.assertRaisesRegex(Refused, f"error {FENCED}$", producer.end, True)
             self.assertEqual([ours.committed(f"group-{index}", "orders", index) for index in range(PARTITIONS)], [5] * PARTITIONS)
             self.assert_same(theirs, ours, "orders", PARTITIONS)
 
@@ -78,6 +95,8 @@ class InACluster(MirrorCase):
             for number in range(2):
                 victim = self.kill_leader()
                 self.assertEqual(send(ours, "orders", keyed(("k", "ours"), producer=5, epoch=0, sequence=0)), end, number)
+                self.writer.end(True)
+                self.assertGreater(ours.call(None, "init_producer_id", 4, transactional_id=None)["producer_id"], 1 << 30)
                 victim.start()
             self.assertEqual(ours.values("orders"), ["first", "theirs", "second", "ours"])
             self.address = standby_address

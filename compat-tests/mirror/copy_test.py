@@ -249,7 +249,7 @@ class Promotion(Pair):
         self.assertEqual(count_producers(self.mirror.port, "orders"), (0, 0))
         send(self.theirs, "orders", keyed(("k", "too late")))
         local = Producer(self.ours, "local", version=1)
-        self.assertEqual((local.id, local.epoch), (writer.id, writer.epoch))
+        self.assertGreater(local.id, writer.id)
         local.send("orders", "local")
         local.end(True)
         wait_until(lambda: self.ours.offset_at("orders") == 7, "the marker")

@@ -46,7 +46,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         connection: socket.socket = request
-        names = {api_named(name).key: name for name in VERSIONS}
+        names = {api_named(name).key: name for name in VERSIONS | self.versions}
         with contextlib.suppress(OSError), connection.makefile("rb") as stream:
             while size := stream.read(4):
                 body = io.BytesIO(stream.read(int.from_bytes(size)))

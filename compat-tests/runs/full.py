@@ -122,6 +122,7 @@ PARTS = {
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),
     "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),
+    "mirrored transactional ids": lambda: script("promotion with 100,000 transactional ids", "mirror/transactional_ids_test.py"),
     "rolling upgrade": lambda: script("rolling upgrade from the previous release, under load", "history/rolling_upgrade_test.py"),
     "outdated replicas": lambda: script("outdated replicas, and Kafka's DumpLogSegments on discarded records", "cluster/outdated_replica_test.py"),
     "etcd snapshots": etcd_snapshots,

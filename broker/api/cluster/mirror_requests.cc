@@ -37,7 +37,8 @@ boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest requ
 protocol::Result<Answer> answer_mirror(RequestContext& context) {
   TRY(MirrorRequest request, decode_mirror_request(context.body));
   const Permissions& permissions = context.client.permissions;
-  const bool is_local = request.action == MirrorRequest::Action::kLocalStatus;
+  const bool is_local =
+      request.action == MirrorRequest::Action::kLocalStatus || request.action == MirrorRequest::Action::kAbortCopies;
   const bool alters = request.action == MirrorRequest::Action::kPromote || request.refresh;
   const AclOperation needed = is_local ? AclOperation::kClusterAction
                               : alters ? AclOperation::kAlter

@@ -145,6 +145,11 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::end(std
   co_return co_await decide(id, rule, Wait::kDurable);
 }
 
+asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::abort_copy(std::string_view id) {
+  const Rule rule = decide_abort_copy;
+  co_return co_await decide(id, rule, Wait::kDurable);
+}
+
 asio::awaitable<void> TransactionCoordinator::add(Enlistment enlistment, Wait wait) {
   const Rule rule = [&](const TransactionInput& input) {
     return enlistment.verify_only ? decide_verify(input, enlistment.producer, enlistment.targets)

@@ -50,6 +50,8 @@ class TransactionCoordinator {
   boost::asio::awaitable<void> add(Enlistment enlistment) { return add(enlistment, Wait::kDurable); }
   boost::asio::awaitable<Outcome> end(std::string_view id, ProducerIdentity producer, TransactionVersion version,
                                       bool commit);
+  /// See decide_abort_copy().
+  boost::asio::awaitable<Outcome> abort_copy(std::string_view id);
 
   // -- as the leader of a partition, under a TransactionGuard
 

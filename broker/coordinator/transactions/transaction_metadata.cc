@@ -11,6 +11,7 @@
 #include "protocol/messages/encoded.h"
 #include "protocol/messages/txn_00_transaction_log.h"
 #include "protocol/wire/reader.h"
+#include "protocol/wire/writer.h"
 
 namespace braid::broker {
 namespace {
@@ -20,6 +21,8 @@ using protocol::TransactionLogValue;
 constexpr std::int16_t kTransactionRecordType = 0;
 constexpr std::int16_t kTransactionValueVersion = 1;
 constexpr std::int16_t kStoredVersion2 = 2;
+/// The source's producer id and epoch follow Kafka's value, where Kafka's readers ignore them.
+constexpr std::size_t kSourceIdentityBytes = 10;
 
 /// Valid until the next call on this thread.
 protocol::Arena& scratch_arena() {
@@ -54,6 +57,11 @@ CoordinatorRecord transaction_record(std::string_view transactional_id, const Tr
   value.transaction_start_timestamp_ms = metadata->started_at_ms;
   if (metadata->version == TransactionVersion::kV2) value.client_transaction_version = kStoredVersion2;
   record.value = encode_prefixed(kTransactionValueVersion, value, kTransactionValueVersion);
+  if (metadata->source.id.value < 0) return record;
+  record.value->resize(record.value->size() + kSourceIdentityBytes);
+  protocol::Writer out(protocol::MutableBytes(*record.value).last(kSourceIdentityBytes));
+  out.i64(metadata->source.id.value);
+  out.i16(metadata->source.epoch);
   return record;
 }
 
@@ -84,6 +92,10 @@ protocol::Result<TransactionMetadata> decode_transaction_value(protocol::ByteVie
                                .timeout_ms = stored.transaction_timeout_ms,
                                .started_at_ms = stored.transaction_start_timestamp_ms,
                                .updated_at_ms = stored.transaction_last_update_timestamp_ms};
+  if (in.remaining() >= kSourceIdentityBytes) {
+    metadata.source.id = protocol::ProducerId{in.i64()};
+    metadata.source.epoch = in.i16();
+  }
   if (!stored.transaction_partitions) return metadata;
   for (const auto& topic : *stored.transaction_partitions)
     for (const std::int32_t index : topic.partition_ids)

@@ -36,11 +36,19 @@ TransactionDecision written(TransactionMetadata next) {
 
 /// Whether the producer's id was replaced because it had used its last epoch.
 bool was_rotated(const TransactionMetadata& current, ProducerIdentity producer) {
-  return producer == ProducerIdentity{current.previous_producer_id, kLastClientEpoch} &&
-         producer.id != current.producer.id;
+  if (producer.epoch != kLastClientEpoch || producer.id == current.producer.id) return false;
+  // The source does not tell the previous id, but only a rotation leaves a version 2 transaction complete in epoch 0.
+  return producer.id == current.previous_producer_id || (current.is_copy() && current.producer.epoch == 0);
+}
+
+/// Whether the producer has its id from a mirror's source, and a local producer has replaced it.
+bool was_taken_over(const TransactionMetadata& current, ProducerIdentity producer) {
+  return producer.id.value >= 0 && producer.id == current.source.id && !current.is_copy();
 }
 
 ErrorCode check_producer(const TransactionMetadata* current, ProducerIdentity producer) {
+  // On the source only the epoch would have changed. Flink survives being fenced, but not a wrong mapping.
+  if (current != nullptr && was_taken_over(*current, producer)) return ErrorCode::kProducerFenced;
   if (current == nullptr || current->producer.id != producer.id) return ErrorCode::kInvalidProducerIdMapping;
   if (current->producer.epoch != producer.epoch || producer.epoch == kFencingEpoch) return ErrorCode::kProducerFenced;
   return ErrorCode::kNone;
@@ -84,7 +92,9 @@ TransactionDecision decide_init(const TransactionInput& input, std::int32_t time
                     .updated_at_ms = input.now_ms});
   }
   const TransactionMetadata& current = *input.current;
-  if (expected && expected->id != current.producer.id && !was_rotated(current, *expected))
+  const bool repeats_takeover =
+      expected && was_taken_over(current, *expected) && current.previous_producer_id == expected->id;
+  if (expected && expected->id != current.producer.id && !was_rotated(current, *expected) && !repeats_takeover)
     return {.error = ErrorCode::kProducerFenced};
   if (current.is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
   if (current.state == TransactionState::kOngoing)
@@ -101,9 +111,10 @@ TransactionDecision decide_init(const TransactionInput& input, std::int32_t time
   } else {
     return {.error = ErrorCode::kProducerFenced};
   }
-  if (next.producer.epoch == kFencingEpoch) {
+  if (next.producer.epoch == kFencingEpoch || next.is_copy()) {
     if (!input.unused_id) return {.needs_id = true};
-    next.producer = {*input.unused_id, 0};
+    // A copy's epochs continue, because Flink takes epoch 0 for an id that was never used.
+    next.producer = {*input.unused_id, next.producer.epoch == kFencingEpoch ? std::int16_t{0} : next.producer.epoch};
   }
   return written(std::move(next));
 }
@@ -113,6 +124,7 @@ TransactionDecision decide_add(const TransactionInput& input, ProducerIdentity p
   const TransactionMetadata* const current = input.current;
   if (current != nullptr && current->is_prepared()) return {.error = ErrorCode::kConcurrentTransactions};
   if (const ErrorCode error = check_producer(current, producer); error != ErrorCode::kNone) return {.error = error};
+  if (current->is_copy()) return {.error = ErrorCode::kInvalidProducerIdMapping};
   const bool begins = current->state != TransactionState::kOngoing;
   if (!begins && std::ranges::all_of(targets, [&](const auto& target) { return current->contains(target); })) return {};
 
@@ -159,6 +171,35 @@ TransactionDecision decide_end(const TransactionInput& input, ProducerIdentity p
   // A version 2 producer cannot know whether a failed write has begun a transaction, so it may always abort.
   if (commit) return {.error = ErrorCode::kInvalidTxnState};
   return prepare_end(input, version, false);
+}
+
+CopyDecision decide_copy(const TransactionInput& input, const TransactionMetadata& theirs,
+                         std::int64_t renew_after_ms) {
+  TransactionMetadata next{.producer = theirs.producer,
+                           .previous_producer_id = theirs.producer.id,
+                           .state = theirs.state,
+                           .timeout_ms = theirs.timeout_ms,
+                           .started_at_ms = theirs.started_at_ms,
+                           .updated_at_ms = input.now_ms};
+  if (theirs.state == TransactionState::kOngoing && next.producer.epoch < kFencingEpoch) ++next.producer.epoch;
+  if (theirs.is_active()) next = complete_transaction(std::move(next), input.now_ms);
+  next.source = next.producer;
+  const TransactionMetadata* const current = input.current;
+  if (current == nullptr) return {std::move(next)};
+  if (!current->is_copy() || current->is_active()) return {.is_in_use = current->source != next.source};
+  const bool is_same =
+      current->source == next.source && current->state == next.state && current->timeout_ms == next.timeout_ms;
+  if (is_same && input.now_ms - current->updated_at_ms < renew_after_ms) return {};
+  return {std::move(next)};
+}
+
+TransactionDecision decide_abort_copy(const TransactionInput& input) {
+  if (input.current == nullptr || !input.current->is_copy()) return {};
+  if (input.current->is_active()) return {.error = ErrorCode::kConcurrentTransactions};
+  if (!input.unused_id) return {.needs_id = true};
+  TransactionMetadata next = transition(*input.current, TransactionState::kCompleteAbort, input.now_ms);
+  next.producer.id = next.previous_producer_id = *input.unused_id;
+  return written(std::move(next));
 }
 
 TransactionMetadata fence_transaction(const TransactionMetadata& ongoing, std::int64_t now_ms) {

@@ -42,6 +42,17 @@ TransactionDecision decide_verify(const TransactionInput& input, ProducerIdentit
 TransactionDecision decide_end(const TransactionInput& input, ProducerIdentity producer, TransactionVersion version,
                                bool commit);
 
+struct CopyDecision {
+  std::optional<TransactionMetadata> next = {};
+  bool is_in_use = false;  // a local producer has the id, and did not take it over in the source's current state
+};
+
+/// Follows the state `theirs` of a mirror's source. A prepared transaction is copied as complete, and an open one as if
+/// it had timed out. An unchanged copy is written again after `renew_after_ms`, so that it does not expire.
+CopyDecision decide_copy(const TransactionInput& input, const TransactionMetadata& theirs, std::int64_t renew_after_ms);
+/// Fences the source's producer for good, because a forced promotion has aborted its records.
+TransactionDecision decide_abort_copy(const TransactionInput& input);
+
 /// Aborts an ongoing transaction in a new epoch, so that its producer cannot continue.
 TransactionMetadata fence_transaction(const TransactionMetadata& ongoing, std::int64_t now_ms);
 /// The state after all markers are written.
