@@ -20,16 +20,18 @@ void append_mirror_records(const protocol::Uuid& topic, const MirrorState& state
       const MirroredPartition& each = next->second;
       auto& stored = epochs.emplace_back();
       for (const SourceEpoch& epoch : each.epochs) stored.push_back({epoch.epoch, epoch.start});
-      partitions.push_back({next->first, each.start, each.source_start, each.end, each.complete_at_ms, stored});
+      partitions.push_back(
+          {next->first, each.start, each.source_start, each.end, each.complete_at_ms, stored, each.has_caught_up});
     }
-    records.push_back(metadata_record(MetadataType::kMirror, Data{topic, state.source_id, state.source_partitions,
-                                                                  static_cast<std::int8_t>(state.phase),
-                                                                  state.stop.cause, state.stop.message, partitions}));
+    records.push_back(
+        metadata_record(MetadataType::kMirror,
+                        Data{topic, state.source_id, state.source_partitions, static_cast<std::int8_t>(state.phase),
+                             state.stop.cause, state.stop.message, partitions, state.tracks_catch_up}));
   } while (next != state.partitions.end());
 }
 
 MirrorState without_partitions(const MirrorState& state) {
-  return {state.source_id, state.source_partitions, state.phase, state.stop};
+  return {state.source_id, state.source_partitions, state.phase, state.stop, {}, state.tracks_catch_up};
 }
 
 protocol::Result<std::optional<TopicImage>> replay_mirror(protocol::Reader& in, const MetadataImage& image) {
@@ -44,11 +46,12 @@ protocol::Result<std::optional<TopicImage>> replay_mirror(protocol::Reader& in, 
                     stored.source_partitions,
                     static_cast<MirrorPhase>(stored.phase),
                     {std::string(stored.stop_cause), std::string(stored.stop_message)}};
+  state.tracks_catch_up = stored.tracks_catch_up;
   if (before->settings->mirror != nullptr) state.partitions = before->settings->mirror->partitions;
   for (const auto& each : stored.partitions) {
     if (each.index < 0 || each.start < 0) return make_error_code(protocol::Errc::malformed);
     MirroredPartition& partition = state.partitions[each.index];
-    partition = {each.start, each.source_start, each.end, each.complete_at_ms};
+    partition = {each.start, each.source_start, each.end, each.complete_at_ms, {}, each.has_caught_up};
     for (const auto& epoch : each.epochs) partition.epochs.push_back({epoch.epoch, epoch.start});
   }
   std::optional<TopicImage> topic = *before;

@@ -39,6 +39,7 @@ void LedPartitions::resume(LedPartition& led, const Partition& partition, const 
   led.fetched_epoch = source_epoch_before(partition.settings().mirror->partition(led.index).epochs, led.fetched_end);
   // A deposed leader of the source then refuses the request, instead of calling its shorter log a truncation.
   led.source_leader_epoch = source.leader_epoch < 0 ? -1 : std::max(source.leader_epoch, led.fetched_epoch);
+  led.skip_to = -1;
   led.empty_fetches = 0;
 }
 

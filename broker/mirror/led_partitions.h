@@ -25,6 +25,7 @@ struct LedPartition {
   std::int32_t source_leader_epoch = -1;
   std::int64_t fetched_end = 0;  // the log end, once all responses so far are appended
   std::int32_t fetched_epoch = -1;
+  std::int64_t skip_to = -1;  // as in CopyState
   int empty_fetches = 0;
   protocol::Instant paused_at = {};
   MirrorError error = {};

@@ -76,6 +76,8 @@ MirrorTopicReport Mirror::report_of(const TopicImage& topic, const MirrorRequest
     each.open_transactions = static_cast<std::int32_t>(partition->producers().transaction_counts().open);
     const LedPartition* const led = follower_ != nullptr ? follower_->led().find({topic.id, index}) : nullptr;
     if (led == nullptr || !led->confirmed_at) continue;
+    // A lag of 0 promises that a later gap is an error, also after a restart.
+    if (state.follows_source() && state.stage(index) == CopyStage::kFirstCopy && each.end >= led->source_end) continue;
     each.source_end = led->source_end;
     each.age_ms = std::chrono::ceil<std::chrono::milliseconds>(context_.now() - *led->confirmed_at).count();
   }

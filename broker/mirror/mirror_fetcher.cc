@@ -1,11 +1,12 @@
 #include "broker/mirror/mirror_fetcher.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <string>
 
 #include "broker/client/offsets.h"
+#include "broker/logging/log.h"
 #include "broker/mirror/causes.h"
+#include "broker/mirror/fetch_decision.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "protocol/messages/18_api_versions.h"
@@ -15,20 +16,32 @@ namespace {
 
 using protocol::ErrorCode;
 
-MirrorError out_of_range_error(std::int64_t offset, std::int64_t log_start) {
-  if (log_start < 0)
-    return mirror_error(MirrorCause::kSourceUnavailable, fmt::format("offset {} is out of range", offset));
-  if (log_start > offset)
-    return mirror_error(
-        MirrorCause::kRecordsExpired,
-        fmt::format("the source deleted offsets {} to {} before they were copied", offset, log_start - 1));
-  return mirror_error(MirrorCause::kSourceTruncated,
-                      fmt::format("the source's log no longer reaches offset {}, up to which it was copied", offset));
+CopyState copy_state_of(const LedPartition& led, const Partition& partition) {
+  const TopicSettings& settings = partition.settings();
+  const MirroredPartition& stored = settings.mirror->partition(led.index);
+  CopyState copy{.end = led.fetched_end,
+                 .is_empty = led.fetched_end == stored.start,
+                 .source_start = stored.source_start,
+                 .skip_to = led.skip_to,
+                 .stage = settings.mirror->stage(led.index),
+                 .complete_at_ms = led.complete_at_ms};
+  if (copy.is_skipping()) copy.open_transactions = partition.producers().transaction_counts().open;
+  if (settings.cleaning.compacts) copy.delete_retention_ms = settings.cleaning.delete_retention_ms;
+  return copy;
 }
 
-/// A new partition starts at the base of the source's first batch, which may lie below the source's log start.
-std::int64_t fetch_offset_of(const LedPartition& led, const MirrorState& state) {
-  return std::max(led.fetched_end, state.partition(led.index).source_start);
+client::SessionFetcher::Position fetch_position_of(const LedPartition& led, const Partition& partition) {
+  return {partition.settings().mirror->source_id, copy_state_of(led, partition).fetch_offset(), led.source_leader_epoch,
+          led.fetched_epoch};
+}
+
+void log_skipped_offsets(const LedPartition& led, const Partition& partition) {
+  const std::int64_t first = std::max(led.fetched_end, partition.settings().mirror->partition(led.index).source_start);
+  log(LogLevel::kWarning, "mirror", "skipping records that the source deleted during the first copy",
+      {{"topic", led.topic},
+       {"partition", std::to_string(led.index)},
+       {"first_offset", std::to_string(first)},
+       {"last_offset", std::to_string(led.skip_to - 1)}});
 }
 
 Outcome<bool> keeps_last_batch(client::Connection& broker, const client::Deadline& deadline) {
@@ -80,10 +93,8 @@ void MirrorFetcher::update_members() {
       shared_.led.pause(*led);
       continue;
     }
-    const MirrorState& state = *partition->settings().mirror;
     members_.emplace(Key{led->topic, led->index}, Member{led, led->run});
-    session_.add({led->topic, led->index},
-                 {state.source_id, fetch_offset_of(*led, state), led->source_leader_epoch, led->fetched_epoch});
+    session_.add({led->topic, led->index}, fetch_position_of(*led, *partition));
   }
   swept_.clear();
   for (const auto& [key, member] : members_) swept_.emplace_back(&key, member);
@@ -171,47 +182,37 @@ void MirrorFetcher::take(const Listed& listed, Response& response) {
   const Partition* const partition = shared_.led.writable(led);
   if (!member.is_current()) return;
   if (partition == nullptr) return shared_.led.pause(led);
-  if (fetched.error_code == ErrorCode::kOffsetOutOfRange)
-    return shared_.led.fail(led,
-                            out_of_range_error(fetch_offset_of(led, *partition->settings().mirror), listed.log_start));
-  if (fetched.error_code != ErrorCode::kNone)
-    return shared_.led.fail(led, source_error(client::require_no_error("fetch", fetched.error_code).error()));
-  if (fetched.diverges_at >= 0)
-    return shared_.led.fail(led,
-                            mirror_error(MirrorCause::kSourceTruncated,
-                                         fmt::format("the source's log was truncated to offset {} or below, after it "
-                                                     "was copied up to {}",
-                                                     fetched.diverges_at, led.fetched_end)));
+  FetchDecision decision = decide_fetch(copy_state_of(led, *partition), fetched, listed.batches, listed.log_start,
+                                        shared_.context.wall_now().milliseconds);
+  if (!decision.error.empty()) return shared_.led.fail(led, decision.error);
+  if (decision.skip_to >= 0) {
+    led.skip_to = decision.skip_to;
+    led.fetched_epoch = -1;
+    return session_.add(key, fetch_position_of(led, *partition));
+  }
   shared_.led.follow_commits(led);
   led.source_end = std::max<std::int64_t>(fetched.high_watermark, 0);
   led.confirmed_at = response.requested_at;
   led.confirmed_at_ms = response.requested_at_ms;
-  LogExtension extension = extend_log(led.fetched_end, listed.batches);
-  if (!extension.error.empty()) return shared_.led.fail(led, extension.error);
-  if (!extension.empty()) extend(key, member, std::move(extension), response);
-  // A log start beyond the copy stops the topic with the next request, and must not delete what it has.
+  extend(key, member, std::move(decision.extension), response);
+  // A log start beyond the copy may stop the topic with the next request, and must not delete what it has.
   if (member.is_current() && fetched.log_start <= led.fetched_end) led.source_start = fetched.log_start;
 }
 
 void MirrorFetcher::extend(const Key& key, const Member& member, LogExtension extension, Response& response) {
   LedPartition& led = *member.led;
-  const TopicSettings& settings = shared_.led.writable(led)->settings();
-  if (extension.begin == settings.mirror->partition(led.index).start) {
-    led.complete_at_ms = response.requested_at_ms;  // an empty log has no value that a tombstone would have to delete
-  } else if (const std::int64_t behind_ms = shared_.context.wall_now().milliseconds - led.complete_at_ms;
-             extension.was_compacted && settings.cleaning.compacts &&
-             behind_ms > settings.cleaning.delete_retention_ms) {
-    return shared_.led.fail(
-        led, mirror_error(MirrorCause::kTombstonesExpired,
-                          fmt::format("the source compacted records after offset {} while the copy was {} ms behind, "
-                                      "which exceeds delete.retention.ms",
-                                      extension.begin - 1, behind_ms)));
+  if (!extension.error.empty()) return shared_.led.fail(led, extension.error);
+  if (extension.empty() && !extension.catches_up) return;
+  if (!extension.empty()) {
+    const Partition& partition = *shared_.led.writable(led);
+    if (led.skip_to > led.fetched_end) log_skipped_offsets(led, partition);
+    if (extension.begins_log) led.complete_at_ms = response.requested_at_ms;
+    led.error = {};
+    led.empty_fetches = 0;
+    led.fetched_end = extension.end;
+    led.fetched_epoch = extension.epochs.back().epoch;
+    session_.advance(key, fetch_position_of(led, partition).offset, led.fetched_epoch);
   }
-  led.error = {};
-  led.empty_fetches = 0;
-  led.fetched_end = extension.end;
-  led.fetched_epoch = extension.epochs.back().epoch;
-  session_.advance(key, fetch_offset_of(led, *settings.mirror), led.fetched_epoch);
   response.writes.push_back({member.led, member.run, std::move(extension)});
 }
 
@@ -227,11 +228,15 @@ void MirrorFetcher::confirm_all(Response& response) {
     led.confirmed_at_ms = response.requested_at_ms;
     shared_.led.follow_commits(led);
     // Compaction may have removed the last batches of the log.
-    led.empty_fetches = suggests_gap && led.fetched_end < led.source_end ? led.empty_fetches + 1 : 0;
+    led.empty_fetches =
+        suggests_gap && std::max(led.fetched_end, led.skip_to) < led.source_end ? led.empty_fetches + 1 : 0;
     if (led.empty_fetches < kMirrorEmptyFetches || led.source_end - led.fetched_end > kMirrorGapOffsetsMax) continue;
     if (const Partition* const partition = shared_.led.writable(led);
         partition != nullptr && partition->settings().cleaning.compacts)
-      extend(*key, member, {led.fetched_end, led.source_end, {}, {{-1, led.fetched_end}}, true}, response);
+      extend(
+          *key, member,
+          extend_to_source_end(copy_state_of(led, *partition), led.source_end, shared_.context.wall_now().milliseconds),
+          response);
   }
 }
 

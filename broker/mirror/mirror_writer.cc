@@ -10,15 +10,25 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/write_retry.h"
 #include "broker/runtime/spawn.h"
+#include "protocol/records/control_batch.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
 
 namespace braid::broker {
 namespace {
 
-bool has_recorded_epochs(const MirrorState& state, const MirrorWrite& write) {
-  const std::vector<SourceEpoch>& history = state.partition(write.led->index).epochs;
-  return extended_history(history, write.extension) == history;
+bool is_recorded(const MirrorState& state, const MirrorWrite& write) {
+  const MirroredPartition& saved = state.partition(write.led->index);
+  return extended_history(saved.epochs, write.extension) == saved.epochs &&
+         (saved.has_caught_up || !write.extension.catches_up);
+}
+
+/// A marker that aborts one of the open transactions. Empty if there is none.
+protocol::Bytes next_abort_marker(const Partition& partition, protocol::WallTime timestamp) {
+  for (const ProducerTable::Listed& open : partition.producers().list())
+    if (open.transaction_first)
+      return protocol::build_end_txn_batch({protocol::ControlType::kAbort, open.producer.value, open.epoch}, timestamp);
+  return {};
 }
 
 }  // namespace
@@ -32,7 +42,7 @@ boost::asio::awaitable<void> MirrorWriter::write(std::span<const MirrorWrite> wr
   co_await follow_producers(writes);
   for (std::size_t first = 0; first < writes.size(); first += kMirrorPartitionsPerCommit) {
     const auto some = writes.subspan(first, std::min(kMirrorPartitionsPerCommit, writes.size() - first));
-    co_await record_epochs(some);
+    co_await record_positions(some);
   }
   for (const MirrorWrite& each : writes) co_await append(each);
 }
@@ -67,13 +77,14 @@ boost::asio::awaitable<void> MirrorWriter::follow_producers(std::span<const Mirr
     if (target_of(each) != nullptr) led_.fail(*each.led, error);
 }
 
-// The stored batches have Braid's epochs, so the source's must be durable elsewhere before the batches are.
-boost::asio::awaitable<void> MirrorWriter::record_epochs(std::span<const MirrorWrite> writes) {
+// The stored batches have Braid's epochs, so the source's must be durable elsewhere before the batches are. So must
+// the end of the first copy, or a restart could let a partition skip records after it has caught up.
+boost::asio::awaitable<void> MirrorWriter::record_positions(std::span<const MirrorWrite> writes) {
   std::multimap<protocol::Uuid, const MirrorWrite*> due;
   std::set<protocol::Uuid> topics;
   for (const MirrorWrite& each : writes) {
     const Partition* const partition = target_of(each);
-    if (partition == nullptr || has_recorded_epochs(*partition->settings().mirror, each)) continue;
+    if (partition == nullptr || is_recorded(*partition->settings().mirror, each)) continue;
     due.emplace(each.led->topic_id, &each);
     topics.insert(each.led->topic_id);
   }
@@ -84,6 +95,7 @@ boost::asio::awaitable<void> MirrorWriter::record_epochs(std::span<const MirrorW
       if (led.run != next->second->run || !has_leader_epoch(topic, led.index, led.epoch)) continue;
       MirroredPartition& saved = change.partitions[led.index] = topic.settings->mirror->partition(led.index);
       saved.epochs = extended_history(saved.epochs, next->second->extension);
+      saved.has_caught_up = saved.has_caught_up || next->second->extension.catches_up;
       saved.complete_at_ms = std::max(saved.complete_at_ms, led.complete_at_ms);
     }
     return change.follows_source() && !change.partitions.empty();
@@ -91,10 +103,9 @@ boost::asio::awaitable<void> MirrorWriter::record_epochs(std::span<const MirrorW
   const protocol::Result<void> committed = co_await change_mirrors(context_.metadata, topics, record);
   for (const auto& [id, each] : due) {
     const Partition* const partition = target_of(*each);
-    if (partition == nullptr || (committed.has_value() && has_recorded_epochs(*partition->settings().mirror, *each)))
-      continue;
+    if (partition == nullptr || (committed.has_value() && is_recorded(*partition->settings().mirror, *each))) continue;
     const std::string why = committed.has_error() ? commit_error_message(committed.error()) : "the leader has changed";
-    led_.fail(*each->led, mirror_error(MirrorCause::kLocalUnavailable, "cannot record the source's epoch: " + why));
+    led_.fail(*each->led, mirror_error(MirrorCause::kLocalUnavailable, "cannot record the source's position: " + why));
   }
 }
 
@@ -139,10 +150,15 @@ protocol::Result<std::size_t> MirrorWriter::append_one(Partition& partition, con
   const protocol::RecordBatch* const batch = next < extension.batches.size() ? &extension.batches[next] : nullptr;
   const std::int64_t gap = (batch != nullptr ? batch->base_offset() : extension.end) - end;
   protocol::check(end >= extension.begin && gap >= 0, "only the mirror appends to a mirrored partition");
-  storage::GapBatch filler{};
-  if (gap > 0)
-    filler = storage::make_gap_batch(static_cast<std::int32_t>(std::min<std::int64_t>(gap, INT32_MAX)),
-                                     batch != nullptr ? batch->max_timestamp() : protocol::kNoTimestamp);
+  const std::int64_t timestamp = batch != nullptr ? batch->max_timestamp() : protocol::kNoTimestamp;
+  protocol::Bytes filler;
+  // The markers take skipped offsets. The log start then passes them, and the records of their transactions.
+  if (gap > 0 && next == 0 && extension.aborts_transactions) filler = next_abort_marker(partition, {timestamp});
+  if (gap > 0 && filler.empty()) {
+    const storage::GapBatch covering =
+        storage::make_gap_batch(static_cast<std::int32_t>(std::min<std::int64_t>(gap, INT32_MAX)), timestamp);
+    filler.assign(covering.begin(), covering.end());
+  }
   const protocol::ByteView bytes = gap > 0 ? protocol::ByteView(filler) : batch->bytes();
   TRY_DO(partition.store().append_internal(partition, bytes, context_.wall_now(), storage::Purpose::kProduce));
   if (gap > 0) return bytes.size();

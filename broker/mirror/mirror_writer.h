@@ -36,9 +36,9 @@ class MirrorWriter {
   boost::asio::awaitable<void> await_followers();
   /// Notes the producers of the batches, and keeps Braid's producer ids above them.
   boost::asio::awaitable<void> follow_producers(std::span<const MirrorWrite> writes);
-  boost::asio::awaitable<void> record_epochs(std::span<const MirrorWrite> writes);
+  boost::asio::awaitable<void> record_positions(std::span<const MirrorWrite> writes);
   boost::asio::awaitable<void> append(const MirrorWrite& write);
-  /// Appends the batch at `next`, or a gap batch that precedes it. Returns its size.
+  /// Appends the batch at `next`, or a marker or gap batch that precedes it. Returns its size.
   protocol::Result<std::size_t> append_one(Partition& partition, const LogExtension& extension, std::size_t& next);
 
   const MirrorContext& context_;

@@ -16,6 +16,9 @@ struct LogExtension {
   std::vector<SourceEpoch> epochs = {};  // of the offsets from `begin` to `end`
   bool was_compacted = false;            // some of these offsets have no record
   MirrorError error = {};                // set only if nothing can be appended
+  bool begins_log = false;               // the source has no record before it
+  bool aborts_transactions = false;      // it begins with skipped offsets, among which the open ones may have ended
+  bool catches_up = false;               // it ends the partition's first copy; it may be empty all the same
 
   bool empty() const { return begin == end; }
 };

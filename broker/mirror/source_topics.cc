@@ -1,10 +1,10 @@
 #include "broker/mirror/source_topics.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/client/fetch_messages.h"
 #include "broker/client/offsets.h"
-#include "broker/metadata/mirror_records.h"
 #include "broker/mirror/causes.h"
 #include "protocol/records/record_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
@@ -33,6 +33,8 @@ Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& lead
     TRY(const protocol::ByteView frame, leader.exchange(std::move(request), link.deadline()));
     TRY(const auto partitions, client::decode_fetch(frame, version, arena));
     if (partitions.empty()) return Failure{"the source throttles the mirror", true};
+    // Retention has moved on. The fetcher skips to the new log start.
+    if (partitions.front().error_code == protocol::ErrorCode::kOffsetOutOfRange) break;
     TRY_DO(client::require_no_error("fetch the first batch", partitions.front().error_code));
     if (partitions.front().records.empty()) continue;
     const std::int64_t base = protocol::Reader(partitions.front().records).i64();
@@ -43,39 +45,13 @@ Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& lead
 
 }  // namespace
 
-bool is_same_listing(const SourceTopics& one, const SourceTopics& other) {
-  const auto same_partition = [](const client::PartitionMetadata& a, const client::PartitionMetadata& b) {
-    return a.leader == b.leader && a.leader_epoch == b.leader_epoch && a.replicas.size() == b.replicas.size();
-  };
-  const auto same_topic = [&](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.id == b.second.id && a.second.error == b.second.error &&
-           std::ranges::equal(a.second.partitions, b.second.partitions, same_partition);
-  };
-  const auto same_broker = [](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.host == b.second.host && a.second.port == b.second.port;
-  };
-  return one.missing == other.missing && std::ranges::equal(one.brokers, other.brokers, same_broker) &&
-         std::ranges::equal(one.selected, other.selected, same_topic);
-}
-
 Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,
                                          std::span<const std::string> mirrored) {
   TRY(client::Cluster* const cluster, link.cluster());
   TRY(std::vector<client::TopicMetadata> listed, cluster->all_topics(link.deadline()));
-  SourceTopics found;
+  SourceTopics found = select_source_topics(std::move(listed), settings.topics);
   for (const std::int32_t id : cluster->live_brokers()) {
     TRY(found.brokers[id], cluster->address_of(id));
-  }
-  std::erase_if(listed, [](const client::TopicMetadata& topic) {
-    return topic.internal || is_internal_topic(topic.name) || !is_topic_name(topic.name);
-  });
-  std::vector<std::string_view> names(listed.size());
-  std::ranges::transform(listed, names.begin(), &client::TopicMetadata::name);
-  found.unmatched = settings.topics.unmatched(names);
-  for (client::TopicMetadata& topic : listed) {
-    if (!settings.topics.selects(topic.name)) continue;
-    const std::string name = topic.name;
-    found.selected.emplace(name, std::move(topic));
   }
   for (const std::string& name : mirrored) {
     if (found.selected.contains(name)) continue;

@@ -3,24 +3,14 @@
 #include <map>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "broker/client/topics.h"
 #include "broker/mirror/source_link.h"
+#include "broker/mirror/topic_decisions.h"
 #include "broker/partition/mirror_state.h"
 
 /// What the mirror reads about the source's topics. Functions that take a link run on its thread.
 namespace braid::broker {
-
-struct SourceTopics {
-  std::map<std::string, client::TopicMetadata> selected = {};
-  std::map<std::string, MirrorError> missing = {};  // why mirrored topics are not among them
-  std::map<std::int32_t, client::Address> brokers = {};
-  std::vector<NamePattern> unmatched = {};
-};
-
-/// Compares what mirroring depends on. In-sync replicas do not matter.
-bool is_same_listing(const SourceTopics& one, const SourceTopics& other);
 
 /// `mirrored` names the topics that have a local copy.
 Outcome<SourceTopics> list_source_topics(SourceLink& link, const MirrorSettings& settings,

@@ -1,7 +1,5 @@
 #include "broker/mirror/topic_sync.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -9,6 +7,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/topics.h"
@@ -20,14 +19,6 @@ namespace {
 
 namespace asio = boost::asio;
 using SourceStarts = Outcome<std::map<std::int32_t, MirroredPartition>>;
-
-/// Adds the names that follow `last` to `chosen`, as many as one step takes.
-void take_turn(const std::vector<std::string>& names, std::string& last, std::vector<std::string>& chosen) {
-  const auto first = static_cast<std::size_t>(std::ranges::upper_bound(names, last) - names.begin());
-  for (std::size_t i = 0; i < std::min(names.size(), kMirrorTopicsPerStep); ++i)
-    chosen.push_back(names[(first + i) % names.size()]);
-  if (!names.empty()) last = chosen.back();
-}
 
 MirrorError change_error(const TopicOutcome& outcome) {
   using enum protocol::ErrorCode;
@@ -51,8 +42,7 @@ std::int16_t mirror_replication_factor(const MetadataImage& image, const client:
 
 TopicConfigPlan plan_configs_of(const TopicImage& topic, const client::TopicConfigs& source,
                                 const MetadataImage& image) {
-  const PartitionState* const first = topic.partitions.find(0);
-  const auto replicas = static_cast<std::int32_t>(first != nullptr ? first->replicas.size() : 1);
+  const auto replicas = static_cast<std::int32_t>(replication_factor_of(image, topic));
   return plan_topic_configs(source, {topic_config_defaults(*image.broker), topic.configs, replicas});
 }
 
@@ -87,16 +77,12 @@ asio::awaitable<bool> TopicSync::list() {
   co_return true;
 }
 
-// Without a topic id, a deletion is the only evidence that the next topic of this name is another one.
 asio::awaitable<void> TopicSync::stop_deleted() {
   std::set<protocol::Uuid> topics;
   const auto image = context_.metadata.image();
   for (const auto& [name, why] : source_.missing) {
     const TopicImage* const local = image->find(name);
-    const MirrorState* const state = local != nullptr ? local->settings->mirror.get() : nullptr;
-    if (why.cause == MirrorCause::kSourceDeleted && state != nullptr && state->follows_source() &&
-        state->source_id.unset())
-      topics.insert(local->id);
+    if (must_remember_deletion(why, local)) topics.insert(local->id);
   }
   if (topics.empty()) co_return;
   const ChangeMirror stop = [this](const TopicImage& topic, MirrorState& change) {
@@ -106,37 +92,12 @@ asio::awaitable<void> TopicSync::stop_deleted() {
   static_cast<void>(co_await change_mirrors(context_.metadata, topics, stop));  // or in the next round
 }
 
-MirrorError TopicSync::identity_error(const std::string& name, const TopicImage* local) const {
-  if (local != nullptr && local->settings->mirror == nullptr)
-    return mirror_error(MirrorCause::kNameConflict, "a local topic that is no mirror has this name");
-  if (const auto missing = source_.missing.find(name); missing != source_.missing.end() && local != nullptr)
-    return missing->second;
-  const auto found = source_.selected.find(name);
-  if (found == source_.selected.end())
-    return mirror_error(MirrorCause::kSourceUnavailable, "the source has not responded yet");
-  const client::TopicMetadata& topic = found->second;
-  if (topic.error != protocol::ErrorCode::kNone)
-    return source_error(client::require_no_error("describe the topic", topic.error).error());
-  if (topic.partitions.empty()) return mirror_error(MirrorCause::kSourceUnavailable, "the topic has no partitions yet");
-  if (local == nullptr) return {};
-  const protocol::Uuid& known = local->settings->mirror->source_id;
-  if (!known.unset() && !topic.id.unset() && known != topic.id)
-    return mirror_error(MirrorCause::kSourceRecreated,
-                        fmt::format("the source's topic has the id {}, but this is a copy of {}",
-                                    protocol::to_text(topic.id), protocol::to_text(known)));
-  return {};
-}
-
 MirrorError TopicSync::error_of(const std::string& name, const TopicImage* local) const {
   MirrorError found = error_;
-  keep_worse(found, identity_error(name, local));
+  keep_worse(found, topic_identity_error(source_, name, local));
   if (const auto failed = follow_errors_.find(name); failed != follow_errors_.end()) keep_worse(found, failed->second);
   if (!found.empty() || local == nullptr) return found;
-  const std::int32_t count = source_.selected.at(name).partition_count();
-  if (count == local->partition_count) return {};
-  return mirror_error(
-      count > local->partition_count ? MirrorCause::kLocalUnavailable : MirrorCause::kSourceUnavailable,
-      fmt::format("the topic has {} partitions on the source, and {} here", count, local->partition_count));
+  return partition_count_error(source_.selected.at(name), *local);
 }
 
 void TopicSync::set_follow_error(const std::string& name, MirrorError error) {
@@ -153,15 +114,12 @@ void TopicSync::classify() {
   unsettled_.clear();
   settled_.clear();
   for (const auto& [name, topic] : source_.selected) {
-    const TopicImage* const local = image->find(name);
-    if (!identity_error(name, local).empty() ||
-        (local != nullptr ? !local->settings->mirror->follows_source() : !changes)) {
+    const TopicWork work = topic_work(source_, name, image->find(name), changes, follow_errors_.contains(name));
+    if (work == TopicWork::kNone) {
       set_follow_error(name, {});
-      continue;
+    } else {
+      (work == TopicWork::kSettled ? settled_ : unsettled_).push_back(name);
     }
-    const bool is_settled =
-        local != nullptr && !follow_errors_.contains(name) && local->partition_count >= topic.partition_count();
-    (is_settled ? settled_ : unsettled_).push_back(name);
   }
   classified_version_ = version_;
 }
@@ -172,8 +130,8 @@ std::vector<std::string> TopicSync::choose(bool all) {
   if (all) {
     std::ranges::merge(unsettled_, settled_, std::back_inserter(chosen));
   } else {
-    take_turn(unsettled_, last_unsettled_, chosen);
-    take_turn(settled_, last_settled_, chosen);
+    take_topic_turn(unsettled_, last_unsettled_, chosen);
+    take_topic_turn(settled_, last_settled_, chosen);
   }
   return chosen;
 }
@@ -213,7 +171,7 @@ asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names)
     } else if (local == nullptr && context_.is_controller()) {
       failure = co_await create(topic, *configs);
       created = created || failure.empty();
-    } else if (context_.is_controller() && identity_error(names[i], local.get()).empty()) {
+    } else if (context_.is_controller() && topic_identity_error(source_, names[i], local.get()).empty()) {
       failure = co_await configure(*configs, local);
       if (failure.empty() && topic.partition_count() > local->partition_count) failure = co_await grow(topic, local);
     }
@@ -240,8 +198,9 @@ asio::awaitable<MirrorError> TopicSync::create(const client::TopicMetadata& topi
     const auto job = [&] { starts = find_source_starts(link_, topic, 0); };
     co_await link_.run(job);
     if (starts.has_error()) co_return source_error(starts.error());
-    wanted.mirror = std::make_shared<const MirrorState>(
-        MirrorState{topic.id, topic.partition_count(), MirrorPhase::kMirroring, {}, *std::move(starts)});
+    MirrorState state{topic.id, topic.partition_count(), MirrorPhase::kMirroring, {}, *std::move(starts)};
+    state.tracks_catch_up = all_brokers_support(*image, FeatureLevel::kMigration);
+    wanted.mirror = std::make_shared<const MirrorState>(std::move(state));
   }
   const TopicOutcome outcome = co_await context_.topics.create(std::move(wanted));
   co_return change_error(outcome);

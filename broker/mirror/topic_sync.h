@@ -37,7 +37,6 @@ class TopicSync {
   SourceLink& link() { return link_; }
 
  private:
-  MirrorError identity_error(const std::string& name, const TopicImage* local) const;
   void classify();
   std::vector<std::string> choose(bool all);
   void set_follow_error(const std::string& name, MirrorError error);

@@ -32,12 +32,20 @@ struct SourceEpoch {
   bool operator==(const SourceEpoch&) const = default;
 };
 
+/// Whether the copy of a partition has ever reached the source's end.
+enum class CopyStage : std::int8_t {
+  kFirstCopy,
+  kCaughtUp,
+  kUnknown,  // the topic was created below feature level 2
+};
+
 struct MirroredPartition {
   std::int64_t start = 0;           // of the local log when it is created: the base offset of the source's first batch
   std::int64_t source_start = 0;    // the source's log start at that time, which may lie inside that batch
   std::int64_t end = -1;            // of the mirrored records, once promotion has fixed it
   std::int64_t complete_at_ms = 0;  // the log has every tombstone that the source had at this time
   std::vector<SourceEpoch> epochs = {};  // the latest few, each recorded before its first batch is appended
+  bool has_caught_up = false;            // recorded before the batch that first reaches the source's end is appended
 };
 
 /// What the metadata says about a topic that is or was mirrored: docs/decisions/mirroring.md. Immutable once shared.
@@ -47,6 +55,7 @@ struct MirrorState {
   MirrorPhase phase = MirrorPhase::kMirroring;
   MirrorError stop = {};                                      // why mirroring has stopped for good
   std::map<std::int32_t, MirroredPartition> partitions = {};  // an absent one has the defaults
+  bool tracks_catch_up = false;                               // the leaders record `has_caught_up`
 
   bool is_read_only() const { return phase != MirrorPhase::kPromoted; }
   bool follows_source() const { return phase == MirrorPhase::kMirroring && stop.empty(); }
@@ -55,6 +64,11 @@ struct MirrorState {
     static const MirroredPartition kDefaults;
     const auto found = partitions.find(index);
     return found == partitions.end() ? kDefaults : found->second;
+  }
+
+  CopyStage stage(std::int32_t index) const {
+    if (!tracks_catch_up) return CopyStage::kUnknown;
+    return partition(index).has_caught_up ? CopyStage::kCaughtUp : CopyStage::kFirstCopy;
   }
 
   /// Whether the batch at this offset has a producer id of the source.
