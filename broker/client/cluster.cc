@@ -93,9 +93,7 @@ Outcome<> Cluster::repeat(const Deadline& deadline, const std::function<Outcome<
 Outcome<Connection*> Cluster::connection_to(const Address& address, const Deadline& deadline) {
   Connection& connection = connections_.try_emplace(address.text(), address, options_.client_id).first->second;
   if (connection.is_open()) return &connection;
-  const Deadline limit = deadline.within(kConnectSecondsMax);
-  TRY_DO(connection.open(limit));
-  TRY_DO(connection.negotiate_versions(limit));
+  TRY_DO(connection.open(deadline.within(kConnectSecondsMax)));
   return &connection;
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <vector>
 
 #include "protocol/messages/18_api_versions.h"
@@ -49,20 +50,44 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kAlterShareGroupOffsets, 0, 0},
 };
 
+std::chrono::milliseconds login_timeout(const Deadline& deadline) {
+  const double login_ms = std::clamp<double>(std::ceil(deadline.seconds_left() * 1000), 1, kLoginTimeoutMs);
+  return std::chrono::milliseconds(static_cast<std::int64_t>(login_ms));
+}
+
 }  // namespace
 
 Outcome<> Connection::open(const Deadline& deadline) {
   close();
-  Outcome<Descriptor> socket = connect_to(address_, deadline);
-  if (socket.has_error()) return Failure{socket.error().message, true};
-  const double login_ms = std::clamp<double>(deadline.seconds_left() * 1000, 1, kLoginTimeoutMs);
-  auto channel = broker::secure_socket(address_.security, socket->number(), address_.host,
-                                       std::chrono::milliseconds(static_cast<std::int64_t>(login_ms)));
+  Outcome<std::vector<SocketAddress>> targets = resolve(address_);
+  if (targets.has_error()) return Failure{targets.error().message, true};
+  for (std::size_t attempts_left = targets->size();; --attempts_left) {
+    Outcome<Descriptor> socket = connect_to_any(*targets, address_.text(), deadline);
+    if (socket.has_error()) return Failure{socket.error().message, true};
+    // A server that accepts the connection and then hangs must leave time for the other addresses.
+    const Deadline limit = attempts_left > 1 ? deadline.within(deadline.seconds_left() / 2) : deadline;
+    Outcome<> greeted = greet(*std::move(socket), limit);
+    if (greeted.has_value() || attempts_left == 1 || limit.seconds_left() > 0) return greeted;
+  }
+}
+
+Outcome<> Connection::greet(Descriptor socket, const Deadline& deadline) {
+  auto channel = login_.start(socket.number(), address_.host, login_timeout(deadline));
   if (channel.has_error()) return Failure{address_.text() + ": " + channel.error().message, true};
-  socket_ = *std::move(socket);
+  socket_ = std::move(socket);
   channel_ = *std::move(channel);
   inbox_.emplace(address_.security.tls != nullptr);
-  return {};
+  is_negotiating_ = true;
+  Outcome<> negotiated = negotiate_versions(deadline);
+  is_negotiating_ = false;
+  return negotiated;
+}
+
+Outcome<> Connection::renew_session(const Deadline& deadline) {
+  if (is_negotiating_ || !login_.needs_renewal()) return {};
+  if (login_.renew(channel_, login_timeout(deadline)).has_value()) return {};
+  // A broker refuses a renewal that follows another too soon, or that changes the user.
+  return open(deadline.within(kConnectSecondsMax));
 }
 
 Outcome<> Connection::negotiate_versions(const Deadline& deadline) {
@@ -93,6 +118,7 @@ Outcome<std::int16_t> Connection::version_of(ApiKey key) const {
 
 Outcome<ByteView> Connection::exchange(PreparedRequest request, const Deadline& deadline) {
   if (socket_.number() < 0) return Failure{address_.text() + ": not connected", true};
+  TRY_DO(renew_session(deadline));
   request.set_correlation_id(static_cast<std::int32_t>(++correlation_id_));
   Outcome<> outcome = send(request, deadline);
   if (outcome.has_value()) outcome = receive(deadline);

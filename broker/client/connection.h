@@ -9,21 +9,22 @@
 #include "broker/client/address.h"
 #include "broker/client/frames.h"
 #include "broker/client/inbox.h"
+#include "broker/security/sasl/client_login.h"
 
 namespace braid::client {
 
 inline constexpr std::int16_t kFetchByIdVersion = 13;
 
 /// A blocking connection to one broker, with one request in flight. A network error or timeout closes it and is
-/// retriable; it can then be opened again. One thread.
+/// retriable; it can then be opened again. A SASL session is renewed between requests. One thread.
 class Connection {
  public:
-  Connection(Address address, std::string client_id) : address_(std::move(address)), client_id_(std::move(client_id)) {}
+  Connection(Address address, std::string client_id)
+      : address_(std::move(address)), client_id_(std::move(client_id)), login_(address_.security) {}
 
-  /// Connects, and performs the TLS handshake and the SASL login.
+  /// Connects, performs the TLS handshake and the SASL login, and asks for the broker's API versions. If the name has
+  /// several addresses, it passes over those that refuse, do not accept or do not respond.
   Outcome<> open(const Deadline& deadline);
-  /// Asks for the broker's API versions, which call() needs.
-  Outcome<> negotiate_versions(const Deadline& deadline);
   /// False also if the broker has closed the connection since the last request.
   bool is_open() const;
 
@@ -48,6 +49,9 @@ class Connection {
   void keep_response(protocol::Bytes& spare) { response_.swap(spare); }
 
  private:
+  Outcome<> greet(Descriptor socket, const Deadline& deadline);
+  Outcome<> negotiate_versions(const Deadline& deadline);
+  Outcome<> renew_session(const Deadline& deadline);
   Outcome<> send(const PreparedRequest& request, const Deadline& deadline);
   Outcome<> receive(const Deadline& deadline);
   Outcome<> wait(short events, const Deadline& deadline) const;
@@ -55,6 +59,8 @@ class Connection {
 
   const Address address_;
   const std::string client_id_;
+  broker::ClientLogin login_;
+  bool is_negotiating_ = false;
   Descriptor socket_;
   broker::SocketChannel channel_;
   std::optional<Inbox> inbox_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/logging/warn_once.h"
+#include "broker/security/sasl/sasl_client.h"
 
 namespace braid::broker {
 namespace {
@@ -26,21 +27,21 @@ void warn_of_unused_mirror_keys(const Config& config, bool has_source, const Cli
 Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config) {
   constexpr std::string_view kServers = "mirror.bootstrap.servers";
   MirrorSettings settings{{}, {}, {}, std::chrono::milliseconds(config.integer("mirror.refresh.interval.ms"))};
-  for (const std::string_view item : config.list(kServers)) {
-    auto address = client::parse_address(item);
-    if (address.has_error()) return Failure{problem_with(config, kServers, address.error().message)};
-    settings.servers.push_back(*std::move(address));
-  }
-  if (settings.servers.empty()) {
+  if (config.text(kServers).empty()) {
     warn_of_unused_mirror_keys(config, false, {});
     return std::optional<MirrorSettings>();
   }
+  auto servers = client::parse_addresses(config.text(kServers));
+  if (servers.has_error()) return Failure{problem_with(config, kServers, servers.error().message)};
+  settings.servers = *std::move(servers);
   TRY(settings.topics, NameFilter::load(config, "mirror.topics"));
   TRY(settings.groups, NameFilter::load(config, "mirror.groups"));
   if (split_patterns(config.text("mirror.topics")).empty())
     warn_once("config", "mirror.topics has no pattern, so no topic is mirrored");
   TRY(const ClientSecurity security, load_client_security(config, "mirror."));
   warn_of_unused_mirror_keys(config, true, security);
+  if (security.sasl != nullptr)
+    for (const std::string& warning : security.sasl->warnings) warn_once("config", warning);
   return std::optional(std::move(settings));
 }
 

@@ -262,7 +262,8 @@ class FromScript(MirrorCase):
 
 class Settings(unittest.TestCase):
     def test_invalid_settings_are_refused_at_startup(self):
-        for setting in ("mirror.bootstrap.servers=nowhere", "mirror.topics=(", "mirror.groups=[", "mirror.security.protocol=TLS"):
+        for setting in ("mirror.bootstrap.servers=nowhere", "mirror.topics=(", "mirror.groups=[", "mirror.topics.exclude=a,*", "mirror.bootstrap.servers=,",
+                        "mirror.security.protocol=TLS"):
             done = run("serve", "--check-config", "--override=mirror.bootstrap.servers=127.0.0.1:1", f"--override={setting}")
             self.assertEqual(done.returncode, 2, setting)
             self.assertIn(setting.partition("=")[0], done.stderr)

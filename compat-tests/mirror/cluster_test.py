@@ -1,6 +1,9 @@
 """Three brokers with both layouts mirror a Braid, and are themselves the source of another mirror."""
 
+import contextlib
+import os
 import shutil
+import struct
 import sys
 import unittest
 
@@ -9,10 +12,12 @@ from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.server_process import wait_until
 from harness.transaction_calls import FENCED, Producer, Refused
-from mirror_case import QUICK, SMALL, MirrorCase, commit, keyed, send, trim
+from mirror_case import QUICK, SMALL, MirrorCase, bounds, commit, keyed, send, trim
+from scripted_source import ScriptedSource
 
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "partition"}, 3: {"storage.layout": "commitlog"}}
 PARTITIONS = 3
+OFFSET_OUT_OF_RANGE = 1
 
 
 class InACluster(MirrorCase):
@@ -102,6 +107,38 @@ class InACluster(MirrorCase):
             self.address = standby_address
             self.assert_same(ours, standby, "orders", PARTITIONS)
             self.assertEqual(standby.values("orders"), ["first", "theirs", "second", "ours"])
+
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "it waits for two failovers")
+    def test_a_first_copy_skips_deleted_records_under_every_leader(self):
+        # The script has one batch, at its log start, and stays ahead of the mirror until `end` is lowered.
+        log = {"start": 0, "end": 1 << 30}
+
+        def respond(asked):
+            start = log["start"]
+            if asked["fetch_offset"] < start:
+                return {"error_code": OFFSET_OUT_OF_RANGE}
+            batch = struct.pack(">q", start) + keyed(("k", str(start)), **({} if start else {"producer": 1, "epoch": 0, "sequence": 0, "attributes": 0x10}))[8:]
+            return {"high_watermark": log["end"], "log_start_offset": start, "records": batch if asked["fetch_offset"] == start else b""}
+
+        source = self.enterContext(contextlib.closing(ScriptedSource({"orders": respond})))
+        source.log_start = lambda: log["start"]
+        settings = {**SMALL, **QUICK, "mirror.bootstrap.servers": f"127.0.0.1:{source.port}", "default.replication.factor": 3,
+                    "broker.session.timeout.ms": 3000}
+        with Cluster(3, settings, LAYOUTS) as self.cluster:
+            ours = self.ours = self.session(*(broker.port for broker in self.cluster.brokers.values()))
+            self.address = self.cluster.bootstrap
+            self.await_status("orders", lambda row: row["open_transactions"] == 1)
+            victim = self.kill_leader()
+            log["start"] = 100_000  # while a replica is down
+            wait_until(lambda: bounds(ours, "orders") == (100_000, 100_001), "the first skip")
+            victim.start()
+            self.await_in_sync()
+            log.update(start=200_000, end=200_001)
+            self.await_status("orders", lambda row: row["lag"] == 0 and bounds(ours, "orders") == (200_000, 200_001))
+            self.kill_leader()
+            log.update(start=300_000, end=300_001)
+            self.await_cause("orders", "records_expired")
+            self.assertEqual(ours.values("orders"), ["200000"])
 
 
 if __name__ == "__main__":

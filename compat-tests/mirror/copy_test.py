@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import tempfile
 import threading
 import time
@@ -156,6 +157,57 @@ class Records(Pair):
         wait_until(lambda: self.ours.describe("local")["transaction_state"] == "CompleteAbort", "the abort")
         send(self.theirs, "orders", record_batch())
         self.assert_same(self.theirs, self.ours, "orders", 2)
+
+    def test_lists_of_patterns_select_topics_and_groups_which_keep_the_source_defaults(self):
+        defaults = {"log.cleaner.max.compaction.lag.ms": 60_000, "min.insync.replicas": 2}
+        self.assertEqual(Admin(self.source.port).configure(4, "", defaults), 0)
+        groups = ("a", "b1", "b2", "c")
+        for topic in ("orders", "users", "users-test", "other"):
+            self.theirs.create(topic)
+        send(self.theirs, "orders", record_batch())
+        for group in groups:
+            commit(self.theirs, group, "orders", 1)
+        self.mirror = self.mirror_of(f"PLAINTEXT://{self.source.address}", {"mirror.topics": "orders, users.{0,9},typo", "mirror.topics.exclude": ".*-test",
+                                                                            "mirror.groups": "a,b[0-9,],slip", "mirror.groups.exclude": "b2"})
+        self.ours = self.session(self.mirror.port)
+        self.await_status("users", lambda row: row["lag"] == 0)
+        self.assertEqual([row["topic"] for row in self.command("promote", "--all")], ["orders", "users"])
+        self.assertEqual([self.ours.committed(group, "orders") for group in groups], [1, 1, -1, -1])
+        self.assertEqual(own_configs(self.mirror.port, "users"), {"max.compaction.lag.ms": "60000", "min.insync.replicas": "2", "retention.ms": "-1"})
+        self.mirror.logged("key=min.insync.replicas")
+        self.assertEqual(sorted(re.findall(r"matches nothing.* key=(\S+) pattern=(\S+)", self.mirror.log())),
+                         [("mirror.groups", "slip"), ("mirror.topics", "typo")])
+
+    def test_the_first_copy_skips_what_the_source_deletes_and_a_later_gap_is_an_error(self):
+        theirs = self.theirs
+        theirs.create("orders")
+        ended, straddling = Producer(theirs, "ended"), Producer(theirs, "straddling")
+        ended.send("orders", "its marker is skipped")
+        send(theirs, "orders", record_batch(3))
+        self.start_mirror({"mirror.max.bytes.per.second": 1})  # it copies one batch
+        self.await_status("orders", lambda row: row["open_transactions"] == 1)
+        self.mirror.kill()
+        ended.end(True)
+        wait_until(lambda: theirs.offset_at("orders") == 5, "the marker")
+        straddling.send("orders", "its beginning is skipped")
+        send(theirs, "orders", record_batch(3))
+        straddling.send("orders", "aborted")
+        straddling.end(False)
+        wait_until(lambda: theirs.offset_at("orders") == 11, "the marker")
+        trim(theirs, "orders", 8)  # inside a batch
+        self.mirror.settings["mirror.max.bytes.per.second"] = 0
+        self.mirror.start()
+        self.assert_same(theirs, self.ours, "orders")
+        self.mirror.logged("topic=orders partition=0 first_offset=1 last_offset=7")
+        self.assertEqual(self.await_status("orders", lambda row: row["lag"] == 0)["open_transactions"], 0)
+        self.assertEqual(self.ours.values("orders"), theirs.values("orders"))
+
+        self.mirror.kill()
+        send(theirs, "orders", record_batch(2))
+        trim(theirs, "orders", 12)
+        self.mirror.start()
+        self.assertEqual(self.await_cause("orders", "records_expired")["open_transactions"], 0)
+        self.assertEqual(bounds(self.ours, "orders"), (8, 11))
 
     def test_the_rate_limit_holds_and_the_lag_is_shown(self):
         self.theirs.create("orders")

@@ -38,6 +38,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
         self.instead_of_fetch: bytes | None = None
         self.versions = dict(VERSIONS)  # the highest that it announces
         self.throttle_ms = 0
+        self.log_start: Callable[[], int] = lambda: 0
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
     def close(self) -> None:
@@ -69,7 +70,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
                 "topics": [{"name": name, "partitions": [partition]} if name in self.topics else {"name": name, "error_code": 3} for name in names]}
 
     def list_offsets(self, request: Fields) -> Fields:
-        return {"topics": [{"name": topic["name"], "partitions": [{"offset": 0}]} for topic in request["topics"]]}
+        return {"topics": [{"name": topic["name"], "partitions": [{"offset": self.log_start()}]} for topic in request["topics"]]}
 
     def describe_configs(self, request: Fields) -> Fields:
         return {"results": [{"resource_name": each["resource_name"],

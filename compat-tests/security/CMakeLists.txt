@@ -3,7 +3,7 @@ function(braid_security_test name script)
   braid_python_test(security.${name} ${script}_test.py TIMEOUT 900 SYSTEM_PYTHON ENV ${ARGN})
 endfunction()
 
-foreach(name cluster http_port kafka_differential kafka_setups login_limits oauth own_clients sasl scram_decoy settings tls)
+foreach(name client_login cluster http_port kafka_differential kafka_setups login_limits oauth own_clients sasl scram_decoy settings tls)
   braid_security_test(${name} ${name})
 endforeach()
 foreach(client librdkafka librdkafka_pypi java franz_go kafkajs)

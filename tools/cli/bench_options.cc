@@ -175,12 +175,11 @@ CLI::Option* add_servers(CLI::App& command, const std::string& name, std::vector
   return command.add_option(name)
       ->description(help)
       ->type_name("HOST:PORT")
-      ->delimiter(',')
       ->take_all()
       ->check([&servers](const std::string& text) -> std::string {
-        const auto address = client::parse_address(text);
-        if (address.has_error()) return address.error().message;
-        servers.push_back(*address);
+        const auto addresses = client::parse_addresses(text);
+        if (addresses.has_error()) return addresses.error().message;
+        servers.insert(servers.end(), addresses->begin(), addresses->end());
         return {};
       });
 }

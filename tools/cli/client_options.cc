@@ -97,7 +97,7 @@ void add_session_options(CLI::App& command, SessionOptions& options) {
   command.option_defaults()->group("Common options");
   add_parsed(command, "-b,--bootstrap-server", "HOST:PORT", "brokers, separated by commas; default: 127.0.0.1:9092",
              [&options](const std::string& text) -> std::string {
-               const auto servers = parse_servers(text);
+               const auto servers = client::parse_addresses(text);
                if (servers.has_error()) return servers.error().message;
                options.servers.insert(options.servers.end(), servers->begin(), servers->end());
                return {};

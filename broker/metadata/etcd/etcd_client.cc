@@ -7,6 +7,7 @@
 #include "broker/metadata/etcd/gateway_json.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
+#include "broker/transport/address_race.h"
 #include "broker/transport/dial.h"
 
 namespace braid::broker {
@@ -114,7 +115,7 @@ asio::awaitable<Result<EtcdClient::Reply>> EtcdClient::exchange(std::size_t endp
 asio::awaitable<Result<EtcdClient::ConnectionPointer>> EtcdClient::connect(std::size_t endpoint,
                                                                            Stream::Timeout timeout) {
   const HostPort address{endpoints_[endpoint].host, endpoints_[endpoint].port};
-  auto dialing = dial(address, tls_, timeout);
+  auto dialing = dial_from(address, rounds_, tls_, timeout);
   auto stream = co_await std::move(dialing);
   if (stream.has_error()) co_return stream.error();
   co_return std::make_unique<HttpConnection>(std::move(*stream), host_and_port(address.host, address.port));
@@ -163,6 +164,7 @@ void EtcdClient::fail_over(std::size_t endpoint, std::string_view cause) {
   log(LogLevel::kDebug, "etcd", "request failed", {{"cause", last_error_}});
   if (endpoint != current_) return;  // a concurrent call has moved on already
   current_ = (current_ + 1) % endpoints_.size();
+  if (current_ == 0) ++rounds_;
   idle_.clear();
   for (const Watch& watched : watches_) {
     if (watched.connection != nullptr) watched.connection->close();

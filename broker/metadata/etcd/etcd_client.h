@@ -63,6 +63,7 @@ class EtcdClient final : public EtcdStore {
   const std::vector<Endpoint> endpoints_;
   const std::shared_ptr<const TlsContext> tls_;
   std::size_t current_ = 0;
+  std::size_t rounds_ = 0;  // in which every endpoint has failed; each begins with another address of their names
   std::vector<ConnectionPointer> idle_;  // to the current endpoint
   std::list<Watch> watches_;
   std::string last_error_;

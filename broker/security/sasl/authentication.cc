@@ -9,6 +9,7 @@
 #include "broker/logging/log.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/jwt_validator.h"
+#include "broker/security/sasl/login_options.h"
 #include "broker/security/sasl/sasl_client.h"
 #include "broker/security/sasl/token_source.h"
 
@@ -172,7 +173,8 @@ Outcome<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, c
   if (!mechanism || !sasl.mechanisms.contains(*mechanism))
     return config.problem(kKey, "must be one of the inter-broker listener's sasl.enabled.mechanisms");
   const SecurityConfig own = config.for_mechanism(config.text(kKey));
-  TRY(inter_broker_.sasl, load_sasl_credentials(own, *mechanism, inter_broker_listener_, clock_));
+  TRY(const JaasOptions options, load_login_options(own, *mechanism, inter_broker_listener_));
+  TRY(inter_broker_.sasl, load_sasl_credentials(own, *mechanism, options, clock_));
   if (const auto tokens = inter_broker_.sasl->tokens)
     fetch_from_provider("the token for inter-broker connections", [this, tokens] { return tokens->refresh(clock_); });
   return {};

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <chrono>
 #include <memory>
 #include <string>
 
@@ -23,9 +22,5 @@ Outcome<ClientSecurity> load_client_security(const std::string& path);
 
 /// Reads the same keys from `config`, each behind `prefix`. It obtains no OAuth token yet.
 Outcome<ClientSecurity> load_client_security(const Config& config, const std::string& prefix);
-
-/// Performs the TLS handshake and the SASL login on a connected socket. Blocks for at most `timeout`.
-Outcome<SocketChannel> secure_socket(const ClientSecurity& security, int descriptor, const std::string& host,
-                                     std::chrono::milliseconds timeout);
 
 }  // namespace braid::broker

@@ -26,8 +26,10 @@ constexpr std::array<std::string_view, 4> kLoginModules{
     "org.apache.kafka.common.security.scram.ScramLoginModule",
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"};
 
-constexpr std::string_view kUnknownLoginModule =
-    "the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule";
+std::string unknown_module_message(const JaasEntry& entry) {
+  return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, not " +
+         excerpt(entry.login_module);
+}
 
 bool is_known_module(const JaasEntry& entry) { return std::ranges::count(kLoginModules, entry.login_module) > 0; }
 
@@ -44,7 +46,8 @@ Outcome<> reject_plug_ins(const SecurityConfig& config) {
 
 /// As in Kafka, the first entry of the mechanism's module that has an option supplies it.
 Outcome<JaasOptions> options_of_section(const std::vector<JaasEntry>& entries, SaslMechanism mechanism) {
-  if (!std::ranges::all_of(entries, is_known_module)) return Failure{std::string(kUnknownLoginModule)};
+  if (const auto other = std::ranges::find_if_not(entries, is_known_module); other != entries.end())
+    return Failure{unknown_module_message(*other)};
   JaasOptions options;
   for (const JaasEntry& entry : entries)
     if (entry.login_module == kLoginModules[static_cast<std::size_t>(mechanism)])
@@ -72,7 +75,7 @@ Outcome<std::optional<JaasOptions>> options_from_file(std::string_view location,
 Outcome<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMechanism mechanism) {
   auto entry = parse_jaas_entry(config.text(kJaasKey));
   if (entry.has_error()) return config.problem(kJaasKey, entry.error().message);
-  if (!is_known_module(*entry)) return config.problem(kJaasKey, kUnknownLoginModule);
+  if (!is_known_module(*entry)) return config.problem(kJaasKey, unknown_module_message(*entry));
   // Kafka takes PLAIN's users from no other module.
   if (entry->login_module != kLoginModules[static_cast<std::size_t>(mechanism)])
     std::erase_if(entry->options, [](const auto& option) { return option.first.starts_with("user_"); });

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/login_options.h"
+#include "broker/security/sasl/sasl_client_options.h"
 #include "broker/security/sasl/sasl_messages.h"
 #include "broker/security/sasl/token_source.h"
 #include "broker/transport/request_frame.h"
@@ -57,13 +60,15 @@ std::shared_ptr<const SaslClientCredentials::ScramKeys> derive_scram_keys(const 
 
 }  // namespace
 
-Outcome<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
-                                                                            SaslMechanism mechanism,
-                                                                            std::string_view listener,
-                                                                            const protocol::Clock& clock) {
-  TRY(const JaasOptions options, load_login_options(config, mechanism, listener));
+Outcome<std::shared_ptr<SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
+                                                                      SaslMechanism mechanism,
+                                                                      const JaasOptions& options,
+                                                                      const protocol::Clock& clock) {
   auto credentials = std::make_shared<SaslClientCredentials>();
   credentials->mechanism = mechanism;
+  Outcome<std::string> extensions = sasl_extensions_of(options, mechanism);
+  if (extensions.has_error()) return config.problem("sasl.jaas.config", extensions.error().message);
+  credentials->extensions = *std::move(extensions);
   if (mechanism == SaslMechanism::kOAuthBearer) {
     TRY(credentials->tokens, BearerTokenSource::load(config, options, clock));
     return credentials;
@@ -86,7 +91,14 @@ Result<void> SaslClient::receive(ByteView frame) {
   if (state_ == State::kHandshake) return receive_handshake(frame);
   protocol::Arena arena;
   protocol::SaslAuthenticateResponse response;
-  TRY_DO(decode_sasl_response(frame, arena, response));
+  const Result<void> decoded = decode_sasl_response(frame, arena, response);
+  if (decoded.has_error()) {
+    server_remark_ = excerpt(response.error_message.value_or(""));
+    return decoded.error();
+  }
+  // OAUTHBEARER reports an error as a challenge.
+  if (credentials_.mechanism == SaslMechanism::kOAuthBearer)
+    server_remark_ = excerpt(protocol::as_text(response.auth_bytes));
   if (state_ == State::kScramFirst) return send_scram_proof(protocol::as_text(response.auth_bytes));
   if (!equal_secrets(response.auth_bytes, protocol::as_bytes(expected_outcome_)))
     return make_error_code(as_scram(credentials_.mechanism) ? TransportErrc::sasl_server_not_authentic
@@ -99,7 +111,10 @@ Result<void> SaslClient::receive(ByteView frame) {
 Result<void> SaslClient::receive_handshake(ByteView frame) {
   protocol::Arena arena;
   protocol::SaslHandshakeResponse response;
-  TRY_DO(decode_sasl_response(frame, arena, response));
+  const Result<void> decoded = decode_sasl_response(frame, arena, response);
+  if (decoded.error() == make_error_code(TransportErrc::sasl_mechanism_not_enabled))
+    server_remark_ = "it offers " + excerpt(join_list({response.mechanisms.begin(), response.mechanisms.end()}));
+  TRY_DO(decoded);
   send_first_message();
   return protocol::ok();
 }
@@ -108,9 +123,14 @@ void SaslClient::send_first_message() {
   if (credentials_.mechanism == SaslMechanism::kPlain)
     return send('\0' + credentials_.user + '\0' + credentials_.password, State::kLastMessage);
   if (credentials_.mechanism == SaslMechanism::kOAuthBearer)
-    return send("n,,\001auth=Bearer " + *credentials_.tokens->token() + "\001\001", State::kLastMessage);
+    return send("n,,\001auth=Bearer " + *credentials_.tokens->token() + "\001" + credentials_.extensions + "\001",
+                State::kLastMessage);
   nonce_ = random_nonce();
-  auth_message_.append("n=").append(escape_sasl_name(credentials_.user)).append(",r=").append(nonce_);
+  auth_message_.append("n=")
+      .append(escape_sasl_name(credentials_.user))
+      .append(",r=")
+      .append(nonce_)
+      .append(credentials_.extensions);
   send("n,," + auth_message_, State::kScramFirst);
 }
 

@@ -5,8 +5,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/runtime/published.h"
+#include "broker/security/sasl/jaas.h"
 #include "broker/security/sasl/mechanism.h"
 #include "broker/transport/security_config.h"
 #include "protocol/base/clock.h"
@@ -27,15 +29,17 @@ struct SaslClientCredentials {
   std::string user = {};
   std::string password = {};
   std::shared_ptr<BearerTokenSource> tokens = {};
+  std::string extensions = {};             // as sasl_extensions_of() returns them
+  std::vector<std::string> warnings = {};  // about ignored settings, for whoever loaded them to show
   /// Derived for the last salt seen, so that only the first connection pays for PBKDF2.
   mutable Published<ScramKeys> scram_keys{std::make_shared<ScramKeys>()};
 };
 
-/// `listener` selects the section of a JAAS file.
-Outcome<std::shared_ptr<const SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
-                                                                            SaslMechanism mechanism,
-                                                                            std::string_view listener,
-                                                                            const protocol::Clock& clock);
+/// `options` are those that load_login_options() returns.
+Outcome<std::shared_ptr<SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
+                                                                      SaslMechanism mechanism,
+                                                                      const JaasOptions& options,
+                                                                      const protocol::Clock& clock);
 
 /// The client side of one login, without I/O: until done(), send request() and pass the response to receive().
 class SaslClient {
@@ -50,6 +54,8 @@ class SaslClient {
   protocol::Result<void> receive(protocol::ByteView frame);
   /// Once done: how long the broker will serve the connection. Zero is unlimited.
   std::chrono::milliseconds session_lifetime() const { return session_lifetime_; }
+  /// After a failure: the broker's own explanation, shortened. It may be empty, and may hold any bytes.
+  const std::string& server_remark() const { return server_remark_; }
 
  private:
   enum class State { kHandshake, kScramFirst, kLastMessage, kDone };
@@ -65,6 +71,7 @@ class SaslClient {
   std::string nonce_;
   std::string auth_message_;
   std::string expected_outcome_;  // the server's last message
+  std::string server_remark_;
   std::chrono::milliseconds session_lifetime_{0};
 };
 

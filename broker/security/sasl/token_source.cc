@@ -40,11 +40,18 @@ Outcome<std::shared_ptr<BearerTokenSource>> BearerTokenSource::load(const Securi
   const auto setting = [&](std::string_view key, std::string_view option) {
     return std::string(config.text(key).empty() ? jaas_option(options, option) : config.text(key));
   };
+  if (config.text(kUrl).empty() && options.contains("unsecuredLoginStringClaim_sub"))
+    return config.problem("sasl.jaas.config", "unsigned tokens (unsecuredLoginStringClaim_sub) are not supported");
   TRY(OAuthEndpoint endpoint, OAuthEndpoint::load(config, kUrl, options));
   const std::string id = setting("sasl.oauthbearer.client.credentials.client.id", "clientId");
   const std::string secret = setting("sasl.oauthbearer.client.credentials.client.secret", "clientSecret");
-  if (!endpoint.is_file() && (id.empty() || secret.empty()))
+  if (!endpoint.is_file() && (id.empty() || secret.empty())) {
+    for (const std::string_view key :
+         {"sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file"})
+      if (config.find(key) != nullptr)
+        return config.problem(key, "assertions are not supported; use a client secret, or a token in a file");
     return config.problem(kUrl, "needs sasl.oauthbearer.client.credentials.client.id and .client.secret");
+  }
   std::string form = "grant_type=client_credentials";
   if (const std::string scope = setting("sasl.oauthbearer.scope", "scope"); !scope.empty())
     form.append("&scope=").append(form_encoded(scope));

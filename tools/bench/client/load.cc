@@ -11,6 +11,8 @@
 #include <span>
 #include <utility>
 
+#include "broker/security/sasl/client_login.h"
+
 namespace braid::bench {
 namespace {
 
@@ -20,18 +22,21 @@ constexpr std::size_t kPiecesMax = 512;  // per sendmsg; the kernel's limit is 1
 
 class Load::Connection {
  public:
-  Connection(const Address& peer, Descriptor socket, broker::SocketChannel channel, Dialogue& dialogue,
-             const ConnectionOptions& options)
+  Connection(const Address& peer, Descriptor socket, broker::SocketChannel channel, broker::ClientLogin login,
+             Dialogue& dialogue, const ConnectionOptions& options)
       : peer_(peer.text()),
         socket_(std::move(socket)),
         channel_(std::move(channel)),
+        login_(std::move(login)),
         dialogue_(dialogue),
         options_(options),
         inbox_(peer.security.tls != nullptr) {
     inbox_.reserve(options.inbox_bytes);
   }
 
-  double due() const { return started_ - completed_ < options_.in_flight_max ? dialogue_.due() : kNever; }
+  double due() const {
+    return started_ - completed_ < (is_draining_ ? 1 : options_.in_flight_max) ? dialogue_.due() : kNever;
+  }
 
   Outcome<> check_responsive(double now, double silence_seconds_max) {
     if (completed_ == started_ || std::exchange(completed_at_check_, completed_) != completed_) responsive_at_ = now;
@@ -41,6 +46,11 @@ class Load::Connection {
 
   Outcome<> send_due_requests(double now) {
     if (due() > now) return {};
+    is_draining_ = login_.needs_renewal();
+    if (is_draining_ && started_ != completed_) return {};
+    if (std::exchange(is_draining_, false)) {
+      TRY_DO(with_peer(login_.renew(channel_, std::chrono::milliseconds(kLoginTimeoutMs))));
+    }
     while (due() <= now)
       unsent_.emplace_back(dialogue_.next()).set_correlation_id(static_cast<std::int32_t>(started_++));
     return with_peer(flush());
@@ -98,6 +108,8 @@ class Load::Connection {
   const std::string peer_;
   const Descriptor socket_;
   broker::SocketChannel channel_;
+  broker::ClientLogin login_;
+  bool is_draining_ = false;  // the session is renewed once no request is in flight
   Dialogue& dialogue_;
   const ConnectionOptions options_;
   std::uint32_t started_ = 0;  // request counts, which are also the correlation ids and may wrap
@@ -119,11 +131,11 @@ Outcome<> Load::connect(const Address& address, Dialogue& dialogue, const Connec
   Outcome<Descriptor> socket = connect_to(address, deadline);
   if (socket.has_error()) return Failure{socket.error().message, true};
   const int number = socket->number();
-  auto channel =
-      broker::secure_socket(address.security, number, address.host, std::chrono::milliseconds(kLoginTimeoutMs));
+  broker::ClientLogin login(address.security);
+  auto channel = login.start(number, address.host, std::chrono::milliseconds(kLoginTimeoutMs));
   if (channel.has_error()) return Failure{address.text() + ": " + channel.error().message, true};
-  connections_.push_back(
-      std::make_unique<Connection>(address, *std::move(socket), *std::move(channel), dialogue, options));
+  connections_.push_back(std::make_unique<Connection>(address, *std::move(socket), *std::move(channel),
+                                                      std::move(login), dialogue, options));
   epoll_event event{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {.ptr = connections_.back().get()}};
   if (::epoll_ctl(epoll_.number(), EPOLL_CTL_ADD, number, &event) != 0) return system_failure("epoll_ctl");
   return {};

@@ -88,7 +88,8 @@ class SourceSampler {
   }
 
   Outcome<> connect() {
-    TRY(const std::vector<Address> servers, with_security(options_.bootstrap_servers, options_.command_config));
+    TRY(const std::vector<Address> servers,
+        with_security(options_.bootstrap_servers, options_.command_config, notify_));
     return cluster_.connect(servers, deadline());
   }
 

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/security/sasl/sasl_client.h"
+
 namespace braid::bench {
 namespace {
 
@@ -69,17 +71,20 @@ Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, con
 
 }  // namespace
 
-Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config) {
+Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config,
+                                            const Notify& notify) {
   Outcome<broker::ClientSecurity> security;
   if (!command_config.empty()) security = broker::load_client_security(command_config);
   if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().message)};
+  if (security->sasl != nullptr)
+    for (const std::string& warning : security->sasl->warnings) notify("warning: " + warning);
   for (Address& address : servers) address.security = *security;
   return servers;
 }
 
 Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify) {
   Admin admin;
-  TRY(const std::vector<Address> servers, with_security(options.bootstrap_servers, options.command_config));
+  TRY(const std::vector<Address> servers, with_security(options.bootstrap_servers, options.command_config, notify));
   TRY_DO(admin.connect_to_any(servers, Deadline(options.timeout_seconds)));
   NewTopic wanted = options.topic;
   wanted.name = fmt::format("braid-bench-{}-{}", wall_time_ms(), ::getpid());

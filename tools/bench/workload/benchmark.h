@@ -26,7 +26,8 @@ struct BenchOptions {
 using Notify = std::function<void(const std::string&)>;
 
 /// Gives the servers the TLS and SASL settings of a client properties file, unless its name is empty.
-Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config);
+Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config,
+                                            const Notify& notify);
 
 /// Runs a workload on a new topic, and deletes the topic afterwards, also after a failure or Ctrl-C.
 Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify);

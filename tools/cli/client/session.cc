@@ -8,6 +8,7 @@
 #include "broker/config/config_file.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/security/sasl/sasl_client.h"
 #include "protocol/base/printable.h"
 #include "protocol/base/utf8.h"
 #include "tools/cli/exit_code.h"
@@ -37,12 +38,14 @@ bool uses_security_key(const ClientSecurity& security, std::string_view key) {
 Outcome<> apply_command_config(const SessionOptions& options, ClientSettings& settings) {
   const Outcome<ClientSecurity> security = load_client_security(options.command_config);
   if (security.has_error()) return security.error();
+  if (security->sasl != nullptr)
+    for (const std::string& warning : security->sasl->warnings) print_note(options, "warning: " + warning);
   const ConfigFile file = load_config_file(options.command_config);
   if (!file.problem.empty()) return Failure{file.problem};
   for (const ConfigEntry& entry : file.entries) {
     if (entry.key == "bootstrap.servers") {
       if (!options.servers.empty()) continue;
-      TRY(settings.servers, parse_servers(entry.value));
+      TRY(settings.servers, client::parse_addresses(entry.value));
     } else if (entry.key == "client.id") {
       if (entry.value.size() > client::kStringBytesMax) return Failure{"client.id is too long"};
       settings.cluster.client_id = trimmed(entry.value);
@@ -63,16 +66,6 @@ void end_on_broken_pipe() {
 }
 
 }  // namespace
-
-Outcome<std::vector<client::Address>> parse_servers(std::string_view text) {
-  std::vector<client::Address> servers;
-  for (const std::string_view item : split_list(text)) {
-    TRY(client::Address address, client::parse_address(item));
-    servers.push_back(std::move(address));
-  }
-  if (servers.empty()) return Failure{"the list of brokers is empty"};
-  return servers;
-}
 
 Outcome<> write_output(std::string_view text) {
   if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0) return {};

@@ -19,9 +19,6 @@ struct SessionOptions {
   bool json = false;
 };
 
-/// Parses HOST:PORT,HOST:PORT,…
-Outcome<std::vector<client::Address>> parse_servers(std::string_view text);
-
 /// A running subcommand: its connected cluster and its output.
 struct ClientSession {
   const SessionOptions& options;
