@@ -21,8 +21,9 @@ from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
 from harness.server_process import HOST, wait_until
-from harness.transaction_calls import Producer, Refused
+from harness.transaction_calls import FENCED, Producer, Refused
 from mirror_case import COMPACTED, MirrorCase, bounds, commit, keyed, send, stored_batches, trim
+from transactional_ids_test import notices_of, recommit, transaction
 
 HERE = pathlib.Path(__file__).resolve().parent
 KAFKA = {"offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 2, "transaction.state.log.replication.factor": 1,
@@ -196,6 +197,23 @@ class FromKafka(KafkaCase):
         self.await_output(application, lambda: len(self.counts(mirror.address)) >= 1200, "all counts")
         self.assertEqual(sorted(self.counts(mirror.address)), list(range(1, 1201)))
 
+    def test_a_repeated_commit_gets_the_response_of_kafka(self):
+        port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
+        theirs = self.session(port)
+        theirs.create("sink")
+        saved = {(version, commits): transaction(theirs, f"job-{version}-{int(commits)}", "sink", version, commits)
+                 for version in (1, 2) for commits in (True, False)}
+        ours = self.session(self.mirror_of(f"{HOST}:{port}").port)
+        self.await_status("sink", lambda row: row["lag"] == 0)
+        self.assertEqual(notices_of(self.command("promote", "sink")), set())
+        for key, committable in saved.items():
+            name = committable["transactional_id"]
+            self.assertEqual(ours.describe(name), theirs.describe(name))
+            for version in (3, 4, 5):
+                # Braid fences a version 2 commit after an abort, where Kafka returns INVALID_TXN_STATE: docs/kafka_differences.md.
+                expected = FENCED if (key, version) == ((2, False), 5) else recommit(theirs, committable, version)
+                self.assertEqual(recommit(ours, committable, version), expected, (key, version))
+
     def test_the_way_back_keeps_the_partition_count(self):
         braid = self.broker()
         ours = self.session(braid.port)
@@ -240,7 +258,7 @@ class FromOldestKafka(KafkaCase):
         mirror.start()
         self.await_cause("recreated", "source_recreated")
         wait_until(lambda: bounds(theirs, "ledger")[1] == 26, "the marker")
-        self.command("promote", *TOPICS)
+        self.assertEqual(notices_of(self.command("promote", *TOPICS)), {("transactional_id_not_copied", None)})
         for topic, partitions in TOPICS.items():
             self.assert_same(theirs, ours, topic, partitions)
         self.assertEqual(ours.committed("lagging", "ledger"), 5)
