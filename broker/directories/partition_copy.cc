@@ -203,10 +203,8 @@ asio::awaitable<Result<void>> PartitionCopy::complete() {
 
 void PartitionCopy::switch_over(Partition& partition) {
   registry_.switch_store(partition, target_, *copy_);
-  if (target_.failed()) return;
-  // The producers remember log positions of the old store.
-  Partition* const moved[] = {&partition};
-  target_.producer_keeper().restore(moved, registry_.lane().age_now(), ProducerKeeper::Patience::kGoesOn);
+  // Loading the saved state instead would forget which writes must be retried first.
+  partition.producers().forget_log_positions();
 }
 
 }  // namespace braid::broker

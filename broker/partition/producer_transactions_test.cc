@@ -112,19 +112,76 @@ TEST(ProducerTransactions, MatchTheDocument) {
   EXPECT_EQ(table.first_unstable_offset(), Offset{103});
 }
 
-TEST(ProducerTransactions, AGuardFailsOnlyIfItsOwnTransactionHasEnded) {
-  Partition partition(std::make_shared<PartitionedTopic>(), nullptr, {}, Offset{0}, storage::LeaderEpoch{0});
-  const TransactionGuard version1(partition, ProducerId{7}, TransactionVersion::kV1);
-  const TransactionGuard version2(partition, ProducerId{7}, TransactionVersion::kV2);
-  Write{8, ControlType::kAbort}.apply_to(partition.producers(), 0);
+class Guards : public testing::Test {
+ protected:
+  TransactionGuard guard(TransactionVersion version = TransactionVersion::kV1) const {
+    return {partition, ProducerId{7}, version, skipped};
+  }
+  void append(const Write& write) {
+    write.apply_to(partition.producers(), end);
+    partition.raise_high_watermark(Offset{++end}, 0);
+  }
+  void reload() { ASSERT_TRUE(partition.producers().decode(partition.producers().encode())); }
+
+  Partition partition{std::make_shared<PartitionedTopic>(), nullptr, {}, Offset{0}, storage::LeaderEpoch{0}};
+  SkippedMarkers skipped;
+  std::int64_t end = 0;
+  const boost::system::error_code ended = make_error_code(PartitionErrc::invalid_transaction_state);
+  const boost::system::error_code retriable = make_error_code(PartitionErrc::not_leader);
+};
+
+TEST_F(Guards, FailOnlyIfTheirOwnTransactionHasEnded) {
+  const TransactionGuard version1 = guard();
+  const TransactionGuard version2 = guard(TransactionVersion::kV2);
+  append({8, ControlType::kAbort});
   EXPECT_TRUE(version1.check(partition, 1).has_value());
-  Write{7, ControlType::kAbort, 1}.apply_to(partition.producers(), 1);
-  EXPECT_EQ(version1.check(partition, 1).error(), make_error_code(PartitionErrc::invalid_transaction_state));
+  append({7, ControlType::kAbort, 1});
+  EXPECT_EQ(version1.check(partition, 1).error(), ended);
   EXPECT_EQ(version2.check(partition, 0).error(), make_error_code(PartitionErrc::old_producer_epoch));
   EXPECT_TRUE(version2.check(partition, 1).has_value());
-  const TransactionGuard next(partition, ProducerId{7}, TransactionVersion::kV1);
-  partition.producers().marker_skipped(ProducerId{7});
-  EXPECT_TRUE(next.check(partition, 1).has_error());
+  const TransactionGuard next = guard();
+  skipped.add(partition, ProducerId{8});
+  EXPECT_TRUE(next.check(partition, 1).has_value());
+  skipped.add(partition, ProducerId{7});
+  reload();
+  EXPECT_EQ(next.check(partition, 1).error(), ended);
+}
+
+TEST_F(Guards, AreIndependentOfAReload) {
+  append({7});
+  append({7, ControlType::kCommit});
+  const TransactionGuard before_first = guard();
+  reload();
+  EXPECT_TRUE(before_first.check(partition, 0).has_value());
+  append({7});
+  const TransactionGuard while_open = guard();
+  reload();
+  EXPECT_TRUE(before_first.check(partition, 0).has_value());
+  EXPECT_TRUE(while_open.check(partition, 0).has_value());
+  append({7, ControlType::kCommit});
+  reload();
+  EXPECT_EQ(before_first.check(partition, 0).error(), ended);
+  append({7});
+  EXPECT_EQ(while_open.check(partition, 0).error(), ended) << "the next transaction is not the guarded one";
+}
+
+TEST_F(Guards, IgnoreTheOldMarkerOfAProducerThatAReloadBringsBack) {
+  append({7, ControlType::kCommit});
+  const protocol::Bytes saved = partition.producers().encode();
+  partition.producers().clear();
+  const TransactionGuard taken = guard();
+  ASSERT_TRUE(partition.producers().decode(saved));
+  EXPECT_TRUE(taken.check(partition, 0).has_value());
+}
+
+TEST_F(Guards, AskForARetryIfTheyCannotTell) {
+  append({7});
+  const TransactionGuard overtaken = guard();
+  for (int count = 0; count < 5000; ++count) skipped.add(partition, ProducerId{8});
+  EXPECT_EQ(overtaken.check(partition, 0).error(), retriable);
+  const TransactionGuard forgotten = guard();
+  partition.producers().clear();
+  EXPECT_EQ(forgotten.check(partition, 0).error(), retriable);
 }
 
 TEST(ProducerTransactions, ABatchCannotOvertakeAFirstOneThatMustBeRetried) {

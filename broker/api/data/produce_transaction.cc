@@ -49,7 +49,7 @@ boost::asio::awaitable<void> ProduceRun::enlist() {
     producer = writer;
     const Partition* const partition = find_partition(part);
     if (partition == nullptr || !partition->is_writable()) continue;
-    part.guard.emplace(*partition, writer.id, version);
+    part.guard.emplace(*partition, writer.id, version, node_->transactions.markers().skipped());
     if (const auto checked = part.guard->check(*partition, writer.epoch); checked.has_error())
       refuse_unverified(part, to_kafka(checked.error()), head_.version);
     if (!part.good() || partition->producers().has_open_transaction(writer.id, writer.epoch)) continue;

@@ -16,6 +16,7 @@
 #include "broker/api/groups/commit_results.h"
 #include "broker/api/later.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
+#include "broker/partition/partition_errc.h"
 #include "broker/partition/transaction_guard.h"
 #include "protocol/messages/28_txn_offset_commit.h"
 
@@ -54,11 +55,12 @@ boost::asio::awaitable<ErrorCode> enlist(Node& node, const Request& request, Gro
   const auto& message = request.message;
   const auto version = request.head.version >= kAddsPartitionFrom ? TransactionVersion::kV2 : TransactionVersion::kV1;
   const ProducerIdentity producer{message.producer_id, message.producer_epoch};
-  const TransactionGuard guard(log.partition(), message.producer_id, version);
+  const TransactionGuard guard(log.partition(), message.producer_id, version, node.transactions.markers().skipped());
   ErrorCode error = co_await node.transactions.enlist(message.transactional_id, producer, version, log.partition());
   if (error == ErrorCode::kNone) error = co_await log.available_by(deadline);
   if (error != ErrorCode::kNone) co_return error;
   const protocol::Result<void> checked = guard.check(log.partition(), message.producer_epoch);
+  if (checked.error() == make_error_code(PartitionErrc::not_leader)) co_return ErrorCode::kNotCoordinator;
   co_return checked.has_value() ? ErrorCode::kNone : to_kafka(checked.error());
 }
 

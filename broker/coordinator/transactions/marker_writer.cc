@@ -70,7 +70,7 @@ Result<MarkerWriter::Pending> MarkerWriter::append(const MarkerWrite& markers, p
   const protocol::ProducerId producer{markers.marker.producer_id};
   TRY(const MarkerVerdict verdict, judge_marker(markers, partition->producers().find(producer)));
   if (verdict == MarkerVerdict::kSkip) {
-    partition->producers().marker_skipped(producer);
+    skipped_.add(*partition, producer);
     return Pending{&target, topic->id, partition->leader_epoch(), partition->view().end};
   }
   TRY(const storage::Appended appended,

@@ -36,6 +36,8 @@ class MarkerWriter {
   /// Appends all markers, so that they share an fsync, and waits until they survive a power loss or are replicated.
   /// Sets the error of each target.
   boost::asio::awaitable<void> write(std::span<const MarkerWrite> writes, protocol::Instant deadline);
+  /// For a TransactionGuard.
+  const SkippedMarkers& skipped() const { return skipped_; }
 
  private:
   struct Pending {
@@ -52,6 +54,7 @@ class MarkerWriter {
   LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
   const Observer observer_;
+  SkippedMarkers skipped_;
 };
 
 /// Whether a power loss can undo what the partition has committed: flush.mode=async without other replicas.

@@ -18,7 +18,6 @@ struct ProducerEntry {
   storage::Offset last_offset{-1};  // of its last batch or marker
   std::int64_t last_timestamp = protocol::kNoTimestamp;
   std::optional<storage::Offset> transaction_first = {};  // set while a transaction is open
-  std::uint32_t marker_count = 0;                         // since the entry was loaded; see TransactionGuard
 
   const RememberedBatch& newest() const { return batches[batch_count - 1U]; }
   bool ends_with_marker() const {

@@ -99,7 +99,6 @@ void ProducerTable::Known::apply_marker(const protocol::RecordBatch& batch, Offs
   entry.coordinator_epoch = marker->coordinator_epoch;
   entry.last_offset = offset;
   entry.last_timestamp = batch.max_timestamp();
-  ++entry.marker_count;
   if (const auto first = std::exchange(entry.transaction_first, std::nullopt)) {
     ended.push_back({id, *first, offset, open.begin()->first, marker->type == protocol::ControlType::kAbort});
     open.erase(*first);
@@ -158,8 +157,6 @@ void ProducerTable::expect_retry(const ProducerBatch& batch, WallTime now) {
   if (refused.epoch > first.epoch || (refused.epoch == first.epoch && refused.sequence <= first.sequence))
     first = refused;
 }
-
-void ProducerTable::marker_skipped(ProducerId id) { ++known_->producers.at(id.value).entry.marker_count; }
 
 void ProducerTable::apply(const protocol::RecordBatch& batch, Offset base, LogPosition end_position, WallTime now,
                           bool reversible) {
@@ -220,6 +217,16 @@ bool ProducerTable::roll_back(Offset end) {
   for (const auto& [id, slot] : known_->producers)
     if (slot.entry.last_offset >= end) return false;
   return known_->aborted.last_marker() < end && (ended.empty() || ended.back().marker < end);
+}
+
+void ProducerTable::forget_log_positions() {
+  if (known_ == nullptr) return;
+  const auto forget_in = [](ProducerEntry& entry) {
+    for (RememberedBatch& batch : entry.batches) batch.end_position = LogPosition{0};
+  };
+  for (auto& [id, slot] : known_->producers) forget_in(slot.entry);
+  for (Known::Undo& undo : known_->undo)
+    if (undo.before) forget_in(*undo.before);
 }
 
 void ProducerTable::expire(WallTime before) {

@@ -62,8 +62,6 @@ class ProducerTable {
   protocol::Result<std::optional<RememberedBatch>> judge(const ProducerBatch& batch) const;
   /// The batch was refused with a retriable error. If its producer is unknown, later batches must not overtake it.
   void expect_retry(const ProducerBatch& batch, protocol::WallTime now);
-  /// A repeated marker for this known producer was not appended. It invalidates TransactionGuards all the same.
-  void marker_skipped(protocol::ProducerId id);
 
   // -- following the log
 
@@ -82,6 +80,8 @@ class ProducerTable {
   void commit(storage::Offset high_watermark);
   /// Undoes the batches at or above `end`. False: not all were reversible, and the table must be rebuilt from the log.
   bool roll_back(storage::Offset end);
+  /// All batches are durable in another store, where the positions of the old one mean nothing.
+  void forget_log_positions();
 
   /// Forgets who has not written since `before` and has no open transaction.
   void expire(protocol::WallTime before);
