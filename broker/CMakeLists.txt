@@ -22,9 +22,9 @@ add_custom_command(
   DEPENDS config/generate_key_table.py partition/topic_settings.cc ${key_lists}
   COMMENT "Generating the tables of configuration keys")
 
-# Records of the metadata log and the messages of `braid mirror`, by the generator that makes Kafka's messages.
+# Records of the metadata log and the messages of Braid's own APIs, by the generator that makes Kafka's messages.
 set(message_folder ${PROJECT_BINARY_DIR}/generated/protocol/messages)
-file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema mirror/schema/*.schema)
+file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema mirror/schema/*.schema coordinator/transactions/schema/*.schema)
 file(GLOB message_generator CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/protocol/codegen/*.py)
 set(metadata_sources)
 foreach(schema_file ${metadata_schemas})

@@ -163,7 +163,7 @@ std::string Broker::Wiring::start_services() {
   parts_->indexer.start(*opened_.metadata().files, opened_.metadata().queue_tags());
   queue_formats_ = std::make_unique<QueueFormatService>(parts_->stores, parts_->metadata);
   parts_->groups.start();
-  parts_->transactions.runtime().start();
+  parts_->transactions.start();
   parts_->share_coordinator.start();
   parts_->producer_expiry.start();
   parts_->renew_in_each_file(parts_->stores.metadata_store());

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/api/handlers.h"
+#include "broker/coordinator/transactions/transaction_check.h"
 #include "broker/mirror/mirror_report.h"
 #include "protocol/base/check.h"
 
@@ -129,9 +130,15 @@ std::span<const ServedApi> served_apis() {
 
 std::span<const ServedApi> private_apis() {
   static const protocol::Api kMirror{.key = static_cast<ApiKey>(kMirrorApiKey), .name = "Mirror"};
-  static const ServedApi kServed{
-      .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror};
-  return {&kServed, 1};
+  static const protocol::Api kCheckTransactions{.key = static_cast<ApiKey>(kCheckTransactionsApiKey),
+                                                .name = "CheckTransactions"};
+  static const std::array kServed = {
+      ServedApi{
+          .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror},
+      ServedApi{.api = &kCheckTransactions,
+                .access = needs(AclOperation::kClusterAction, ResourceType::kCluster),
+                .handler = answer_check_transactions}};
+  return kServed;
 }
 
 const ServedApi* find_served(std::span<const ServedApi> apis, std::int16_t key) {

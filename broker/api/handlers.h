@@ -82,5 +82,6 @@ protocol::Result<Answer> answer_alter_share_group_offsets(RequestContext& contex
 protocol::Result<Answer> answer_delete_share_group_offsets(RequestContext& context);
 protocol::Result<Answer> answer_streams_group_topology_description_update(RequestContext& context);
 protocol::Result<Answer> answer_mirror(RequestContext& context);
+protocol::Result<Answer> answer_check_transactions(RequestContext& context);
 
 }  // namespace braid::broker

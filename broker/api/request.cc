@@ -15,6 +15,15 @@ std::size_t reply_header_bytes(const ReplyHead& head) {
   return protocol::kFramePrefixBytes + sizeof head.correlation_id + (with_tags ? 1 : 0);
 }
 
+Reply make_encoded_reply(const ReplyHead& head, protocol::ByteView body) {
+  const std::size_t size = reply_header_bytes(head) + body.size();
+  Reply reply = new_reply(size);
+  protocol::Writer out(reply.frame);
+  write_reply_header(head, size - protocol::kFramePrefixBytes, out);
+  out.bytes(body);
+  return reply;
+}
+
 void write_reply_header(const ReplyHead& head, std::size_t frame_bytes, protocol::Writer& out) {
   out.i32(static_cast<std::int32_t>(frame_bytes));
   out.i32(head.correlation_id);

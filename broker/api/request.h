@@ -104,6 +104,8 @@ using Answer = std::variant<Reply, NoReply, Refusal, Later>;
 /// Bytes of the frame's own beginning: length, correlation id, tags of the header.
 std::size_t reply_header_bytes(const ReplyHead& head);
 void write_reply_header(const ReplyHead& head, std::size_t frame_bytes, protocol::Writer& out);
+/// The reply of a private API, whose body is encoded already.
+Reply make_encoded_reply(const ReplyHead& head, protocol::ByteView body);
 
 /// Frame, response header and body, in the request's version (ApiVersions alone also answers in another one).
 /// Record batches stay where they are, as holes: whoever calls sees to it that `memory` owns them.

@@ -42,6 +42,25 @@ Result<void> start_epoch_after_loss(HostedStore& store, const PartitionName& key
   return protocol::ok();
 }
 
+/// It is logged before the ledger forgets the lost directory, so that no crash can leave the loss unreported.
+void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory) {
+  const PartitionState* const state = topic.partitions.find(index);
+  if (state != nullptr && state->replicas.size() > 1) return;
+  log(LogLevel::kError, "storage",
+      "a partition's records are lost, because log.dirs.lost lists the directory of its only replica",
+      {{"topic", topic.name}, {"partition", std::to_string(index)}, {"directory_id", protocol::to_text(directory)}});
+}
+
+void report_partial_copy(const storage::PartitionView& copy, const std::string& directory) {
+  if (copy.start == copy.end) return;
+  log(LogLevel::kError, "storage",
+      "continuing a lost partition from the partial copy of a move; any later records are lost",
+      {{"topic", std::string(copy.name)},
+       {"partition", std::to_string(copy.queue.value)},
+       {"first_lost_offset", std::to_string(copy.end.value)},
+       {"directory", directory}});
+}
+
 std::size_t internal_partition_count(const MetadataImage& image, const DirectoryLedger& ledger,
                                      const storage::DirectoryId& id) {
   std::size_t count = 0;
@@ -288,6 +307,7 @@ bool DirectoryPlacement::must_create(const Key& key) {
   if (store != nullptr && find_stored(*store, key.first, key.second)) return false;
   if (lost_.contains(*id) || (store != nullptr && has_other_leader(*metadata_.image(), key))) {
     if (!offline_.may_return(key, ReplicaPresence::kReturnedDamaged)) return false;
+    if (lost_.contains(*id)) report_lost_records(*metadata_.image()->find(key.first), key.second, *id);
     ledger_.erase(key);
     if (!metadata_.clustered()) emptied_.insert(key);
     return true;
@@ -335,6 +355,7 @@ Result<void> DirectoryPlacement::create(Round& round) {
     store.tell_writer_soon();
     const auto found = ledger_.has_file() ? find_stored(store, key.first, key.second) : std::nullopt;  // a spare copy
     if (found && started_) TRY_DO(store.log().remove(*found));
+    if (found && !started_ && emptied_.contains(key)) report_partial_copy(store.log().view(*found), directory.path);
     if (!found || started_) {
       TRY(const storage::Created created,
           store.log().create({key.first, topic.name, storage::QueueId{key.second}, first_offset(topic, key.second)}));

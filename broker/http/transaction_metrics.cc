@@ -14,6 +14,9 @@ void add_transactions(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(figures.counters.aborted, {{"result", "abort"}});
   page.counter("braid_transaction_timeouts_total", "transactions aborted because they timed out")
       .add(figures.counters.timed_out);
+  page.counter("braid_hanging_transactions_aborted_total",
+               "transactions aborted in a partition because no coordinator would end them")
+      .add(figures.counters.hanging_aborted);
   page.counter("braid_transaction_marker_retries_total", "transaction markers that had to be sent again")
       .add(figures.counters.marker_retries);
   page.counter("kafka_server_addpartitionstotxnmanager_verificationfailurerate_total",

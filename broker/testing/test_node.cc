@@ -21,11 +21,15 @@ Config config_of(const std::vector<std::pair<std::string, std::string>>& setting
 
 StorageSettings small_storage(const Config& config) {
   const auto paths = config.list("log.dirs");
+  const auto given_or = [&](std::string_view key, std::int64_t small) {
+    return config.given(key) ? config.integer(key) : small;
+  };
   return {.log_dirs = std::vector<std::string>(paths.begin(), paths.end()),
-          .file_bytes = 4 << 20,
-          .tail_bytes = 1 << 20,
+          .file_bytes = given_or("commitlog.file.bytes", 4 << 20),
+          .tail_bytes = given_or("commitlog.tail.bytes", 1 << 20),
           .flush_interval = std::chrono::milliseconds(500),
-          .flush_bytes = 1 << 20};
+          .flush_bytes = 1 << 20,
+          .layout = storage::layout_named(config.text("storage.layout"))};
 }
 
 StoreParts open_metadata_store(OpenedDirectories& opened) {
@@ -77,14 +81,21 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
   protocol::check(problem->empty(), "a node in memory starts");
   boost::asio::post(loop_, [this] {
     parts_.groups.start();
-    parts_.transactions.runtime().start();
+    parts_.transactions.start();
     parts_.share_coordinator.start();
     parts_.directories.start_cleaning([this] { parts_.renew(); });
     parts_.directories.placement().resume_moves();
   });
 }
 
-TestNode::~TestNode() {
+TestNode::~TestNode() { stop(); }
+
+void TestNode::close() {
+  stop();
+  if (!parts_.lane.failed()) parts_.directories.close();
+}
+
+void TestNode::stop() {
   parts_.directories.stop_cleaning();
   parts_.workers.stop();
   parts_.stores.stop();
@@ -95,7 +106,7 @@ Completion TestNode::exchange(protocol::Bytes frame) {
   return answer();
 }
 
-void TestNode::send(protocol::Bytes frame) {
+std::uint64_t TestNode::send(protocol::Bytes frame) {
   // As in a connection, the answer may come before dispatch() returns. The loop is not running: the job is its own.
   const ReplySlot slot{next_slot_++};
   boost::asio::post(loop_, [this, slot, moved = std::move(frame)]() mutable {
@@ -106,14 +117,17 @@ void TestNode::send(protocol::Bytes frame) {
         },
         answered);
   });
+  return slot.value;
+}
+
+std::optional<Completion> TestNode::take_answer(std::uint64_t number) {
+  auto found = sink_->completions.extract(number);
+  return found.empty() ? std::nullopt : std::optional(std::move(found.mapped()));
 }
 
 std::optional<Completion> TestNode::answer_if_ready() {
-  const auto found = sink_->completions.find(next_answer_);
-  if (found == sink_->completions.end()) return std::nullopt;
-  Completion completion = std::move(found->second);
-  sink_->completions.erase(found);
-  ++next_answer_;
+  std::optional<Completion> completion = take_answer(next_answer_);
+  if (completion) ++next_answer_;
   return completion;
 }
 

@@ -32,13 +32,18 @@ class TestNode {
   TestNode(const TestNode&) = delete;
   TestNode& operator=(const TestNode&) = delete;
 
+  /// Stops as a broker does on a signal, so that the next start needs no recovery. Only the destructor may follow.
+  void close();
+
   Node& node() { return parts_.node; }
   BrokerFacts& facts() { return facts_; }
 
   /// One request, from its api key on; what became of it.
   Completion exchange(protocol::Bytes frame);
   /// Sent and not waited for; answer() takes the oldest one's.
-  void send(protocol::Bytes frame);
+  std::uint64_t send(protocol::Bytes frame);
+  /// The response to the request for which send() returned this number, for a test that never takes the oldest.
+  std::optional<Completion> take_answer(std::uint64_t number);
   std::optional<Completion> answer_if_ready();
   Completion answer();
   /// That are there and not taken.
@@ -57,6 +62,8 @@ class TestNode {
   class Sink;
 
   TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes);
+
+  void stop();
 
   Config config_;
   SystemClock clock_;

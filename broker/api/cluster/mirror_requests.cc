@@ -14,13 +14,7 @@ namespace braid::broker {
 namespace {
 
 Reply mirror_reply(const ReplyHead& head, const MirrorResponse& response) {
-  const protocol::Bytes body = encode_mirror_response(response);
-  const std::size_t size = reply_header_bytes(head) + body.size();
-  Reply reply = new_reply(size);
-  protocol::Writer out(reply.frame);
-  write_reply_header(head, size - protocol::kFramePrefixBytes, out);
-  out.bytes(body);
-  return reply;
+  return make_encoded_reply(head, encode_mirror_response(response));
 }
 
 boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest request, Permissions visible,

@@ -66,9 +66,16 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerW
           .id_expiration_ms = with.config.integer("transactional.id.expiration.ms"),
           .has_commit_log = storage::layout_named(with.config.text("storage.layout")) == storage::Layout::kCommitLog},
       runtime_(with.registry, with.metadata, with.topics, with.workers, transaction_state_topic(with.config),
-               protocol::Codec::kNone, [this](CoordinatorContext& context, Partition& partition) {
+               protocol::Codec::kNone,
+               [this](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<TransactionLog>(context, partition, shared_);
-               }) {}
+               }),
+      hanging_(with.registry, shared_, runtime_, with.peers) {}
+
+void TransactionCoordinator::start() {
+  runtime_.start();
+  hanging_.start();
+}
 
 protocol::Instant TransactionCoordinator::deadline() const { return lane_.clock().now() + kTransactionCommitTimeout; }
 
@@ -152,8 +159,11 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::abort_c
 
 asio::awaitable<void> TransactionCoordinator::add(Enlistment enlistment, Wait wait) {
   const Rule rule = [&](const TransactionInput& input) {
-    return enlistment.verify_only ? decide_verify(input, enlistment.producer, enlistment.targets)
-                                  : decide_add(input, enlistment.producer, enlistment.version, enlistment.targets);
+    if (enlistment.verify_only) return decide_verify(input, enlistment.producer, enlistment.targets);
+    TransactionDecision decision = decide_add(input, enlistment.producer, enlistment.version, enlistment.targets);
+    if (decision.next && !hanging_.abort_before_adding(*input.current, enlistment.targets))
+      decision = {.error = ErrorCode::kConcurrentTransactions};
+    return decision;
   };
   const Outcome outcome = co_await decide(enlistment.transactional_id, rule, wait);
   if (outcome.error != ErrorCode::kNone) set_errors(enlistment.targets, outcome.error);
@@ -176,6 +186,8 @@ asio::awaitable<void> TransactionCoordinator::enlist(std::string_view id, Produc
   }
   for (TransactionTarget& target : targets) {
     target.error = enlistment_error(target.error);
+    if (target.error == ErrorCode::kNone && hanging_.abort_earlier_epoch(producer, target))
+      target.error = ErrorCode::kCoordinatorNotAvailable;
     if (target.error != ErrorCode::kNone) ++shared_.counters.verification_failures;
   }
 }

@@ -9,6 +9,7 @@
 
 #include "broker/config/config.h"
 #include "broker/coordinator/runtime/coordinator_runtime.h"
+#include "broker/coordinator/transactions/hanging_transactions.h"
 #include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/coordinator/transactions/transaction_rules.h"
 #include "broker/metadata/producer_ids.h"
@@ -36,8 +37,12 @@ class TransactionCoordinator {
 
   TransactionCoordinator(const Dependencies& with, MarkerWriter::Observer marker_appended);
 
+  /// Call it once the metadata is loaded.
+  void start();
+
   CoordinatorRuntime<TransactionLog>& runtime() { return runtime_; }
   MarkerWriter& markers() { return shared_.markers; }
+  HangingTransactions& hanging() { return hanging_; }
   const TransactionCounters& counters() const { return shared_.counters; }
   /// For a request that arrives now.
   protocol::Instant deadline() const;
@@ -81,6 +86,7 @@ class TransactionCoordinator {
   const std::chrono::milliseconds completion_wait_;
   TransactionContext shared_;
   CoordinatorRuntime<TransactionLog> runtime_;
+  HangingTransactions hanging_;
 };
 
 }  // namespace braid::broker

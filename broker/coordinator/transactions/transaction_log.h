@@ -25,6 +25,7 @@ struct TransactionCounters {
   std::uint64_t committed = 0;
   std::uint64_t aborted = 0;
   std::uint64_t timed_out = 0;
+  std::uint64_t hanging_aborted = 0;
   std::uint64_t marker_retries = 0;
   std::uint64_t verification_failures = 0;
 };
