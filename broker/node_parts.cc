@@ -53,7 +53,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                      static_cast<std::size_t>(of.config.integer("group.share.max.share.sessions"))),
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
-      mirror({registry, metadata, topics, groups, transactions, peers, of.config}),
+      mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
       directories(registry, metadata, workers, of.directories, of.config),
       node{.facts = of.facts,
            .config = of.config,

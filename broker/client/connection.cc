@@ -44,6 +44,7 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kDescribeTransactions, 0, 0},
     {ApiKey::kListTransactions, 0, 0},
     {ApiKey::kConsumerGroupDescribe, 0, 1},
+    {ApiKey::kListConfigResources, 1, 1},
     {ApiKey::kShareGroupDescribe, 1, 1},
     {ApiKey::kStreamsGroupDescribe, 0, 1},
     {ApiKey::kDescribeShareGroupOffsets, 0, 1},
@@ -101,11 +102,15 @@ Outcome<> Connection::negotiate_versions(const Deadline& deadline) {
       if (static_cast<std::int16_t>(ours.key) == theirs.api_key && ours.first <= theirs.max_version &&
           theirs.min_version <= ours.last)
         versions_[ours.key] = std::min(ours.last, theirs.max_version);
-  fetches_by_topic_id_ = std::ranges::any_of(supported->api_keys, [](const auto& theirs) {
-    return theirs.api_key == static_cast<std::int16_t>(ApiKey::kFetch) && theirs.min_version <= kFetchByIdVersion &&
-           kFetchByIdVersion <= theirs.max_version;
-  });
+  served_.clear();
+  for (const auto& theirs : supported->api_keys)
+    served_[static_cast<ApiKey>(theirs.api_key)] = {theirs.min_version, theirs.max_version};
   return {};
+}
+
+bool Connection::serves(ApiKey key, std::int16_t version) const {
+  const auto found = served_.find(key);
+  return found != served_.end() && found->second.first <= version && version <= found->second.second;
 }
 
 bool Connection::is_open() const { return socket_.number() >= 0 && !wait_for_events(socket_.number(), POLLRDHUP, 0); }
@@ -125,6 +130,47 @@ Outcome<ByteView> Connection::exchange(PreparedRequest request, const Deadline& 
   if (outcome.has_value()) return ByteView(response_);
   close();
   return Failure{address_.text() + ": " + outcome.error().message, outcome.error().retriable};
+}
+
+Outcome<> Connection::exchange_all(std::vector<PreparedRequest> requests,
+                                   const std::function<Outcome<>(std::size_t, ByteView)>& take,
+                                   const Deadline& deadline) {
+  if (socket_.number() < 0) return Failure{address_.text() + ": not connected", true};
+  const std::uint32_t first_id = correlation_id_ + 1;
+  std::vector<ByteView> pieces;
+  for (PreparedRequest& request : requests) {
+    request.set_correlation_id(static_cast<std::int32_t>(++correlation_id_));
+    request.add_pieces(0, pieces);
+  }
+  protocol::Bytes frames;
+  for (const ByteView piece : pieces) frames.insert(frames.end(), piece.begin(), piece.end());
+  ByteView unsent = frames;
+  std::uint32_t received = 0;
+  const auto take_next = [&](ByteView frame) -> Outcome<> {
+    if (received == requests.size() || protocol::Reader(frame).u32() != first_id + received)
+      return Failure{"a response has an unexpected correlation id"};
+    TRY_DO(take(received, frame));
+    ++received;
+    return {};
+  };
+  // A broker stops reading while its responses are not read, so this does both at once.
+  const auto proceed = [&]() -> Outcome<> {
+    TRY_DO(wait(static_cast<short>(unsent.empty() ? POLLIN : POLLIN | POLLOUT), deadline));
+    if (!unsent.empty()) {
+      const auto count = channel_.try_write({&unsent, 1});
+      if (count.has_error()) return connection_failure(count.error());
+      unsent = unsent.subspan(*count);
+    }
+    return inbox_->receive(channel_, take_next);
+  };
+  while (received < requests.size()) {
+    const Outcome<> outcome = proceed();
+    if (outcome.has_value()) continue;
+    close();
+    if (received < requests.size())
+      return Failure{address_.text() + ": " + outcome.error().message, outcome.error().retriable};
+  }
+  return {};
 }
 
 Outcome<> Connection::send(const PreparedRequest& request, const Deadline& deadline) {

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/client/address.h"
 #include "broker/client/frames.h"
@@ -15,7 +17,7 @@ namespace braid::client {
 
 inline constexpr std::int16_t kFetchByIdVersion = 13;
 
-/// A blocking connection to one broker, with one request in flight. A network error or timeout closes it and is
+/// A blocking connection to one broker, with one call at a time. A network error or timeout closes it and is
 /// retriable; it can then be opened again. A SASL session is renewed between requests. One thread.
 class Connection {
  public:
@@ -32,8 +34,10 @@ class Connection {
   const std::string& client_id() const { return client_id_; }
   /// The newest version that both sides support.
   Outcome<std::int16_t> version_of(protocol::ApiKey key) const;
+  /// Whether the broker has this version, which may be newer than the one that call() uses.
+  bool serves(protocol::ApiKey key, std::int16_t version) const;
   /// Whether the broker also has the Fetch version that identifies topics by id.
-  bool fetches_by_topic_id() const { return fetches_by_topic_id_; }
+  bool fetches_by_topic_id() const { return serves(protocol::ApiKey::kFetch, kFetchByIdVersion); }
 
   /// Sends a request in that version. The response is valid until the next call.
   template <class Response, class Request>
@@ -45,6 +49,10 @@ class Connection {
   }
   /// Returns the frame of the response without its length prefix. It is valid until the next call.
   Outcome<ByteView> exchange(PreparedRequest request, const Deadline& deadline);
+  /// Pipelines the requests, so that all take one round trip. `take` receives each request's index and the frame of its
+  /// response, in order. A failure, also one of `take`, closes the connection.
+  Outcome<> exchange_all(std::vector<PreparedRequest> requests,
+                         const std::function<Outcome<>(std::size_t, ByteView)>& take, const Deadline& deadline);
   /// Exchanges the memory of the last response for `spare`, so that views of that response outlive the next call.
   void keep_response(protocol::Bytes& spare) { response_.swap(spare); }
 
@@ -65,7 +73,7 @@ class Connection {
   broker::SocketChannel channel_;
   std::optional<Inbox> inbox_;
   std::map<protocol::ApiKey, std::int16_t> versions_;
-  bool fetches_by_topic_id_ = false;
+  std::map<protocol::ApiKey, std::pair<std::int16_t, std::int16_t>> served_;  // the first and the last version
   std::uint32_t correlation_id_ = 0;
   protocol::Bytes response_;
   protocol::Arena arena_;

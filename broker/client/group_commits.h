@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 
 namespace braid::client {
 
+/// A committed offset, or the start offset of a share group. The latter is -1 until the group has stored one.
 struct GroupCommit {
   std::string topic = {};
   std::int32_t partition = 0;
@@ -15,10 +17,18 @@ struct GroupCommit {
   std::string metadata = {};
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
 };
+using GroupCommits = Outcome<std::vector<GroupCommit>>;
 
-/// One OffsetFetch request for all commits of a group. With `require_stable`, a commit that an open transaction may
-/// replace has the error UNSTABLE_OFFSET_COMMIT.
-Outcome<std::vector<GroupCommit>> fetch_commits_on(Connection& coordinator, const std::string& group,
-                                                   bool require_stable, const Deadline& deadline);
+struct GroupToFetch {
+  std::string id = {};
+  bool is_share = false;
+};
+
+/// All offsets of each group, in order, and none for a group that does not exist. It makes one attempt. With any
+/// version of Kafka that takes two round trips, and one more for each coordinator and kind of group.
+///
+/// With `require_stable`, a commit that an open transaction may replace has the error UNSTABLE_OFFSET_COMMIT.
+std::vector<GroupCommits> fetch_group_commits(Cluster& cluster, std::span<const GroupToFetch> groups,
+                                              bool require_stable, const Deadline& deadline);
 
 }  // namespace braid::client

@@ -135,19 +135,26 @@ Outcome<> drop_missing_partitions(Cluster& cluster, GroupDescription& group, con
 
 }  // namespace
 
+Outcome<std::vector<GroupSummary>> list_groups_of(Cluster& cluster, std::int32_t broker, const Deadline& deadline) {
+  TRY(Connection* const connection, cluster.broker(broker, deadline));
+  TRY(const auto response, connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{},
+                                                                          deadline.within(kRequestSecondsMax)));
+  TRY_DO(require_no_error(fmt::format("list the groups of broker {}", broker), response.error_code));
+  std::vector<GroupSummary> groups;
+  groups.reserve(response.groups.size());
+  for (const auto& group : response.groups)
+    groups.push_back({std::string(group.group_id), std::string(group.group_type.empty() ? "classic" : group.group_type),
+                      std::string(group.protocol_type), std::string(group.group_state)});
+  return groups;
+}
+
 Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline) {
   return cluster.retry(deadline, [&]() -> Outcome<std::vector<GroupSummary>> {
     TRY_DO(cluster.any_broker(deadline));
     std::vector<GroupSummary> groups;
     for (const std::int32_t id : cluster.live_brokers()) {
-      TRY(Connection* const connection, cluster.broker(id, deadline));
-      TRY(const auto response, connection->call<protocol::ListGroupsResponse>(protocol::ListGroupsRequest{},
-                                                                              deadline.within(kRequestSecondsMax)));
-      TRY_DO(require_no_error(fmt::format("list the groups of broker {}", id), response.error_code));
-      for (const auto& group : response.groups)
-        groups.push_back({std::string(group.group_id),
-                          std::string(group.group_type.empty() ? "classic" : group.group_type),
-                          std::string(group.protocol_type), std::string(group.group_state)});
+      TRY(const std::vector<GroupSummary> some, list_groups_of(cluster, id, deadline));
+      groups.insert(groups.end(), some.begin(), some.end());
     }
     std::ranges::sort(groups, {}, &GroupSummary::id);
     // Two brokers list a group whose coordinator is moving.

@@ -21,6 +21,8 @@ struct GroupSummary {
 };
 /// The groups of all brokers, sorted by id.
 Outcome<std::vector<GroupSummary>> list_groups(Cluster& cluster, const Deadline& deadline);
+/// The groups that one broker coordinates. It makes one attempt.
+Outcome<std::vector<GroupSummary>> list_groups_of(Cluster& cluster, std::int32_t broker, const Deadline& deadline);
 
 struct GroupMember {
   std::string id = {};

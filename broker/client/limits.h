@@ -32,6 +32,8 @@ inline constexpr std::size_t kInboxBytes = 64 << 10;
 inline constexpr std::size_t kBatchContentBytesMax = 256 << 20;
 /// A producer sends its records once it holds this much. It is below the default of max.message.bytes.
 inline constexpr std::size_t kProducerBufferBytes = 512 << 10;
+/// The groups in one request about many. It keeps each response small.
+inline constexpr std::size_t kGroupsPerRequest = 100;
 /// The longest string that every version of the protocol can carry.
 inline constexpr std::size_t kStringBytesMax = 32'767;
 

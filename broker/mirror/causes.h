@@ -24,6 +24,10 @@ struct MirrorCause {
   static constexpr std::string_view kSourceRecreated = "source_recreated";
   static constexpr std::string_view kInvalidBatch = "invalid_batch";
 
+  // Only of groups. They resume once the cause is removed, and do not hold up a promotion.
+  static constexpr std::string_view kSourceRefused = "source_refused";
+  static constexpr std::string_view kGroupActive = "group_active";
+
   // These are stored in the metadata. The topic can only be promoted or deleted.
   static constexpr std::string_view kSourceTruncated = "source_truncated";
   static constexpr std::string_view kRecordsExpired = "records_expired";

@@ -15,6 +15,7 @@ namespace braid::broker {
 
 class GroupCoordinator;
 class Peers;
+class ShareCoordinator;
 class Topics;
 class TransactionCoordinator;
 
@@ -25,6 +26,7 @@ struct MirrorContext {
   Topics& topics;
   GroupCoordinator& groups;
   TransactionCoordinator& transactions;
+  ShareCoordinator& shares;
   Peers& peers;
   const Config& config;
   std::function<MirrorReport(const MirrorRequest&)> local_report = {};

@@ -49,6 +49,7 @@ void MirrorReport::merge(const MirrorReport& other) {
   refresh_age_ms = std::max(refresh_age_ms, other.refresh_age_ms);
   notices.merge(other.notices);
   transactions_attempt_age_ms = std::max(transactions_attempt_age_ms, other.transactions_attempt_age_ms);
+  groups.merge(other.groups);
   for (const auto& [name, theirs] : other.topics) {
     const auto [place, is_new] = topics.try_emplace(name, theirs);
     if (is_new) continue;
@@ -112,6 +113,15 @@ protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
             report.error.message, report.refresh_age_ms,  topics};
   data.notice_kinds = kinds;
   data.transactions_attempt_age_ms = report.transactions_attempt_age_ms;
+  std::vector<Data::Group> groups;
+  groups.reserve(report.groups.listed.size());
+  for (const MirrorGroupReport& each : report.groups.listed)
+    groups.push_back({each.id, each.type, each.offset_count, each.has_moved, each.error.cause, each.error.message});
+  data.groups = groups;
+  data.group_counts = report.groups.counts;
+  data.group_progress = report.groups.progress;
+  data.group_refresh_age_ms = report.groups.refresh_age_ms;
+  data.group_notice = report.groups.notice;
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -140,6 +150,15 @@ protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body)
     response.report.notices.add_omitted(listed.kind, listed.omitted);
   }
   response.report.transactions_attempt_age_ms = data.transactions_attempt_age_ms;
+  MirrorGroupsReport& groups = response.report.groups;
+  for (const auto& each : data.groups)
+    groups.listed.push_back({std::string(each.id), std::string(each.type), each.offset_count, each.has_moved,
+                             MirrorError{std::string(each.cause), std::string(each.message)}});
+  std::copy_n(data.group_counts.begin(), std::min(data.group_counts.size(), groups.counts.size()),
+              groups.counts.begin());
+  groups.progress = data.group_progress;
+  groups.refresh_age_ms = data.group_refresh_age_ms;
+  groups.notice = data.group_notice;
   return response;
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/mirror/group_report.h"
 #include "broker/mirror/mirror_notices.h"
 #include "broker/partition/mirror_state.h"
 #include "protocol/base/bytes.h"
@@ -73,6 +74,7 @@ struct MirrorReport {
   MirrorNotices notices = {};
   /// Like `refresh_age_ms` for the transactional ids alone, but a failed attempt counts too. 0 if none is to be made.
   std::int64_t transactions_attempt_age_ms = 0;
+  MirrorGroupsReport groups = {};
 
   /// Adds another broker's report. A topic is as far as it is on the broker that is furthest behind.
   void merge(const MirrorReport& other);

@@ -105,18 +105,16 @@ asio::awaitable<std::vector<OffsetCopier::SourceGroup>> OffsetCopier::list_own_g
 }
 
 void OffsetCopier::fetch_commits(std::span<SourceGroup> groups, Round& round) {
-  const auto fetch = [&](SourceGroup& group) -> Outcome<> {
-    TRY(client::Cluster* const cluster, link_.cluster());
-    TRY(client::Connection* const coordinator,
-        cluster->coordinator(client::KeyType::kGroup, group.id, link_.deadline()));
-    TRY(group.commits, client::fetch_commits_on(*coordinator, group.id, round.is_refresh, link_.deadline()));
-    return {};
-  };
-  for (SourceGroup& group : groups) {
-    const Outcome<> fetched = fetch(group);
-    if (fetched.has_value() || fetched.error().code == protocol::ErrorCode::kGroupIdNotFound) continue;
-    keep_worse(round.error, source_error(fetched.error()));
-    if (fetched.error().code == protocol::ErrorCode::kNone) return;  // the other groups would wait as long
+  const Outcome<client::Cluster*> cluster = link_.cluster();
+  if (cluster.has_error()) return keep_worse(round.error, source_error(cluster.error()));
+  std::vector<client::GroupToFetch> wanted;
+  for (const SourceGroup& group : groups) wanted.push_back({group.id});
+  auto fetched = client::fetch_group_commits(**cluster, wanted, round.is_refresh, link_.deadline());
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (fetched[i].has_value())
+      groups[i].commits = *std::move(fetched[i]);
+    else
+      keep_worse(round.error, source_error(fetched[i].error()));
   }
 }
 

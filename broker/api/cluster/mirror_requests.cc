@@ -1,8 +1,9 @@
 // Mirror, private key 10001, version 0: the requests of `braid mirror`, and those between brokers. ApiVersions does not
 // list it.
 //
-// - The status needs Describe on the cluster, and shows the topics that the client may describe. Refreshing and
-//   promoting need Alter on the cluster, which shows all topics. Brokers ask each other with ClusterAction.
+// - The status needs Describe on the cluster, and shows the topics and groups that the client may describe. Refreshing
+// and
+//   promoting need Alter on the cluster, which shows all of them. Brokers ask each other with ClusterAction.
 // - The status is answered at once. A promotion is answered when it has durably begun.
 #include "broker/api/handlers.h"
 
@@ -22,6 +23,9 @@ boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest requ
   MirrorResponse response = co_await node.mirror.respond(std::move(request));
   std::erase_if(response.report.topics, [&](const auto& entry) {
     return !visible.allows(AclOperation::kDescribe, topic_resource(entry.first));
+  });
+  std::erase_if(response.report.groups.listed, [&](const MirrorGroupReport& group) {
+    return !visible.allows(AclOperation::kDescribe, group_resource(group.id));
   });
   promise.complete(mirror_reply(head, response));
 }

@@ -7,6 +7,7 @@
 #include "broker/coordinator/groups/group_value.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/cg_01_offset_commit.h"
+#include "protocol/messages/copied_offset.h"
 #include "protocol/messages/decoded.h"
 #include "protocol/messages/encoded.h"
 
@@ -42,6 +43,11 @@ Bytes key_bytes(std::string_view group) {
 }  // namespace
 
 GroupRecord record_of_offset(const OffsetKey& key, const CommittedOffset& committed) {
+  if (committed.is_copy) {
+    const protocol::CopiedOffsetData copy{committed.offset,           committed.leader_epoch, committed.metadata,
+                                          committed.commit_timestamp, committed.topic_id,     true};
+    return {key_bytes(key), encode_prefixed(kOffsetWithTopicIdValueVersion, copy, 0)};
+  }
   protocol::OffsetCommitValue value;
   value.offset = committed.offset;
   value.metadata = committed.metadata;
@@ -109,6 +115,13 @@ Result<CommittedOffset> parse_offset(ByteView value) {
   protocol::Arena arena;
   protocol::OffsetCommitValue offset;
   const std::int16_t version = in.i16();
+  if (version == kOffsetWithTopicIdValueVersion) {
+    protocol::CopiedOffsetData tagged;
+    TRY_DO(protocol::decode(in, 0, arena, tagged));
+    return CommittedOffset{
+        tagged.offset,   tagged.leader_epoch, std::string(tagged.metadata), tagged.commit_timestamp, -1,
+        tagged.topic_id, tagged.is_copy};
+  }
   TRY_DO(protocol::decode(in, version, arena, offset));
   return CommittedOffset{offset.offset,           offset.leader_epoch,     std::string(offset.metadata),
                          offset.commit_timestamp, offset.expire_timestamp, offset.topic_id};

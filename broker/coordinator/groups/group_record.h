@@ -28,6 +28,7 @@ struct CommittedOffset {
   std::int64_t commit_timestamp = 0;
   std::int64_t expire_timestamp = -1;  // -1: as the broker is configured
   protocol::Uuid topic_id = {};        // unset if it was not stored
+  bool is_copy = false;                // the mirror wrote it, and it has not begun to age
 };
 
 /// What a key names. Borrowed: of one that was parsed, from its bytes.

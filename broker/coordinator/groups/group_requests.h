@@ -100,6 +100,7 @@ struct OffsetToCommit {
   std::int32_t leader_epoch = -1;
   std::string_view metadata;
   protocol::Uuid topic_id = {};
+  bool is_copy = false;  // from the mirror's source
 };
 
 struct CommitQuestion {

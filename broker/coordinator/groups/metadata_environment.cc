@@ -6,14 +6,16 @@
 
 #include "broker/config/config_key.h"
 #include "broker/config/value.h"
+#include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
 
 namespace braid::broker {
 namespace {
 
-std::optional<SubscribableTopic> subscribable(const TopicImage* topic) {
+std::optional<SubscribableTopic> subscribable(const MetadataImage& image, const TopicImage* topic) {
   if (topic == nullptr) return std::nullopt;
-  return SubscribableTopic{topic->id, topic->name, topic->partition_count};
+  return SubscribableTopic{topic->id, topic->name, topic->partition_count,
+                           is_read_only_mirror(image.stored_topic(*topic))};
 }
 
 /// A new version makes every group evaluate its regular expressions over all topics, so frequent changes that cannot
@@ -37,11 +39,11 @@ void MetadataEnvironment::update(std::shared_ptr<const MetadataImage> latest, st
 }
 
 std::optional<SubscribableTopic> MetadataEnvironment::find_topic(std::string_view name) const {
-  return subscribable(image_->find(name));
+  return subscribable(*image_, image_->find(name));
 }
 
 std::optional<SubscribableTopic> MetadataEnvironment::find_topic(const protocol::Uuid& id) const {
-  return subscribable(image_->find(id));
+  return subscribable(*image_, image_->find(id));
 }
 
 std::int64_t MetadataEnvironment::setting(std::string_view group_id, std::string_view key) const {

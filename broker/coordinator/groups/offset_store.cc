@@ -38,6 +38,7 @@ std::vector<ErrorCode> OffsetStore::commit(const CommitQuestion& question, Group
     }
     CommittedOffset committed{each.offset, each.leader_epoch, std::string(each.metadata), time.wall.milliseconds, -1};
     if (settings_.stores_topic_ids) committed.topic_id = each.topic_id;
+    committed.is_copy = each.is_copy;
     if (question.retention_ms) committed.expire_timestamp = later(time.wall, *question.retention_ms);
     out.records.push_back(record_of_offset({question.group_id, each.topic, each.partition}, committed));
     bytes += out.records.back().size_bytes();
@@ -119,7 +120,10 @@ void OffsetStore::expire_group(const std::string& group_id, const DurableGroups:
   for (const auto& [topic, partitions] : durable.offsets) {
     const bool kept = group != nullptr && expiry.keeps_subscribed && group->is_subscribed(topic);
     for (const auto& [partition, committed] : partitions) {
-      if (!kept && has_expired(committed, expiry, time) && !durable.has_pending(topic, partition)) {
+      if (committed.is_copy) {
+        anything_left = true;
+        if (!durable.has_pending(topic, partition)) age_if_promoted({group_id, topic, partition}, committed, time, out);
+      } else if (!kept && has_expired(committed, expiry, time) && !durable.has_pending(topic, partition)) {
         out.records.push_back(record_of_no_offset({group_id, topic, partition}));
       } else {
         anything_left = true;
@@ -127,6 +131,16 @@ void OffsetStore::expire_group(const std::string& group_id, const DurableGroups:
     }
   }
   if (!anything_left) groups_.remove(group_id, out.records);
+}
+
+void OffsetStore::age_if_promoted(const OffsetKey& key, const CommittedOffset& copy, GroupTime time,
+                                  GroupOutcome& out) const {
+  const std::optional<SubscribableTopic> topic = environment_.find_topic(key.topic);
+  if (topic && topic->is_mirrored) return;
+  CommittedOffset own = copy;
+  own.is_copy = false;
+  own.commit_timestamp = time.wall.milliseconds;
+  out.records.push_back(record_of_offset(key, own));
 }
 
 bool OffsetStore::has_expired(const CommittedOffset& committed, const OffsetExpiry& expiry, GroupTime time) const {

@@ -14,6 +14,7 @@ struct SubscribableTopic {
   protocol::Uuid id;
   std::string_view name;
   std::int32_t partition_count = 0;
+  bool is_mirrored = false;  // it, or the topic that it is a view of, is a mirror that has not been promoted
 };
 
 /// A group's configuration, with the broker's values as defaults.

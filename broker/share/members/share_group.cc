@@ -136,9 +136,11 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
     names.insert(member.profile.topics.begin(), member.profile.topics.end());
 
   bool has_new_partitions = false;
+  bool takes_copy = false;
   std::uint64_t initialized_count = 0;
   for (const std::string& name : names) {
     const auto topic = environment_.find_topic(name);
+    takes_copy = (topic && stored_.copied_topics.erase(topic->id) > 0) || takes_copy;
     if (!topic || stored_.deleting.contains(topic->id)) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (lists(stored_.initialized, {topic->id, index})) {
@@ -153,7 +155,7 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
 
   const auto hash =
       static_cast<std::int64_t>(static_cast<std::uint64_t>(topics_hash(names, environment_)) + initialized_count);
-  if (!members_changed && hash == stored_.metadata_hash) return;
+  if (!members_changed && !takes_copy && hash == stored_.metadata_hash) return;
   stored_.raise_epoch(hash);
   write(ShareRecordType::kGroupEpoch, out);
 }
@@ -227,14 +229,21 @@ bool ShareGroup::has_state_of(const protocol::Uuid& topic) const {
          stored_.deleting.contains(topic);
 }
 
-void ShareGroup::begin_reset(const ConsumedPartitions& partitions, GroupOutcome& out) {
+void ShareGroup::begin_reset(const ConsumedPartitions& partitions, GroupOutcome& out, bool is_copy) {
   if (partitions.empty()) return;
+  const std::size_t copied_before = stored_.copied_topics.size();
+  for (const ConsumedPartition& partition : partitions) {
+    if (!is_copy) stored_.copied_topics.erase(partition.topic);
+    if (is_copy && !has_state_of(partition.topic)) stored_.copied_topics.insert(partition.topic);
+  }
   // The group epoch becomes the state epoch, which fences a leader that still has the old state.
   if (std::ranges::any_of(partitions, [this](const ConsumedPartition& each) { return has_state_of(each.topic); })) {
     stored_.raise_epoch(stored_.metadata_hash);
     write(ShareRecordType::kGroupEpoch, out);
     stored_.mark_target_current(0);
     write(ShareRecordType::kTargetEpoch, out);
+  } else if (stored_.copied_topics.size() != copied_before) {
+    write(ShareRecordType::kGroupEpoch, out);
   }
   for (const ConsumedPartition& partition : partitions) {
     const auto topic = environment_.find_topic(partition.topic);
@@ -288,6 +297,7 @@ void ShareGroup::finish_calls(std::span<const StateCall> calls, GroupOutcome& ou
   for (const auto& [topic, all] : deleted) changed = (all && stored_.deleting.erase(topic) > 0) || changed;
   if (!changed) return;
   write(ShareRecordType::kStateTopics, out);
+  forget_copies_without_state(out);
   environment_version_ = -1;
   stored_.target_timestamp = 0;  // new partitions do not wait for the assignment interval
 }
@@ -297,6 +307,12 @@ void ShareGroup::forget_deleted_topics(GroupOutcome& out) {
   for (StateTopics* const list : {&stored_.initializing, &stored_.initialized, &stored_.deleting})
     count += std::erase_if(*list, [this](const auto& topic) { return !environment_.find_topic(topic.first); });
   if (count > 0) write(ShareRecordType::kStateTopics, out);
+  forget_copies_without_state(out);
+}
+
+void ShareGroup::forget_copies_without_state(GroupOutcome& out) {
+  if (std::erase_if(stored_.copied_topics, [this](const protocol::Uuid& topic) { return !has_state_of(topic); }) > 0)
+    write(ShareRecordType::kGroupEpoch, out);
 }
 
 // -- the group as a whole

@@ -42,7 +42,8 @@ class ShareGroup final : public LiveGroup {
   // -- the state of its partitions
 
   /// Lists partitions as initializing, so that they get state anew.
-  void begin_reset(const ConsumedPartitions& partitions, GroupOutcome& out);
+  /// `is_copy` says that the mirror does it, which keeps the topics among the copied ones or adds those without state.
+  void begin_reset(const ConsumedPartitions& partitions, GroupOutcome& out, bool is_copy = false);
   /// Lists as deleting those of the topics that have state.
   void begin_deletion(const std::set<protocol::Uuid>& topics, GroupOutcome& out);
   bool has_state_of(const protocol::Uuid& topic) const;
@@ -83,6 +84,7 @@ class ShareGroup final : public LiveGroup {
   /// Returns true if the member's partitions changed.
   bool adopt_target(ShareMember& member, GroupOutcome& out);
   void remove(const std::set<std::string>& member_ids, GroupOutcome& out);
+  void forget_copies_without_state(GroupOutcome& out);
   void write(ShareRecordType type, GroupOutcome& out, const ShareMember* member = nullptr) const {
     out.records.push_back(share_record(type, stored_, member));
   }

@@ -12,6 +12,7 @@
 #include "protocol/messages/cg_13_share_group_target_assignment_member.h"
 #include "protocol/messages/cg_14_share_group_current_member_assignment.h"
 #include "protocol/messages/cg_15_share_group_state_partition_metadata.h"
+#include "protocol/messages/copied_share_group.h"
 #include "protocol/messages/decoded.h"
 #include "protocol/messages/encoded.h"
 
@@ -20,7 +21,7 @@ namespace {
 namespace share_records {
 
 using ProfileValue = protocol::ShareGroupMemberMetadataValue;
-using GroupEpochValue = protocol::ShareGroupMetadataValue;
+using GroupEpochValue = protocol::CopiedShareGroupData;
 using TargetEpochValue = protocol::ShareGroupTargetAssignmentMetadataValue;
 using TargetValue = protocol::ShareGroupTargetAssignmentMemberValue;
 using CurrentValue = protocol::ShareGroupCurrentMemberAssignmentValue;
@@ -73,7 +74,10 @@ protocol::Bytes encode_member(ShareRecordType type, const ShareMember& member) {
 }
 
 protocol::Bytes encode_group(ShareRecordType type, const StoredShareGroup& group) {
-  if (type == ShareRecordType::kGroupEpoch) return encode_value(GroupEpochValue{group.epoch, group.metadata_hash});
+  if (type == ShareRecordType::kGroupEpoch) {
+    const std::vector<protocol::Uuid> copied(group.copied_topics.begin(), group.copied_topics.end());
+    return encode_value(GroupEpochValue{group.epoch, group.metadata_hash, copied});
+  }
   if (type == ShareRecordType::kTargetEpoch)
     return encode_value(TargetEpochValue{group.target_epoch, group.target_timestamp});
   std::deque<std::vector<std::int32_t>> indexes;
@@ -107,6 +111,7 @@ void store(const CurrentValue& value, ShareMember& member) {
 void store(const GroupEpochValue& value, StoredShareGroup& group) {
   group.epoch = value.epoch;
   group.metadata_hash = value.metadata_hash;
+  group.copied_topics = {value.copied_topics.begin(), value.copied_topics.end()};
 }
 
 void store(const TargetEpochValue& value, StoredShareGroup& group) {

@@ -57,6 +57,8 @@ struct StoredShareGroup : GroupEpochs {
   StateTopics initializing;
   StateTopics initialized;
   StateTopics deleting;  // whole topics, without partitions
+  /// The topics whose state the mirror created, until a member subscribes to them or a client resets them.
+  std::set<protocol::Uuid> copied_topics;
 };
 
 /// The record of this type. `member` is needed for the types that describe one.

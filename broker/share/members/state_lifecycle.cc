@@ -80,12 +80,12 @@ boost::asio::awaitable<void> StateLifecycle::submit(std::vector<StateCall>& call
   calls.insert(calls.end(), failed.begin(), failed.end());
 }
 
-boost::asio::awaitable<ErrorCode> StateLifecycle::reset(StartOffsets starts) {
+boost::asio::awaitable<ErrorCode> StateLifecycle::reset(StartOffsets starts, bool is_copy) {
   if (const ErrorCode error = check_idle(); error != ErrorCode::kNone) co_return error;
   ConsumedPartitions partitions;
   for (const auto& start : starts) partitions.insert(start.first);
   GroupOutcome outcome;
-  group()->begin_reset(partitions, outcome);
+  group()->begin_reset(partitions, outcome, is_copy);
   log_->write(std::move(outcome));
   co_return co_await complete_pending(std::move(starts));
 }

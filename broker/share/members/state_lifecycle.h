@@ -30,8 +30,8 @@ class StateLifecycle {
   /// Makes the group's pending calls, and returns the first error. COORDINATOR_LOAD_IN_PROGRESS, which clients retry,
   /// while another request is doing so. Partitions that are not in `starts` keep a start offset that they have.
   boost::asio::awaitable<protocol::ErrorCode> complete_pending(StartOffsets starts);
-  /// These two also fail with NON_EMPTY_GROUP.
-  boost::asio::awaitable<protocol::ErrorCode> reset(StartOffsets starts);
+  /// These two also fail with NON_EMPTY_GROUP. `is_copy` is for the mirror: ShareGroup::begin_reset().
+  boost::asio::awaitable<protocol::ErrorCode> reset(StartOffsets starts, bool is_copy = false);
   boost::asio::awaitable<protocol::ErrorCode> remove(std::set<protocol::Uuid> topics);
   /// remove() for all topics.
   boost::asio::awaitable<protocol::ErrorCode> remove_all();
