@@ -136,6 +136,7 @@ Outcome<> Connection::exchange_all(std::vector<PreparedRequest> requests,
                                    const std::function<Outcome<>(std::size_t, ByteView)>& take,
                                    const Deadline& deadline) {
   if (socket_.number() < 0) return Failure{address_.text() + ": not connected", true};
+  TRY_DO(renew_session(deadline));
   const std::uint32_t first_id = correlation_id_ + 1;
   std::vector<ByteView> pieces;
   for (PreparedRequest& request : requests) {

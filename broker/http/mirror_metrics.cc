@@ -13,6 +13,9 @@ void add_mirror(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   for (const std::string_view state : {"starting", "mirroring", "stopped", "promoting", "promoted"})
     page.add(std::ranges::count(report.topics, state, [](const auto& entry) { return entry.second.state(); }),
              {{"state", std::string(state)}});
+  page.gauge("braid_mirror_groups", "groups of the mirror's source that this broker coordinates, by state");
+  for (std::size_t i = 0; i < report.groups.counts.size(); ++i)
+    page.add(report.groups.counts[i], {{"state", std::string(kMirrorGroupStateNames[i])}});
   page.gauge("braid_mirror_source_error", "1 while the source's topics or offsets cannot be followed")
       .add(!report.error.empty());
   if (snapshot.detail == MetricsDetail::kBroker) return;

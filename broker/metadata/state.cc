@@ -182,7 +182,9 @@ Result<void> MetadataState::replay_config(Reader& in, Arena& arena) {
   } else {
     image.resources.put(std::make_shared<const ResourceImage>(std::move(resource)));
   }
-  if (type == ConfigResource::kBroker) broker_altered_ = true;
+  // A name that is not a broker id only holds stored values, which no topic derives its settings from.
+  const bool is_id = said.resource_name.find_first_not_of("0123456789") == std::string_view::npos;
+  if (type == ConfigResource::kBroker && is_id) broker_altered_ = true;
   return protocol::ok();
 }
 

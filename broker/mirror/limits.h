@@ -23,15 +23,20 @@ inline constexpr std::chrono::milliseconds kMirrorReplicationWait{1000};
 inline constexpr std::chrono::milliseconds kMirrorRetryPause{100};
 /// The source may ask for a pause because of its quotas.
 inline constexpr std::chrono::milliseconds kMirrorThrottleMax{60'000};
-/// One step of work against the source, such as listing its topics, or fetching one group's offsets.
+/// One step of work against the source, such as listing its topics, or fetching the offsets of some groups.
 inline constexpr double kMirrorStepSeconds = 30;
 /// A request to another broker of this cluster, or a wait for its replicas.
 inline constexpr std::chrono::milliseconds kMirrorPeerTimeout{5000};
 /// Topics whose configuration one round reads, and that it creates. A response has some 2 KiB for each.
 inline constexpr std::size_t kMirrorTopicsPerStep = 200;
 /// Groups whose offsets are held at a time, and offsets in one commit, which must fit into a coordinator's batch.
-inline constexpr std::size_t kMirrorGroupsPerStep = 200;
+inline constexpr std::size_t kMirrorGroupsPerStep = 1000;
 inline constexpr std::size_t kMirrorOffsetsPerCommit = 100;
+/// Groups whose configuration a periodic round reads, at some 2 KiB each, and that one metadata commit changes.
+inline constexpr std::size_t kMirrorGroupConfigsPerRound = 200;
+inline constexpr std::size_t kMirrorGroupConfigsPerCommit = 100;
+/// A promotion asks for one refresh after another. They write an unchanged offset again at most this often.
+inline constexpr std::int64_t kMirrorRenewAgeMsMin = 10'000;
 /// The source's transactional ids that are copied. A listing of that many takes about 100 MiB.
 inline constexpr std::size_t kMirrorTransactionalIdsMax = 1'000'000;
 /// The ids of one DescribeTransactions request and their names. Storing them takes a few milliseconds of the lane.

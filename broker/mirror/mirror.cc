@@ -113,6 +113,7 @@ MirrorReport Mirror::local_report(const MirrorRequest& request) {
   if (request.refresh) follower_->transactions().report(request, report);
   keep_worse(report.error, follower_->error());
   report.refresh_age_ms = follower_->refresh_age_ms();
+  report.groups = follower_->groups();
   if (request.refresh) follower_->refresh();
   return report;
 }

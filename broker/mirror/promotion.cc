@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view kForcedNotice = "forced";
 constexpr std::string_view kNoLocalCopyNotice = "no_local_copy";
+constexpr std::string_view kGroupNotice = "group";
 
 std::string cause_and_message(const MirrorError& error) {
   return error.empty() ? "" : error.cause + ": " + error.message;
@@ -26,6 +27,18 @@ bool happened_since(std::int64_t age_ms, double asked_at, double time) {
 bool has_mirroring_topic(const MirrorReport& report) {
   return std::ranges::any_of(report.topics,
                              [](const auto& entry) { return entry.second.phase == MirrorPhase::kMirroring; });
+}
+
+/// Names the groups that a promotion leaves behind, in whole or in part.
+void add_group_notices(const MirrorGroupsReport& groups, MirrorNotices& notices) {
+  std::int64_t unnamed = groups.count(MirrorGroupState::kWaiting) + groups.count(MirrorGroupState::kFailed);
+  if (!groups.notice.empty()) notices.add(kGroupNotice, "", groups.notice);
+  for (const MirrorGroupReport& group : groups.listed) {
+    if (group.error.empty()) continue;
+    notices.add(kGroupNotice, group.id, cause_and_message(group.error));
+    --unnamed;
+  }
+  notices.add_omitted(kGroupNotice, unnamed);
 }
 
 }  // namespace
@@ -129,6 +142,7 @@ Outcome<bool> Promotion::loses_nothing(const MirrorReport& report, double asked_
   }
   if (!report.error.empty() && !is_transient(report.error)) return Failure{cause_and_message(report.error)};
   waiting_for_ = lag > 0 ? fmt::format("{} offsets to copy", lag) : "checking the source a last time";
+  if (settled_at_) follow_groups(report.groups, asked_at, now);
   if (!obstacle.empty()) waiting_for_ = obstacle;
   if (has_grown) progressed_at_ = now;
   // Offsets are never copied beyond the records, so a copy that began before the last record arrived is not final.
@@ -158,7 +172,19 @@ Outcome<bool> Promotion::follow_topic(const std::string& name, const MirrorTopic
   return has_grown;
 }
 
+void Promotion::follow_groups(const MirrorGroupsReport& groups, double asked_at, double now) {
+  const bool has_advanced = std::exchange(group_progress_, groups.progress) != groups.progress;
+  if (happened_since(groups.refresh_age_ms, asked_at, *settled_at_ + kMirrorQuietSeconds)) return;
+  if (has_advanced) progressed_at_ = now;
+  if (groups.listed.empty()) return;
+  const MirrorGroupReport& first = groups.listed.front();
+  waiting_for_ = first.state() == MirrorGroupState::kWaiting
+                     ? "group '" + first.id + "': " + cause_and_message(first.error)
+                     : fmt::format("copying {} group(s) a last time", groups.total());
+}
+
 Outcome<> Promotion::accept(MirrorReport report) {
+  if (has_mirroring_topic(report)) add_group_notices(report.groups, report.notices);
   for (const auto& [name, topic] : report.topics) {
     if (topic.partition_count > 0) continue;
     if (!options_.topics.empty()) return Failure{"topic " + name + " has no local copy"};

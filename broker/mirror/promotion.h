@@ -52,6 +52,8 @@ class Promotion {
   Outcome<bool> loses_nothing(const MirrorReport& report, double asked_at, double now);
   /// Returns whether the copy has grown since the previous report.
   Outcome<bool> follow_topic(const std::string& name, const MirrorTopicReport& topic, double asked_at);
+  /// While the last copy of the groups is awaited, it counts as progress and is named.
+  void follow_groups(const MirrorGroupsReport& groups, double asked_at, double now);
   /// Chooses the topics, and moves on to the request that promotes them.
   Outcome<> accept(MirrorReport report);
   std::string consequence() const;
@@ -64,6 +66,7 @@ class Promotion {
   bool may_have_begun_ = false;
   std::optional<double> settled_at_;  // since then, the copy has had no lag and has not grown
   std::map<std::pair<std::string, std::int32_t>, SeenPartition> partitions_;
+  std::int64_t group_progress_ = 0;
   std::string waiting_for_;
   MirrorReport accepted_;
 };

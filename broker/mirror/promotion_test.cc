@@ -76,6 +76,8 @@ struct Site {
     wants_refresh = wants_refresh || request.refresh;
     MirrorReport report{error, age_ms(refreshed_at)};
     report.transactions_attempt_age_ms = age_ms(attempted_at);
+    report.groups = groups;
+    report.groups.refresh_age_ms = report.refresh_age_ms;
     if (request.refresh && phase == MirrorPhase::kMirroring) report.notices = notices;
     MirrorTopicReport& topic = report.topics["orders"] = {phase, false, 2, topic_error};
     for (std::int32_t index = 0; index < 2; ++index)
@@ -105,6 +107,7 @@ struct Site {
   MirrorError error = {};
   MirrorError topic_error = {};
   MirrorNotices notices = {};
+  MirrorGroupsReport groups = {};
   std::int32_t open_transactions = 0;
   std::int64_t offsets_per_tick = 10;
   double refresh_seconds = 0.25;
@@ -134,6 +137,31 @@ TEST(Promotion, ALongCopyDoesNotTimeOutWhileItProgresses) {
   site.write(0, 2000);
   EXPECT_EQ(site.promote({.timeout_seconds = 3}), "promoted");
   EXPECT_EQ(site.parts[0].end, 2000);
+}
+
+TEST(Promotion, ProgressOnGroupsIsProgressUntilTheyAreCopied) {
+  Site slow;
+  slow.refresh_seconds = 20;
+  EXPECT_EQ(slow.promote({.timeout_seconds = 3}, [&] { ++slow.groups.progress; }), "promoted");
+  Site stuck;
+  stuck.refresh_seconds = 20;
+  stuck.groups.add({.id = "billing", .error = source_is_lost()});
+  EXPECT_TRUE(says(stuck.promote({.timeout_seconds = 3}), "timed out", "group 'billing': source_unavailable"));
+  Site blocked;
+  blocked.topic_error = source_is_lost();
+  EXPECT_TRUE(says(blocked.promote({.timeout_seconds = 3}, [&] { ++blocked.groups.progress; }), "timed out"));
+}
+
+TEST(Promotion, GroupsThatAreLeftBehindAreNamedOrCounted) {
+  for (const bool force : {false, true}) {
+    Site site;
+    site.groups.add({.id = "copied"});
+    for (int i = 0; i < 500; ++i) site.groups.add({.id = std::to_string(i), .error = {"not_authorized", "denied"}});
+    EXPECT_EQ(site.promote({.force = force}), "promoted");
+    const MirrorNotices::OfKind& named = site.accepted.notices.by_kind().at("group");
+    EXPECT_EQ(named.messages.at("0"), "not_authorized: denied");
+    EXPECT_EQ(std::ssize(named.messages) + named.omitted, 500);
+  }
 }
 
 TEST(Promotion, ItIsRefusedForWhatWaitingCannotChange) {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "broker/mirror/group_copier.h"
 #include "broker/mirror/mirror_fetcher.h"
-#include "broker/mirror/offset_copier.h"
 #include "broker/mirror/round_timer.h"
 #include "broker/mirror/topic_sync.h"
 #include "broker/mirror/transaction_copier.h"
@@ -32,6 +32,7 @@ class SourceFollower final : private LeadershipListener {
   const TopicSync& topics() const { return topics_; }
   const TransactionCopier& transactions() const { return transactions_; }
   const LedPartitions& led() const { return led_; }
+  MirrorGroupsReport groups() const { return offsets_.report(); }
   /// About no particular topic.
   MirrorError error() const;
   MirrorError error_of(const TopicImage& topic, bool of_refresh) const;
@@ -56,7 +57,7 @@ class SourceFollower final : private LeadershipListener {
   LedPartitions led_;
   FetchAllowance allowance_;
   TopicSync topics_;
-  OffsetCopier offsets_;
+  GroupCopier offsets_;
   TransactionCopier transactions_;
   std::map<std::int32_t, std::shared_ptr<MirrorFetcher>> fetchers_;  // by the source's broker id
   std::map<std::string, std::string> logged_causes_;                 // by topic; the empty name is the source

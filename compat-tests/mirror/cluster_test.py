@@ -11,7 +11,8 @@ from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.server_process import wait_until
-from harness.transaction_calls import FENCED, Producer, Refused
+from harness.share_calls import configure_group, progress, set_start_offsets
+from harness.transaction_calls import FENCED, GROUP, Producer, Refused
 from mirror_case import QUICK, SMALL, MirrorCase, bounds, commit, keyed, send, trim
 from scripted_source import ScriptedSource
 
@@ -53,17 +54,19 @@ class InACluster(MirrorCase):
         self.aborted = producers
 
     def test_failover_and_promotion_with_colliding_producer_ids(self):
-        source = self.broker()
+        shares = {"share.coordinator.state.topic.num.partitions": 3}
+        source = self.broker(shares)
         theirs = self.theirs = self.session(source.port)
         theirs.create("trimmed", PARTITIONS)
         for partition in [*range(PARTITIONS)] * 2:
             send(theirs, "trimmed", record_batch(4), partition)
         for partition in range(PARTITIONS):
             trim(theirs, "trimmed", 6, partition)
-        settings = {**SMALL, **QUICK, "mirror.bootstrap.servers": source.address, "default.replication.factor": 3, "broker.session.timeout.ms": 3000}
+        settings = {**SMALL, **QUICK, **shares, "mirror.bootstrap.servers": source.address,
+                    "default.replication.factor": 3, "broker.session.timeout.ms": 3000}
         with Cluster(3, settings, LAYOUTS) as self.cluster:
             ours = self.ours = self.session(*(broker.port for broker in self.cluster.brokers.values()))
-            standby = self.session(self.mirror_of(self.cluster.bootstrap).port)
+            standby = self.session(self.mirror_of(self.cluster.bootstrap, shares).port)
             standby_address, self.address = self.address, self.cluster.bootstrap
             theirs.create("orders", PARTITIONS)
             self.writer = Producer(theirs, "writer", version=1)
@@ -75,6 +78,9 @@ class InACluster(MirrorCase):
             self.assert_same(theirs, ours, "trimmed", PARTITIONS)
             commit(theirs, "billing", "orders", 2)
             wait_until(lambda: ours.committed("billing", "orders") == 2, "the offset")
+            configure_group(theirs, "workers", {"share.delivery.count.limit": 3})
+            set_start_offsets(theirs, "workers", "orders", [1])
+            wait_until(lambda: len(progress(ours, "workers")) == PARTITIONS, "the share group")
 
             victim = self.kill_leader()
             self.write("second", True)
@@ -87,12 +93,17 @@ class InACluster(MirrorCase):
             send(theirs, "orders", record_batch(3), 2)
             for partition in range(PARTITIONS):
                 commit(theirs, f"group-{partition}", "orders", 5, partition)
+            set_start_offsets(theirs, "workers", "orders", [0, 4])
+            theirs.call((GROUP, "billing"), "delete_groups", 2, groups_names=["billing"])
+            wait_until(lambda: ours.committed("billing", "orders") == -1, "the deletion")
             self.force_open_transactions()
             self.assertEqual([(row["topic"], row["lag"]) for row in self.command("promote", "orders", "trimmed")], [("orders", 0), ("trimmed", 0)])
             self.writer.session = ours
             for producer in self.aborted:
                 self.assertRaisesRegex(Refused, f"error {FENCED}$", producer.end, True)
             self.assertEqual([ours.committed(f"group-{index}", "orders", index) for index in range(PARTITIONS)], [5] * PARTITIONS)
+            self.assertEqual([start for _, (start, _) in sorted(progress(ours, "workers").items())], [0, 4, 0])
+            self.assertEqual(self.command("status")["group_counts"]["copied"], PARTITIONS + 1)
             self.assert_same(theirs, ours, "orders", PARTITIONS)
 
             # Each new leader takes the source's producer id as new, and then knows the local producer.

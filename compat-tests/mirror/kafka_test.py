@@ -21,8 +21,9 @@ from harness.cluster_admin import Admin
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
 from harness.server_process import HOST, wait_until
-from harness.transaction_calls import FENCED, Producer, Refused
-from mirror_case import COMPACTED, MirrorCase, bounds, commit, keyed, send, stored_batches, trim
+from harness.share_calls import configure_group, set_start_offsets
+from harness.transaction_calls import FENCED, GROUP, Producer, Refused
+from mirror_case import COMPACTED, MirrorCase, bounds, commit, group_configs, keyed, send, starts, stored_batches, trim
 from transactional_ids_test import notices_of, recommit, transaction
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -213,6 +214,30 @@ class FromKafka(KafkaCase):
                 # Braid fences a version 2 commit after an abort, where Kafka returns INVALID_TXN_STATE: docs/kafka_differences.md.
                 expected = FENCED if (key, version) == ((2, False), 5) else recommit(theirs, committable, version)
                 self.assertEqual(recommit(ours, committable, version), expected, (key, version))
+
+    def test_share_groups_and_deletions_move_over(self):
+        shares = {"share.coordinator.state.topic.num.partitions": 1}
+        port = self.server(kafka_applications.SourceKafka, "kafka",
+                           {**KAFKA, **shares, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1})
+        theirs = self.session(port)
+        theirs.create("jobs", 2)
+        for partition in range(2):
+            send(theirs, "jobs", record_batch(100), partition)
+        commit(theirs, "gone", "jobs", 5)
+        for group in ("workers", "future"):
+            configure_group(theirs, group, {"share.delivery.count.limit": 3})
+        for group in ("workers", "idle"):
+            set_start_offsets(theirs, group, "jobs", [40])
+        ours = self.session(self.mirror_of(f"{HOST}:{port}", shares).port)
+        wait_until(lambda: ours.committed("gone", "jobs") == 5 and starts(ours, "idle"), "the copies", JVM_SECONDS)
+        theirs.call((GROUP, "gone"), "delete_groups", 2, groups_names=["gone"])
+        theirs.call((GROUP, "idle"), "delete_groups", 2, groups_names=["idle"])
+        wait_until(lambda: ours.committed("gone", "jobs") == -1 and not starts(ours, "idle"), "the deletions", JVM_SECONDS)
+        self.command("promote", "--all")
+        self.assertEqual(starts(ours, "workers"), {("jobs", 0): 40, ("jobs", 1): 0})
+        self.assertEqual([group_configs(ours, group) for group in ("workers", "future")], [{"share.delivery.count.limit": "3"}] * 2)
+        status = self.command("status")
+        self.assertEqual((status["group_counts"]["copied"], status["group_notice"]), (status["group_counts"]["total"], None))
 
     def test_the_way_back_keeps_the_partition_count(self):
         braid = self.broker()

@@ -15,6 +15,7 @@ from harness.cluster import ClusterBroker
 from harness.odd_batches import batch, record
 from harness.records_on_the_wire import varint
 from harness.server_process import wait_until
+from harness.share_calls import GROUP_RESOURCE, progress
 from harness.transaction_calls import GROUP, Session, sized
 
 SMALL = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
@@ -22,6 +23,7 @@ QUICK = {"mirror.refresh.interval.ms": 100}
 CLEANS = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50}
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 50, "min.cleanable.dirty.ratio": 0}
 EARLIEST = -2
+DYNAMIC_GROUP_CONFIG = 8
 
 
 def keyed(*pairs: tuple[str, str | None], tag: str | None = None, **fields: Any) -> bytes:
@@ -45,6 +47,17 @@ def trim(session: Session, topic: str, before: int, partition: int = 0) -> None:
 def commit(session: Session, group: str, topic: str, offset: int, partition: int = 0, metadata: str = "") -> None:
     one = {"partition_index": partition, "committed_offset": offset, "committed_leader_epoch": 7, "committed_metadata": metadata}
     session.call((GROUP, group), "offset_commit", 8, group_id=group, topics=[{"name": topic, "partitions": [one]}])
+
+
+def group_configs(session: Session, group: str) -> dict[str, str]:
+    resource = {"resource_type": GROUP_RESOURCE, "resource_name": group, "configuration_keys": None}
+    described = session.call(None, "describe_configs", 4, resources=[resource])["results"][0]["configs"]
+    return {each["name"]: each["value"] for each in described if each["config_source"] == DYNAMIC_GROUP_CONFIG}
+
+
+def starts(session: Session, group: str) -> dict[tuple[str, int], int]:
+    """The start offsets of a share group."""
+    return {place: start for place, (start, _) in progress(session, group).items()}
 
 
 def offset_at(session: Session, topic: str, partition: int = 0, timestamp: int = -1) -> int:

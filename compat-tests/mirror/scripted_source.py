@@ -47,18 +47,19 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         connection: socket.socket = request
-        names = {api_named(name).key: name for name in VERSIONS | self.versions}
         with contextlib.suppress(OSError), connection.makefile("rb") as stream:
             while size := stream.read(4):
-                body = io.BytesIO(stream.read(int.from_bytes(size)))
-                key, version, correlation_id, client_id_bytes = struct.unpack(">hhih", body.read(10))
-                asked, told = api_named(names[key]).messages
-                codec = Codec(asked, version)
-                body.read(client_id_bytes + codec.flexible)
-                fields = getattr(self, names[key])(codec.read_struct(asked.fields, body))
-                encoded = TaggingCodec(told, version).write_struct(told.fields, fields)
-                whole = frame(struct.pack(">i", correlation_id) + bytes(codec.flexible) + encoded)
-                connection.sendall((names[key] == "fetch" and self.instead_of_fetch) or whole)
+                connection.sendall(self.respond(stream.read(int.from_bytes(size))))
+
+    def respond(self, request: bytes) -> bytes:
+        body = io.BytesIO(request)
+        key, version, correlation_id, client_id_bytes = struct.unpack(">hhih", body.read(10))
+        name = next(name for name in VERSIONS | self.versions if api_named(name).key == key)
+        asked, told = api_named(name).messages
+        codec = Codec(asked, version)
+        body.read(client_id_bytes + codec.flexible)
+        encoded = TaggingCodec(told, version).write_struct(told.fields, getattr(self, name)(codec.read_struct(asked.fields, body)))
+        return bytes((name == "fetch" and self.instead_of_fetch) or frame(struct.pack(">i", correlation_id) + bytes(codec.flexible) + encoded))
 
     def api_versions(self, _: Fields) -> Fields:
         return {"api_keys": [{"api_key": api_named(name).key, "max_version": version} for name, version in self.versions.items()]}
@@ -85,3 +86,44 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
         return {"throttle_time_ms": self.throttle_ms,
                 "responses": [{"topic": topic["topic"], "partitions": [self.topics.get(topic["topic"], lambda _: {"error_code": 3})(topic["partitions"][0])]}
                               for topic in request["topics"]]}
+
+
+class DistantGroups(ScriptedSource):
+    """A source that is 40 ms away, and whose groups have an offset in partition 0 of topic t. Without `batches` it has the versions of Kafka 2.8."""
+
+    def __init__(self, topics: dict[str, Callable[[Fields], Fields]], groups: dict[str, int], batches: bool) -> None:
+        super().__init__(topics)
+        self.groups = groups
+        self.versions.update(find_coordinator=4 if batches else 3, offset_fetch=8 if batches else 7)
+        self.listings = self.largest_request = 0
+        self.round_trips = 0  # for coordinators and offsets
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        """Requests that arrive together share a round trip."""
+        counted, unread = {api_named(name).key for name in ("find_coordinator", "offset_fetch")}, b""
+        with contextlib.suppress(OSError):
+            while received := request.recv(1 << 20):
+                unread, requests = unread + received, []
+                while len(unread) >= (end := 4 + int.from_bytes(unread[:4])):
+                    requests.append(unread[4:end])
+                    unread = unread[end:]
+                self.round_trips += any(int.from_bytes(each[:2]) in counted for each in requests)
+                time.sleep(0.04)
+                request.sendall(b"".join(map(self.respond, requests)))
+
+    def list_groups(self, _: Fields) -> Fields:
+        self.listings += 1
+        return {"groups": [{"group_id": group} for group in self.groups]}
+
+    def find_coordinator(self, request: Fields) -> Fields:
+        found = {"node_id": 1, "host": HOST, "port": self.port}
+        return {"coordinators": [{"key": key, **found} for key in request["coordinator_keys"]]} if "coordinator_keys" in request else found
+
+    def offset_fetch(self, request: Fields) -> Fields:
+        def offsets(group: str) -> Fields:
+            return {"topics": [{"name": "t", "partitions": [{"committed_offset": self.groups[group], "metadata": ""}]}]}
+
+        self.largest_request = max(self.largest_request, len(request.get("groups", [request])))
+        if "groups" not in request:
+            return offsets(request["group_id"])
+        return {"groups": [{"group_id": each["group_id"], **offsets(each["group_id"])} for each in request["groups"]]}

@@ -126,6 +126,8 @@ PARTS = {
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),
     "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),
     "mirrored transactional ids": lambda: script("promotion with 100,000 transactional ids", "mirror/transactional_ids_test.py"),
+    "mirrored groups": lambda: script("promotion with 10,000 groups that are 40 ms away", "mirror/groups_test.py"),
+    "mirrored groups simulation": lambda: random_test("copying of groups under faults", "broker/broker_test", "GroupCopySimulation.*"),
     "rolling upgrade": lambda: script("rolling upgrade from the previous release, under load", "history/rolling_upgrade_test.py"),
     "outdated replicas": lambda: script("outdated replicas, and Kafka's DumpLogSegments on discarded records", "cluster/outdated_replica_test.py"),
     "etcd snapshots": etcd_snapshots,

@@ -50,6 +50,29 @@ Outcome<MirrorReport> mirror_status(ClientSession& session, const std::vector<st
 
 std::string error_text(const MirrorError& error) { return error.empty() ? "" : error.cause + ": " + error.message; }
 
+/// Empty if the source has no groups.
+std::string mirror_groups_text(const MirrorGroupsReport& groups) {
+  boost::json::array rows;
+  for (const MirrorGroupReport& group : groups.listed) {
+    boost::json::object row = mirror_group_json(group);
+    row["error"] = error_text(group.error);
+    rows.push_back(std::move(row));
+  }
+  std::string text;
+  if (!rows.empty()) text = "\n" + text_table(rows, {"group", "type", "state", "offsets", "error"});
+  if (groups.total() > std::ssize(rows)) {
+    text += "\n" + std::to_string(rows.size()) + " of " + std::to_string(groups.total()) + " groups are shown";
+    for (std::size_t i = 0; i < groups.counts.size(); ++i)
+      text.append(i == 0 ? "; " : ", ")
+          .append(std::to_string(groups.counts[i]))
+          .append(" ")
+          .append(kMirrorGroupStateNames[i]);
+    text += "\n";
+  }
+  if (!groups.notice.empty()) text += "\n" + protocol::printable(groups.notice) + "\n";
+  return text;
+}
+
 /// Sends the promotion's requests until it is complete. It prints the notices before the request that cannot be undone.
 Outcome<> drive_promotion(ClientSession& session, Promotion& promotion) {
   double noted_at = client::seconds_now();
@@ -84,9 +107,18 @@ Outcome<> run_mirror_status(ClientSession& session, const MirrorOptions& options
     row["error"] = error_text(topic.error);
     shown.push_back(std::move(row));
   }
-  std::string text = text_table(shown, {"topic", "state", "partitions", "lag", "error"});
+  std::string text =
+      text_table(shown, {"topic", "state", "partitions", "lag", "error"}) + mirror_groups_text(report.groups);
   if (!report.error.empty()) text += "\n" + protocol::printable(error_text(report.error)) + "\n";
-  return session.report(text, boost::json::object{{"topics", rows}, {"error", mirror_error_json(report.error)}});
+  boost::json::array groups;
+  for (const MirrorGroupReport& group : report.groups.listed) groups.push_back(mirror_group_json(group));
+  boost::json::object status{{"topics", rows},
+                             {"error", mirror_error_json(report.error)},
+                             {"groups", groups},
+                             {"group_counts", mirror_group_counts_json(report.groups)},
+                             {"group_notice", nullptr}};
+  if (!report.groups.notice.empty()) status["group_notice"] = report.groups.notice;
+  return session.report(text, status);
 }
 
 Outcome<> run_mirror_promote(ClientSession& session, const MirrorOptions& options) {
