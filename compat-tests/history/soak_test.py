@@ -1,6 +1,6 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
 group offsets, a streams group, a share group, compaction, relocation, retention, tags, views, the key index, both ConsumeQueue formats,
-several data directories, and mirroring from a source that is killed too.
+two data directories on each broker with moves between them, and mirroring from a source that is killed too.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -24,6 +24,7 @@ if importlib.util.find_spec("confluent_kafka") is None:
     sys.exit(77)
 
 from compacted_table import CompactedTable
+from directory_moves import DirectoryMoves
 from harness import log_dirs
 from harness.broker import eventually, run
 from harness.cluster import Cluster
@@ -53,10 +54,13 @@ SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | {
     "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact"}, 3: {"storage.layout": "partition"}}
-SPREAD = 2  # this broker has two data directories
 EXPIRING = "expiring"
 FAULT_SECONDS = (1, 6)
 SHARE_PRODUCE_SECONDS = 0.1  # between two batches; the history of every record stays in memory
+
+
+def directories_of(broker):
+    return broker.directory / "first", broker.directory / "second"
 
 
 class Soak(unittest.TestCase):
@@ -68,10 +72,9 @@ class Soak(unittest.TestCase):
 
     def start_brokers(self):
         for node_id, layout in LAYOUTS.items():
-            self.cluster.add_broker(layout, start=False).environment.update(self.disks[node_id].environment)
-        spread = self.cluster.brokers[SPREAD]
-        self.directories = [spread.directory / "first", spread.directory / "second"]
-        spread.settings["log.dirs"] = log_dirs.joined(self.directories)
+            broker = self.cluster.add_broker(layout, start=False)
+            broker.environment.update(self.disks[node_id].environment)
+            broker.settings["log.dirs"] = log_dirs.joined(directories_of(broker))
         self.cluster.start_brokers()
         for broker in self.cluster.brokers.values():
             broker.await_ready()
@@ -91,9 +94,9 @@ class Soak(unittest.TestCase):
     def hung_disk(self, victim):
         self.disk_fault(victim, "syncs-wait")
 
-    def moves_and_unmount(self, _victim):
+    def moves_and_unmount(self, victim):
         """Some replicas change their directory, and then the second directory is gone for a while."""
-        port, (first, second) = self.cluster.brokers[SPREAD].port, self.directories
+        port, (first, second) = victim.port, directories_of(victim)
         for name, directory in self.chance.sample(sorted(log_dirs.replicas(port).items()), 4):
             log_dirs.begin_move(port, name, second if directory == first else first)
         self.hold()
@@ -176,13 +179,14 @@ class Soak(unittest.TestCase):
             self.source.check_replicas(self.ports)
 
     def soak(self):
-        table = CompactedTable(self.ports, SEED)
+        table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
         with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS)) as share_group, \
-                concurrent.futures.ThreadPoolExecutor(4) as pool:
+                concurrent.futures.ThreadPoolExecutor(5) as pool:
             writers = [pool.submit(table.run), pool.submit(self.source.run), pool.submit(self.write_expiring_records),
-                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped)]
+                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run)]
             try:
                 count = self.inject_faults(workload, table, writers)
+                eventually(lambda: len(moves.completed) == len(LAYOUTS), "a completed move on every broker")
             finally:
                 table.stop()
                 self.source.stop()
@@ -197,7 +201,7 @@ class Soak(unittest.TestCase):
         for port in self.ports:
             eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
         print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
-              f"{self.source.rounds} mirrored transactions")
+              f"{self.source.rounds} mirrored transactions, {moves.completed.total()} completed moves between directories")
 
     def test_every_replica_serves_exactly_what_was_committed(self):
         print(f"BRAID_SEED={SEED}", flush=True)
