@@ -283,6 +283,7 @@ class OutdatedReplicas(unittest.TestCase):
             self.assertNotIn(DISCARDED, broker.log())
             self.assertEqual(Admin(self.brokers[1].port).reassign("cramped", [1, 3, 2]), 0)
             await_isr(self.brokers[1], "cramped", ALL)
+            self.assertRegex(broker.logged("records without a copy")[0], r"topic=cramped partition=0 start_offset=0 end_offset=[1-9]\d* isr=\W?[12],[12]")
             self.make_leader("cramped", 3)
             self.assertEqual(self.live_records("cramped"), kept)
 

@@ -169,11 +169,13 @@ protocol::Result<void> FollowerMachine::continue_at(TrackedReplica& replica, con
   }
   const ReplicaLogView log = context_.logs.view(replica.key);
   if (next.start < log.end || next.epoch < log.last_epoch()) {
+    const bool lacks_copy = drops_common_records && needs_copy(replica, next.start);
     const ReplicaLogs::Change truncated = context_.logs.truncate(replica.key, next);
     if (truncated.has_error()) {
       replica.term.cannot_truncate = truncated.error() == storage::StorageErrc::corrupt;
       return truncated.error();
     }
+    if (lacks_copy) context_.files.report_replaced_in_place(replica.key, next.start, log.end, replica.state.isr);
   } else if (next.epoch > log.last_epoch()) {
     TRY_DO(context_.logs.advance(replica.key, next));
   }
@@ -193,6 +195,10 @@ void FollowerMachine::accept_session(TrackedReplica& replica, const ReplicaSessi
 
 bool FollowerMachine::keeps_log(const TrackedReplica& replica, storage::Offset from) const {
   if (replica.term.copy == Copy::kNoSpace && may_replace_in_place(replica.state, context_.self)) return false;
+  return needs_copy(replica, from);
+}
+
+bool FollowerMachine::needs_copy(const TrackedReplica& replica, storage::Offset from) const {
   return must_keep_log(replica.state, context_.self, context_.logs.view(replica.key), from,
                        context_.host.rewrites_records(replica.key));
 }
@@ -286,7 +292,10 @@ protocol::Result<void> FollowerMachine::receive(TrackedReplica& replica, const S
     term.reset_due = false;
     return protocol::ok();
   }
+  const ReplicaLogView log = context_.logs.view(replica.key);
+  const bool lacks_copy = needs_copy(replica, reset.next.start);
   TRY_DO(context_.logs.reset(replica.key, reset.next));
+  if (lacks_copy) context_.files.report_replaced_in_place(replica.key, log.start, log.end, replica.state.isr);
   if (term.copy == Copy::kReceiving) {
     context_.files.drop_copy(replica.key);
     term.copy = Copy::kNone;

@@ -47,6 +47,7 @@ class FollowerMachine {
   protocol::Result<void> continue_at(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next,
                                      bool drops_common_records);
   void accept_session(TrackedReplica& replica, const ReplicaSession& session, bool needs_reset);
+  bool needs_copy(const TrackedReplica& replica, storage::Offset from) const;
   bool keeps_log(const TrackedReplica& replica, storage::Offset from) const;
   void begin_copy(TrackedReplica& replica, const ReplicaSession& session, storage::EpochStart next, bool is_whole);
   protocol::Result<void> extend_copy(TrackedReplica& replica, const StreamMessage& message);

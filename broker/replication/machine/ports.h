@@ -100,6 +100,9 @@ class ReplicaFiles {
   virtual bool resume_install(const ReplicaKey& key) = 0;
   /// Saves the log's batches from this offset on for the operator, as far as there is space.
   virtual void set_aside(const ReplicaKey& key, storage::Offset from) = 0;
+  /// Tells the operator that the records [from, end) were removed without a copy, and which replicas have them.
+  virtual void report_replaced_in_place(const ReplicaKey& key, storage::Offset from, storage::Offset end,
+                                        const BrokerIds& isr) = 0;
 
  protected:
   ~ReplicaFiles() = default;

@@ -1,5 +1,7 @@
 #include "broker/replication/service/log_copies.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -177,6 +179,18 @@ void LogCopies::fail(Copy& copy, const boost::system::error_code& error) {
   } else {
     report(LogLevel::kError, copy, "cannot copy a replica; retrying");
   }
+}
+
+void LogCopies::report_replaced_in_place(const ReplicaKey& key, storage::Offset from, storage::Offset end,
+                                         const BrokerIds& isr) {
+  log(LogLevel::kWarning, "replication",
+      "removed a replica's records without a copy, for lack of space; until it is in sync again, only the other "
+      "replicas have them",
+      {{"topic", logs_.replica(key).partition().topic().name},
+       {"partition", std::to_string(key.index)},
+       {"start_offset", std::to_string(from.value)},
+       {"end_offset", std::to_string(end.value)},
+       {"isr", fmt::format("{}", fmt::join(isr, ","))}});
 }
 
 void LogCopies::report_progress(Copy& copy) {

@@ -38,6 +38,8 @@ class LogCopies final : public ReplicaFiles {
   void install_copy(const ReplicaKey& key) override;
   bool resume_install(const ReplicaKey& key) override;
   void set_aside(const ReplicaKey& key, storage::Offset from) override { discarded_.save(key, from); }
+  void report_replaced_in_place(const ReplicaKey& key, storage::Offset from, storage::Offset end,
+                                const BrokerIds& isr) override;
 
  private:
   struct Copy;

@@ -48,6 +48,8 @@ class SimulatedFiles final : public ReplicaFiles {
   void install_copy(const ReplicaKey& key) override;
   bool resume_install(const ReplicaKey& key) override;
   void set_aside(const ReplicaKey& key, storage::Offset from) override;
+  void report_replaced_in_place(const ReplicaKey& /*key*/, storage::Offset /*from*/, storage::Offset /*end*/,
+                                const BrokerIds& /*isr*/) override {}
 
  private:
   struct Task {
