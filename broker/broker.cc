@@ -7,6 +7,8 @@
 #include "broker/config/excerpt.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/logging/log.h"
+#include "broker/metadata/cordoning.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/security_image.h"
 #include "broker/monitoring.h"
 #include "broker/net/network.h"
@@ -39,6 +41,17 @@ std::size_t usable_cpus() { return static_cast<std::size_t>(read_resource_limits
 ConnectionLimits altered_limits(const Config& altered) {
   ConfigProblems none;  // it was checked when it was altered
   return connection_limits(altered, none);
+}
+
+/// A stale value does not prevent the start: it is the normal state after a drained directory has been removed.
+void warn_of_cordoning(const MetadataImage& image) {
+  if (const auto error = cordon_error(directory_settings(*image.broker).cordoned_log_dirs, *image.broker))
+    log(LogLevel::kWarning, "config", "cordoned.log.dirs is invalid; only its valid entries apply",
+        {{"cause", *error}});
+  if (!all_brokers_support(image, FeatureLevel::kMigration) && has_broker(cordoned_brokers(image), image.node_id))
+    log(LogLevel::kWarning, "config",
+        "all log directories are cordoned, but other brokers may assign replicas to this one until the cluster has "
+        "reached feature level 2");
 }
 
 asio::awaitable<void> keep_result(asio::awaitable<std::string> step, std::shared_ptr<std::string> result) {
@@ -156,6 +169,11 @@ std::string Broker::Wiring::apply_broker_config() {
   };
   std::string problem = run_step(apply(*parts_->metadata.image()->broker));
   parts_->configs.on_broker_altered([this, apply](const Config& altered) { spawn(loops_.first(), apply(altered)); });
+  warn_of_cordoning(*parts_->metadata.image());
+  parts_->metadata.listen([](const MetadataChange& change) {
+    if (change.before.broker->list(kCordonedLogDirs) != change.after.broker->list(kCordonedLogDirs))
+      warn_of_cordoning(change.after);
+  });
   return problem;
 }
 

@@ -12,6 +12,12 @@
 
 namespace braid::broker {
 
+protocol::Result<void> save_own_record(const DataDirectory& directory, const storage::DirectoryRecord& record) {
+  const auto write = [&] { return storage::save_directory_record(*directory.files, record); };
+  const protocol::Result<void> saved = write();
+  return storage::is_disk_full(saved) ? directory.store->layout().retry_with_reserve(write) : saved;
+}
+
 boost::asio::awaitable<void> DirectoryLedger::lock() {
   while (!try_lock()) co_await stores_.lane().moved();
 }
@@ -84,8 +90,8 @@ boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::save() {
   if (!std::exchange(changed_, false)) co_return protocol::ok();
   const storage::DirectoryRecord snapshot = record_;
   protocol::Result<void> saved = protocol::ok();
-  storage::FileSystem& files = *stores_.metadata_store().parts().directory->files;
-  const auto write = [&] { saved = storage::save_directory_record(files, snapshot); };
+  const DataDirectory& directory = *stores_.metadata_store().parts().directory;
+  const auto write = [&] { saved = save_own_record(directory, snapshot); };
   co_await writer_->finish(stores_.lane().loop(), write);
   if (saved.has_value()) co_return saved;
   changed_ = true;
@@ -95,6 +101,16 @@ boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::save() {
   }
   if (storage::is_disk_full(saved)) co_return make_error_code(storage::StorageErrc::disk_full);
   co_return saved;
+}
+
+boost::asio::awaitable<protocol::Result<void>> DirectoryLedger::reserve(std::size_t added_partitions) {
+  const storage::DirectoryRecord snapshot = record_;
+  protocol::Result<void> reserved = protocol::ok();
+  storage::FileSystem& files = *stores_.metadata_store().parts().directory->files;
+  const auto occupy = [&] { reserved = storage::reserve_directory_record(files, snapshot, added_partitions); };
+  co_await writer_->finish(stores_.lane().loop(), occupy);
+  if (storage::is_disk_full(reserved)) co_return make_error_code(storage::StorageErrc::disk_full);
+  co_return reserved;
 }
 
 }  // namespace braid::broker

@@ -14,6 +14,11 @@
 
 namespace braid::broker {
 
+struct DataDirectory;
+
+/// Saves the record of the metadata directory, with space from the store's reserve if necessary. Waits for the disk.
+protocol::Result<void> save_own_record(const DataDirectory& directory, const storage::DirectoryRecord& record);
+
 /// The durable record of a broker's directories and of the partitions in each. A partition is recorded only after it is
 /// durable in its directory, and served only after it is recorded. So a recorded partition that cannot be found is
 /// missing, and one without a record has never had records. Lane only.
@@ -54,6 +59,8 @@ class DirectoryLedger {
   /// Writes the changes to the file, which must exist. The caller holds the lock. After an error the file is unchanged,
   /// or else the metadata store has failed.
   boost::asio::awaitable<protocol::Result<void>> save();
+  /// Reserves the space to record this many more partitions. The caller holds the lock. Fails with disk_full.
+  boost::asio::awaitable<protocol::Result<void>> reserve(std::size_t added_partitions);
 
  private:
   StoreSet& stores_;

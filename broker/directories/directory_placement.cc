@@ -9,6 +9,7 @@
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/metadata/limits.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
@@ -28,6 +29,10 @@ using storage::StorageErrc;
 /// A store that has failed is about to go offline, which changes what there is to do.
 bool is_worth_retrying(const boost::system::error_code& error) {
   return error == make_error_code(StorageErrc::not_yet) || error == make_error_code(StorageErrc::failed);
+}
+
+bool is_refused_for_space(const Result<void>& result) {
+  return result.error() == make_error_code(StorageErrc::disk_full);
 }
 
 Result<void> start_epoch_after_loss(HostedStore& store, const PartitionName& key, protocol::WallTime now,
@@ -132,13 +137,29 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   for (const auto& entry : ledger_.record().partitions) pending_.insert(entry.first);
   loaded_ = true;
   const Result<storage::LogPosition> done = co_await reconciled();
-  if (done.has_error()) co_return done.error();
+  // Only a running broker can delete or move records, so it starts without the partitions that have no space.
+  if (done.has_error() && (done.error() != make_error_code(StorageErrc::disk_full) || has_unrecorded_records()))
+    co_return done.error();
   started_ = true;
   if (const std::size_t count = registry_.offline()->size(); count > 0)
-    log(LogLevel::kError, "storage", "partitions are offline, because their directory is offline or lacks them",
+    log(LogLevel::kError, "storage",
+        "partitions are offline, because their directory is offline or full, or lacks them",
         {{"partitions", std::to_string(count)}});
   spawn(registry_.lane().loop(), work());
   co_return protocol::ok();
+}
+
+/// What a broker had before it gained directories is recorded only at startup. Later it would count as a spare copy.
+bool DirectoryPlacement::has_unrecorded_records() const {
+  const auto image = metadata_.image();
+  for (HostedStore* const store : registry_.stores().all()) {
+    for (const Key& key : uncreated_) {
+      const auto stored = store->failed() ? std::nullopt : find_stored(*store, key.first, key.second);
+      const TopicImage* const topic = image->find(key.first);
+      if (stored && topic != nullptr && store->log().view(*stored).end > first_offset(*topic, key.second)) return true;
+    }
+  }
+  return false;
 }
 
 void DirectoryPlacement::update(const MetadataChange& change) {
@@ -147,7 +168,9 @@ void DirectoryPlacement::update(const MetadataChange& change) {
   const bool was_idle = pending_.empty();
   for (const Key& key : changed_partitions(change)) {
     Partition* const partition = find(key);
-    if (is_assigned_in(change.after, key) ? partition != nullptr : partition == nullptr && !ledger_.find(key)) continue;
+    if (is_assigned_in(change.after, key) ? partition != nullptr
+                                          : partition == nullptr && !ledger_.find(key) && !uncreated_.contains(key))
+      continue;
     // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
     if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
     pending_.insert(pending_.end(), key);
@@ -181,7 +204,9 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
     co_await registry_.lane().moved();
     done = co_await reconcile(keys);
   }
-  if (done.has_error()) pending_.insert(keys.begin(), keys.end());
+  // What lacks space is retried in the background, so that it does not fail the changes that free some.
+  if (done.has_error()) (is_refused_for_space(done) ? postponed_ : pending_).insert(keys.begin(), keys.end());
+  if (done.has_error()) work_.fire();
   reconciling_ = false;
   if (moves_allowed_) mover_.resume();  // a partition or a directory may have returned
   ledger_.unlock();
@@ -194,8 +219,8 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
 void DirectoryPlacement::reconcile_without_waiting() {
   if (!ledger_.try_lock()) return;
   Keys keys = std::exchange(pending_, {});
-  Round round{.durable = metadata_.image()};
-  Result<void> done = remove_unassigned(keys, round);
+  Round round = begin_round(keys, metadata_.image());
+  Result<void> done = remove_unassigned(round);
   if (done.has_value()) {
     find_unplaced(round);
     done = create(round);
@@ -206,25 +231,26 @@ void DirectoryPlacement::reconcile_without_waiting() {
 }
 
 asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
-  Round round{.durable = metadata_.image()};
+  const auto durable = metadata_.image();
+  Result<void> done = protocol::ok();
   if (ledger_.has_file()) {
     // No other store may act on metadata that a power loss could take back.
     HostedStore& metadata_store = registry_.stores().metadata_store();
-    const bool synced = co_await metadata_store.reached(storage::Durability::kSynced, metadata_store.appended_end());
-    if (!synced) co_return make_error_code(StorageErrc::failed);
+    StorePositions metadata_end;
+    metadata_end.add(metadata_store, metadata_store.appended_end());
+    done = co_await metadata_end.synced_unless_full(registry_.lane());
   }
-  Result<void> done = remove_unassigned(keys, round);
-  if (done.has_error()) co_return done;
-  co_await forget_deleted(std::move(round.deleted));
+  Round round = begin_round(keys, durable);
+  if (done.has_value()) done = remove_unassigned(round);
+  // Without space, the round still opens the partitions that exist.
+  if (done.has_error() && !is_refused_for_space(done)) co_return done;
+  if (done.has_value()) co_await forget_deleted(std::move(round.deleted));
   find_unplaced(round);
-  const auto create_rest = [&] {
-    done = create(round);
-    return registry_.lane().failed() ? boost::system::error_code() : done.error();
-  };
-  static_cast<void>(co_await write_when_possible(registry_.lane(), create_rest));  // `done` has the result
-  if (ledger_.has_file()) {
-    const Result<void> recorded = co_await record_created(round);
-    if (recorded.has_error()) done = recorded;
+  if (done.has_value()) done = co_await create_and_record(round);
+  for (const Key& key : round.unplaced) {
+    if (!is_assigned(key) || is_worth_retrying(done.error())) continue;
+    uncreated_.insert(key);
+    offline_.set_away(key);  // in a cluster another replica takes over
   }
   metadata_.applied().announce_late_replicas(serve(open_recorded(round)));
   if (done.has_value() && has_spare_copies_) {
@@ -234,12 +260,18 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
   co_return done;
 }
 
-/// Removals come first, because they free space and names.
-Result<void> DirectoryPlacement::remove_unassigned(const Keys& keys, Round& round) {
+DirectoryPlacement::Round DirectoryPlacement::begin_round(const Keys& keys,
+                                                          std::shared_ptr<const MetadataImage> durable) const {
+  Round round{.durable = std::move(durable)};
   const auto image = metadata_.image();
   for (const Key& key : keys)
     (is_assigned_in(*round.durable, key) || is_assigned_in(*image, key) ? round.assigned : round.deleted)
         .push_back(key);
+  return round;
+}
+
+/// Removals come first, because they free space and names.
+Result<void> DirectoryPlacement::remove_unassigned(const Round& round) {
   for (const Key& key : round.deleted) {
     if (Partition* const partition = find(key)) {
       const HostedStore& store = partition->store();
@@ -250,6 +282,7 @@ Result<void> DirectoryPlacement::remove_unassigned(const Keys& keys, Round& roun
     }
     if (metadata_.clustered()) ledger_.erase(key);  // see forget_deleted() otherwise
     offline_.erase(key);
+    uncreated_.erase(key);
   }
   if (has_spare_copies_) return spare_copies_.remove(*round.durable);
   return protocol::ok();
@@ -274,10 +307,13 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) 
   StorePositions positions;
   for (HostedStore* const store : registry_.stores().all())
     if (!store->failed()) positions.add(*store, store->parts().relocation->changes().end());
-  const StoreMask failed = co_await positions.synced();
+  const Result<void> synced = co_await positions.synced_unless_full(registry_.lane());
   for (const Key& key : keys) {
-    if (failed == 0) {
+    if (synced.has_value()) {
       ledger_.erase(key);
+    } else if (is_refused_for_space(synced)) {
+      postponed_.insert(key);
+      work_.fire();
     } else {
       enqueue(key);
     }
@@ -335,11 +371,29 @@ const LogDirectory& DirectoryPlacement::choose_directory(const TopicImage& topic
   const auto load = [&](const LogDirectory* directory) {
     const auto space = directory->store->log().reserve(kPlacementProbeBytes, storage::Purpose::kProduce);
     return DirectoryLoad{
-        .is_full = space.error() == make_error_code(StorageErrc::disk_full),
         .is_cordoned = is_cordoned(*image, directory->path),
+        .is_full = space.error() == make_error_code(StorageErrc::disk_full),
         .partition_count = ledger_.partition_count(directory->id) - (directory == home ? internal : 0)};
   };
   return *std::ranges::min(candidates, {}, load);
+}
+
+/// Leaves the partitions that it could not create or record in `unplaced`.
+asio::awaitable<Result<void>> DirectoryPlacement::create_and_record(Round& round) {
+  Result<void> done = protocol::ok();
+  // Each attempt that cannot be recorded uses up some of the space that the stores keep for deletions.
+  const bool is_retry =
+      std::ranges::any_of(round.unplaced, [this](const Key& key) { return uncreated_.contains(key); });
+  if (is_retry && ledger_.has_file()) done = co_await ledger_.reserve(round.unplaced.size());
+  const auto create_rest = [&] {
+    done = create(round);
+    return registry_.lane().failed() ? boost::system::error_code() : done.error();
+  };
+  if (done.has_value())
+    static_cast<void>(co_await write_when_possible(registry_.lane(), create_rest));  // `done` has the result
+  if (!ledger_.has_file()) co_return done;
+  const Result<void> recorded = co_await record_created(round);
+  co_return recorded.has_error() ? recorded : done;
 }
 
 /// Stops at the first error, with the rest in `unplaced`.
@@ -371,9 +425,8 @@ Result<void> DirectoryPlacement::create(Round& round) {
 }
 
 asio::awaitable<Result<void>> DirectoryPlacement::record_created(Round& round) {
-  const StoreMask failed = co_await round.positions.synced();
-  Result<void> saved = make_error_code(StorageErrc::failed);
-  if (failed == 0) saved = co_await ledger_.save();
+  Result<void> saved = co_await round.positions.synced_unless_full(registry_.lane());
+  if (saved.has_value()) saved = co_await ledger_.save();
   if (saved.has_value()) {
     for (const Key& key : round.created) emptied_.erase(key);
     co_return saved;
@@ -381,6 +434,7 @@ asio::awaitable<Result<void>> DirectoryPlacement::record_created(Round& round) {
   // The record of a deletion can wait for space.
   if (round.created.empty() && !registry_.lane().failed()) co_return protocol::ok();
   for (const Key& key : round.created) ledger_.erase(key);
+  round.unplaced.insert(round.unplaced.end(), round.created.rbegin(), round.created.rend());
   round.created.clear();
   has_spare_copies_ = true;
   co_return saved;
@@ -404,8 +458,8 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
       continue;
     }
     // At startup the broker's registration accounts for a crash, and for the damage of its only directory.
-    if (ledger_.has_file() && !std::ranges::binary_search(round.created, key)) {
-      const bool is_damaged = store->parts().directory->lost_synced_data;
+    if (uncreated_.contains(key) || (ledger_.has_file() && !std::ranges::binary_search(round.created, key))) {
+      const bool is_damaged = ledger_.has_file() && store->parts().directory->lost_synced_data;
       const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
       if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
     }
@@ -430,6 +484,7 @@ std::set<protocol::Uuid> DirectoryPlacement::serve(std::vector<Partition*> opene
   std::set<protocol::Uuid> topics;
   for (Partition* const partition : opened) {
     offline_.erase({partition->topic().id, partition->place().index});
+    uncreated_.erase({partition->topic().id, partition->place().index});
     topics.insert(partition->topic().id);
     registry_.announce(*partition);
   }

@@ -60,14 +60,17 @@ class DirectoryPlacement final : public LocalReplicas {
   boost::asio::awaitable<protocol::Result<void>> reconcile(const Keys& keys);
 
   // The steps of a round, in this order.
-  protocol::Result<void> remove_unassigned(const Keys& keys, Round& round);
+  Round begin_round(const Keys& keys, std::shared_ptr<const MetadataImage> durable) const;
+  protocol::Result<void> remove_unassigned(const Round& round);
   boost::asio::awaitable<void> forget_deleted(std::vector<Key> keys);
   void find_unplaced(Round& round);
+  boost::asio::awaitable<protocol::Result<void>> create_and_record(Round& round);
   protocol::Result<void> create(Round& round);
   boost::asio::awaitable<protocol::Result<void>> record_created(Round& round);
   std::vector<Partition*> open_recorded(const Round& round);
   std::set<protocol::Uuid> serve(std::vector<Partition*> opened);
 
+  bool has_unrecorded_records() const;
   bool must_create(const Key& key);
   const LogDirectory& choose_directory(const TopicImage& topic, const Key& key) const;
   void note_position(const HostedStore& store, storage::LogPosition position);
@@ -81,7 +84,8 @@ class DirectoryPlacement final : public LocalReplicas {
   SpareCopies spare_copies_{registry_, metadata_, ledger_, mover_};
   Keys pending_;
   Keys emptied_;                       // of a single broker: their records are lost, and they are not recorded anew yet
-  Keys postponed_;                     // their queues are being rebuilt
+  Keys postponed_;                     // their queues are being rebuilt, or a disk is full
+  Keys uncreated_;                     // offline, because their creation has failed
   storage::LogPosition end_position_;  // of the last creation or removal in the metadata store
   Trigger work_;
   bool has_spare_copies_ = true;

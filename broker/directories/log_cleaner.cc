@@ -22,6 +22,7 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       metadata_(metadata),
       mover_(mover),
       store_(store),
+      path_(registry.stores().directory_of(store)->path),
       rewrite_internal_(std::move(rewrite_internal)),
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_([this] {
@@ -68,9 +69,9 @@ protocol::Result<void> LogCleaner::pause(std::int64_t duration_ms) {
 
 void LogCleaner::report(Severity severity, const std::string& message) {
   if (severity != Severity::kError) {
-    log(severity == Severity::kInfo ? LogLevel::kInfo : LogLevel::kWarning, "cleaner", message);
+    log(severity == Severity::kInfo ? LogLevel::kInfo : LogLevel::kWarning, "cleaner", message, {{"directory", path_}});
   } else if (const auto suppressed = error_rate_.admit(lane_.clock().now())) {
-    log(LogLevel::kError, "cleaner", message, {{"suppressed", std::to_string(*suppressed)}});
+    log(LogLevel::kError, "cleaner", message, {{"directory", path_}, {"suppressed", std::to_string(*suppressed)}});
   }
 }
 

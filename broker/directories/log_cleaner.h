@@ -56,6 +56,7 @@ class LogCleaner final : private storage::CleanerHost {
   MetadataLog& metadata_;
   const ReplicaMover& mover_;
   HostedStore& store_;
+  const std::string path_;
   const std::function<void()> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
   LogRate error_rate_;

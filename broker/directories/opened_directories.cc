@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 
+#include "broker/directories/directory_ledger.h"
 #include "broker/directories/disk_simulation.h"
 #include "broker/logging/log.h"
 #include "broker/runtime/random_uuid.h"
@@ -117,7 +118,10 @@ std::string OpenedDirectories::record_metadata_directory() {
   if (found.kind != SurveyedDirectory::Kind::kMember) {
     own.self = own.metadata = random_uuid();
     own.paths.emplace(own.self, found.path);
-    done = storage::save_directory_record(*metadata_->files, own);
+    done = save_own_record(*metadata_, own);
+  } else {
+    // An earlier release or a crash may have left no space reserved. Without any, the next save uses the store's.
+    static_cast<void>(storage::reserve_directory_record(*metadata_->files, own, 0));
   }
   if (done.has_value()) done = storage::raise_to_multi_directory_format(*metadata_->files);
   if (done.has_error()) return "cannot prepare " + found.path + " for further directories: " + done.error().message();

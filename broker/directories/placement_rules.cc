@@ -1,9 +1,7 @@
 #include "broker/directories/placement_rules.h"
 
 #include <algorithm>
-#include <filesystem>
 
-#include "broker/config/config.h"
 #include "broker/partition/mirror_state.h"
 
 namespace braid::broker {
@@ -30,13 +28,6 @@ std::vector<PartitionName> changed_partitions(const MetadataChange& change) {
 bool has_other_leader(const MetadataImage& image, const PartitionName& key) {
   const PartitionState* const state = image.find(key.first)->partitions.find(key.second);
   return state != nullptr && state->phase != PartitionPhase::kElecting && state->leader != image.node_id;
-}
-
-bool is_cordoned(const MetadataImage& image, std::string_view directory) {
-  const auto cordoned = image.broker->list("cordoned.log.dirs");
-  const auto normal = [](std::string_view text) { return (std::filesystem::path(text) / "").lexically_normal(); };
-  return std::ranges::any_of(cordoned,
-                             [&](std::string_view each) { return each == "*" || normal(each) == normal(directory); });
 }
 
 storage::Offset first_offset(const TopicImage& topic, std::int32_t index) {

@@ -3,7 +3,6 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <string_view>
 #include <vector>
 
 #include "broker/metadata/metadata_change.h"
@@ -24,14 +23,12 @@ bool has_other_leader(const MetadataImage& image, const PartitionName& key);
 
 /// A new partition goes to the directory that compares lowest.
 struct DirectoryLoad {
-  bool is_full = false;
   bool is_cordoned = false;
+  bool is_full = false;
   std::size_t partition_count = 0;
 
   auto operator<=>(const DirectoryLoad&) const = default;
 };
-/// Whether cordoned.log.dirs keeps new partitions out of the directory.
-bool is_cordoned(const MetadataImage& image, std::string_view directory);
 
 /// Where a new replica of the partition begins.
 storage::Offset first_offset(const TopicImage& topic, std::int32_t index);

@@ -32,14 +32,14 @@ TEST(PlacementRules, AChangeNamesOnlyThePartitionsThatItAddsOrDeletes) {
   EXPECT_EQ(changed(2, 2), Names{});
 }
 
-TEST(PlacementRules, AFullDirectoryComesAfterACordonedOneAndThatAfterABusyOne) {
+TEST(PlacementRules, ACordonedDirectoryComesAfterAFullOneAndThatAfterABusyOne) {
   const DirectoryLoad idle;
   const DirectoryLoad busy{.partition_count = 1000};
   const DirectoryLoad cordoned{.is_cordoned = true};
   const DirectoryLoad full{.is_full = true};
   EXPECT_TRUE(idle < busy);
-  EXPECT_TRUE(busy < cordoned);
-  EXPECT_TRUE(cordoned < full);
+  EXPECT_TRUE(busy < full);
+  EXPECT_TRUE(full < cordoned);
 }
 
 TEST(PlacementRules, TheEpochAfterALossCountsSecondsWithinItsBounds) {

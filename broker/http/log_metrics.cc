@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "broker/http/metrics_parts.h"
+#include "storage/cleaner/cleaner.h"
 
 namespace braid::broker {
 namespace {
@@ -65,6 +66,10 @@ void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   for (const DirectoryFigures& each : snapshot.directories)
     page.add(each.disk == DiskState::kFull || each.disk == DiskState::kUnwritable ? 1 : 0,
              {{"logdirectory", each.path}});
+  page.gauge("braid_directory_shortfall_bytes",
+             "about how much more must be deleted or moved before a full directory accepts records");
+  for (const DirectoryFigures& each : snapshot.directories)
+    page.add(each.cleaner != nullptr ? each.cleaner->shortfall_bytes : 0, {{"logdirectory", each.path}});
   page.gauge("braid_directory_size_bytes", "bytes in the retained log files of a directory");
   for (const DirectoryFigures& each : snapshot.directories) page.add(each.size_bytes, {{"logdirectory", each.path}});
   page.counter("braid_directory_written_position", "position up to which the log of a directory is written");

@@ -38,7 +38,7 @@ void grow_internal_topic(const MetadataImage& image, const TopicImage& topic, Pa
   const std::size_t count = internal_replication_factor(image, topic.name);
   if (count < 2) return;
   const ReplicationPolicy policy = replication_policy(image, topic);
-  ReplicaPlacer placer(*image.cluster, 0);
+  ReplicaPlacer placer(*image.cluster, 0, excluded_brokers(image, topic.name));
   for (std::int32_t index = 0; index < topic.partition_count && !changes.full(); ++index) {
     const PartitionState* const state = changes.state(topic, index);
     if (state == nullptr || state->replicas.size() >= count || !state->removing.empty()) continue;

@@ -132,7 +132,8 @@ BrokerRegistration decode_registration(const protocol::MetaBrokerData& stored) {
                                        stored.stopping, stored.disk_full, stored.isolated},
                             .store_id = stored.store_id,
                             .rack = std::string(stored.rack),
-                            .supported_level = FeatureLevel{stored.supported_level}};
+                            .supported_level = FeatureLevel{stored.supported_level},
+                            .directories = {std::string(stored.log_dirs), std::string(stored.cordoned_log_dirs)}};
   for (const auto& endpoint : stored.endpoints)
     broker.endpoints.push_back({std::string(endpoint.listener), std::string(endpoint.host), endpoint.port});
   return broker;
@@ -149,7 +150,8 @@ MetadataRecord record_of_broker(const BrokerRegistration& broker) {
       MetadataType::kBroker,
       protocol::MetaBrokerData{broker.id, status.epoch, status.crash_epoch, status.store_epoch, status.alive,
                                status.stopping, broker.store_id, broker.rack, endpoints,
-                               static_cast<std::int16_t>(broker.supported_level), status.disk_full, status.isolated});
+                               static_cast<std::int16_t>(broker.supported_level), status.disk_full, status.isolated,
+                               broker.directories.log_dirs, broker.directories.cordoned_log_dirs});
 }
 
 MetadataRecord record_of_broker_removal(BrokerId broker) {

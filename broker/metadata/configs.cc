@@ -6,6 +6,7 @@
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/config_rules.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/view_rules.h"
 
@@ -28,6 +29,15 @@ MetadataDecision records_of_difference(const ConfigWish& wish, const OwnConfigs&
   return records;
 }
 
+/// Only a changed value is checked, so that one that names a removed directory does not block other changes.
+ApiError cordon_objection(const OwnConfigs& before, const OwnConfigs& after, const Config& broker) {
+  const auto now = after.find(kCordonedLogDirs);
+  const auto was = before.find(kCordonedLogDirs);
+  if (now == after.end() || (was != before.end() && was->second == now->second)) return {};
+  auto error = cordon_error(now->second, broker);
+  return error ? ApiError{ErrorCode::kInvalidRequest, *std::move(error)} : ApiError{};
+}
+
 /// Logs the keys only, because values may be secret.
 void log_config_change(const ConfigWish& wish) {
   std::vector<std::string_view> keys;
@@ -47,6 +57,8 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   ChangedConfigs changed = changed_configs(wish, own == nullptr ? OwnConfigs{} : *own, *image->broker);
   if (own == nullptr && changed.objection.ok())
     changed.objection = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
+  if (own != nullptr && wish.type == ConfigResource::kBroker && changed.objection.ok())
+    changed.objection = cordon_objection(*own, changed.configs, *image->broker);
   if (wish.type != ConfigResource::kTopic || !changed.objection.ok()) return changed;
   if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};

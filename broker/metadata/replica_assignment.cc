@@ -5,9 +5,19 @@
 #include <memory>
 
 #include "broker/cluster/controller/placement.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/metadata/partition_changes.h"
 
 namespace braid::broker {
+namespace {
+
+BrokerIds active_brokers_except(const MetadataImage& image, const BrokerIds& excluded) {
+  BrokerIds active = image.clustered() ? image.cluster->active_brokers() : BrokerIds{image.node_id};
+  std::erase_if(active, [&](BrokerId id) { return has_broker(excluded, id); });
+  return active;
+}
+
+}  // namespace
 
 BrokerIds registered_brokers(const MetadataImage& image) {
   if (!image.clustered()) return {image.node_id};
@@ -17,12 +27,19 @@ BrokerIds registered_brokers(const MetadataImage& image) {
   return ids;
 }
 
+BrokerIds excluded_brokers(const MetadataImage& image, std::string_view name) {
+  BrokerIds cordoned = cordoned_brokers(image);
+  if (is_internal_topic(name) && active_brokers_except(image, cordoned).empty()) cordoned.clear();
+  return cordoned;
+}
+
 std::size_t internal_replication_factor(const MetadataImage& image, std::string_view name) {
   std::string_view key = "offsets.topic.replication.factor";
   if (name == "__transaction_state") key = "transaction.state.log.replication.factor";
   if (name == "__share_group_state") key = "share.coordinator.state.topic.replication.factor";
   const std::int64_t configured = image.broker->integer(key);
-  return std::clamp<std::size_t>(image.cluster->active_brokers().size(), 1, static_cast<std::size_t>(configured));
+  const std::size_t usable = active_brokers_except(image, excluded_brokers(image, name)).size();
+  return std::clamp<std::size_t>(usable, 1, static_cast<std::size_t>(configured));
 }
 
 std::int64_t default_replication_factor(const MetadataImage& image, std::string_view name) {
@@ -36,10 +53,12 @@ std::int64_t replication_factor_of(const MetadataImage& image, const TopicImage&
   return state == nullptr ? 1 : std::ssize(target_replicas(*state));
 }
 
-std::optional<std::string> replication_factor_error(const MetadataImage& image, std::int64_t factor) {
+std::optional<std::string> replication_factor_error(const MetadataImage& image, std::int64_t factor,
+                                                    const BrokerIds& excluded) {
   if (!image.clustered()) {
-    if (factor == 1) return std::nullopt;
-    return "The replication factor must be 1 or -1, because the cluster has one broker.";
+    if (factor != 1) return "The replication factor must be 1 or -1, because the cluster has one broker.";
+    if (!excluded.empty()) return "All log directories of the only broker are cordoned.";
+    return std::nullopt;
   }
   if (factor < 1) return "The replication factor must be larger than 0, or -1 for default.replication.factor.";
   if (factor > std::ssize(image.cluster->brokers))
@@ -49,15 +68,24 @@ std::optional<std::string> replication_factor_error(const MetadataImage& image, 
         .append(std::to_string(image.cluster->brokers.size()))
         .append(" broker(s) are registered.");
   if (image.cluster->active_brokers().empty()) return "All brokers are fenced, shutting down or out of disk space.";
+  if (factor > std::ssize(image.cluster->brokers) - std::ssize(excluded))
+    return std::string("The replication factor of ")
+        .append(std::to_string(factor))
+        .append(" cannot be reached because ")
+        .append(std::to_string(excluded.size()))
+        .append(" of the registered brokers have all their log directories cordoned.");
+  if (active_brokers_except(image, excluded).empty())
+    return "All brokers are fenced, shutting down or out of disk space, or have all their log directories cordoned.";
   return std::nullopt;
 }
 
 std::optional<std::string> assignments_error(const MetadataImage& image, const std::vector<BrokerIds>& assignments,
-                                             std::int64_t factor) {
+                                             std::int64_t factor, const BrokerIds& excluded) {
   const BrokerIds registered = registered_brokers(image);
   const BrokerIds active = image.clustered() ? image.cluster->active_brokers() : registered;
   for (const BrokerIds& replicas : assignments) {
     if (auto error = assignment_error(replicas, registered)) return error;
+    if (auto error = cordoned_replica_error(replicas, excluded)) return error;
     if (std::ssize(replicas) != factor)
       return std::string("Every partition must have as many replicas as the first, which has ")
           .append(std::to_string(factor))
@@ -73,7 +101,7 @@ void append_new_partitions(const MetadataImage& image, const TopicImage& topic, 
   if (!image.clustered() || topic.settings->view) return;
   const ReplicationPolicy policy = replication_policy(image, topic);
   // Continuing the rotation of earlier topics spreads many small topics as evenly as a large one.
-  ReplicaPlacer placer(*image.cluster, image.partition_count);
+  ReplicaPlacer placer(*image.cluster, image.partition_count, excluded_brokers(image, topic.name));
   std::map<BrokerIds, PartitionTable::Pointer> by_replicas;
   PartitionsByIndex partitions;
   for (std::int32_t index = added.begin; index < added.end; ++index) {

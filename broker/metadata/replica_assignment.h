@@ -16,7 +16,11 @@ namespace braid::broker {
 
 BrokerIds registered_brokers(const MetadataImage& image);
 
-/// The configured replication factor of an internal topic, limited to the number of active brokers.
+/// The brokers that get no new replicas of this topic, because they are cordoned. Groups and transactions must work
+/// even if all active brokers are, so an internal topic then excludes none.
+BrokerIds excluded_brokers(const MetadataImage& image, std::string_view name);
+
+/// The configured replication factor of an internal topic, limited to the number of active brokers that can take it.
 std::size_t internal_replication_factor(const MetadataImage& image, std::string_view name);
 /// The replication factor of a new topic that does not ask for one.
 std::int64_t default_replication_factor(const MetadataImage& image, std::string_view name);
@@ -24,10 +28,11 @@ std::int64_t default_replication_factor(const MetadataImage& image, std::string_
 std::int64_t replication_factor_of(const MetadataImage& image, const TopicImage& topic);
 
 /// Why partitions with this many replicas cannot be placed.
-std::optional<std::string> replication_factor_error(const MetadataImage& image, std::int64_t factor);
+std::optional<std::string> replication_factor_error(const MetadataImage& image, std::int64_t factor,
+                                                    const BrokerIds& excluded);
 /// Why new partitions of a topic with this replication factor cannot have these replicas.
 std::optional<std::string> assignments_error(const MetadataImage& image, const std::vector<BrokerIds>& assignments,
-                                             std::int64_t factor);
+                                             std::int64_t factor, const BrokerIds& excluded);
 
 /// The partitions [begin, end) of a topic, validated by the two functions above.
 struct NewPartitions {

@@ -47,10 +47,10 @@ std::int64_t requested_replication_factor(const NewTopic& wanted, const Metadata
 }
 
 std::optional<TopicOutcome> placement_error(const MetadataImage& image, std::int64_t factor,
-                                            const ReplicaAssignments& assignments) {
-  if (auto error = assignments_error(image, assignments, factor))
+                                            const ReplicaAssignments& assignments, const BrokerIds& excluded) {
+  if (auto error = assignments_error(image, assignments, factor, excluded))
     return topic_error(ErrorCode::kInvalidReplicaAssignment, *std::move(error));
-  if (auto error = replication_factor_error(image, factor))
+  if (auto error = replication_factor_error(image, factor, excluded))
     return topic_error(ErrorCode::kInvalidReplicationFactor, *std::move(error));
   return std::nullopt;
 }
@@ -140,7 +140,10 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
                        "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
   if (image->clustered() && !wanted.assignments.empty() && view_source(*image, wanted.configs) != nullptr)
     return topic_error(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
-  if (auto no = placement_error(*image, requested_replication_factor(wanted, *image), wanted.assignments)) return no;
+  const bool is_view = view_source(*image, wanted.configs) != nullptr;
+  const BrokerIds excluded = is_view ? BrokerIds{} : excluded_brokers(*image, wanted.name);
+  if (auto no = placement_error(*image, requested_replication_factor(wanted, *image), wanted.assignments, excluded))
+    return no;
   if (is_internal_topic(wanted.name)) return std::nullopt;  // consumer groups must work on a full broker too
   return capacity_objection(partitions);
 }
@@ -231,8 +234,8 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
     return topic_error(ErrorCode::kInvalidReplicaAssignment,
                        "Attempted to add " + std::to_string(added) + " additional partition(s), but " +
                            std::to_string(assignments->size()) + " assignment(s) were specified.");
-  if (auto no =
-          placement_error(*image, replication_factor_of(*image, *topic), assignments.value_or(ReplicaAssignments{})))
+  if (auto no = placement_error(*image, replication_factor_of(*image, *topic),
+                                assignments.value_or(ReplicaAssignments{}), excluded_brokers(*image, name)))
     return no;
   return capacity_objection(added * (1 + std::ssize(views_of(*image, name))));
 }

@@ -8,6 +8,7 @@
 #include "broker/runtime/descriptors.h"
 #include "broker/runtime/random_uuid.h"
 #include "storage/consumequeue/limits.h"
+#include "storage/limits.h"
 
 namespace braid::broker {
 namespace {
@@ -49,6 +50,7 @@ storage::StoreOptions store_options(const StorageSettings& settings, const proto
   storage::StoreOptions options{
       .layout = settings.layout, .commit_log = options_from(settings), .now = clock.wall_now()};
   options.commit_log.open_queue_files_max += descriptors_per_store(settings);
+  options.commit_log.reserve_bytes_min = storage::kSpaceReserveBytesMin;
   options.partition = {.new_store = options.commit_log.new_store,
                        .buffer_bytes = static_cast<std::size_t>(settings.tail_bytes),
                        .recent_bytes = static_cast<std::size_t>(settings.tail_bytes),

@@ -1,10 +1,13 @@
 #include "broker/partition/store_set.h"
 
 #include <algorithm>
+#include <chrono>
 
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/lane_services.h"
 #include "protocol/base/check.h"
+#include "storage/errors.h"
+#include "storage/limits.h"
 
 namespace braid::broker {
 
@@ -111,18 +114,36 @@ void StorePositions::add(const StorePositions& other) {
   for (const auto& [store, position] : other.positions_) add(*store, position);
 }
 
-boost::asio::awaitable<StoreMask> StorePositions::synced() const {
+void StorePositions::request_syncs() const {
   for (const auto& [store, position] : positions_) {
     if (store->failed() || store->log().progress().synced >= position) continue;
     store->log().request_sync();
     store->tell_writer_soon();
   }
+}
+
+boost::asio::awaitable<StoreMask> StorePositions::synced() const {
+  request_syncs();
   StoreMask failed = 0;
   for (const auto& each : positions_) {
     const bool is_synced = co_await each.first->reached(storage::Durability::kSynced, each.second);
     if (!is_synced) failed |= each.first->mask();
   }
   co_return failed;
+}
+
+boost::asio::awaitable<protocol::Result<void>> StorePositions::synced_unless_full(LaneServices& lane) const {
+  request_syncs();
+  for (const auto& each : positions_) {
+    while (!each.first->failed() && each.first->log().progress().written < each.second) {
+      if (each.first->log().progress().waits_for_space) co_return make_error_code(storage::StorageErrc::disk_full);
+      const protocol::Instant deadline = lane.clock().now() + std::chrono::milliseconds(storage::kDiskFullRetryMs);
+      static_cast<void>(co_await lane.moved_by(deadline));
+    }
+  }
+  const StoreMask failed = co_await synced();
+  if (failed != 0) co_return make_error_code(storage::StorageErrc::failed);
+  co_return protocol::ok();
 }
 
 }  // namespace braid::broker

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/result.h"
 #include "protocol/base/uuid.h"
 #include "storage/forward.h"
 #include "storage/types.h"
@@ -118,8 +119,13 @@ class StorePositions {
   void add(const StorePositions& other);
   /// Fsyncs all stores in parallel. Returns those that have failed instead.
   boost::asio::awaitable<StoreMask> synced() const;
+  /// The same, but it fails with disk_full instead of waiting for a writer that has no space, and otherwise with
+  /// failed.
+  boost::asio::awaitable<protocol::Result<void>> synced_unless_full(LaneServices& lane) const;
 
  private:
+  void request_syncs() const;
+
   std::vector<std::pair<HostedStore*, storage::LogPosition>> positions_;
 };
 

@@ -94,6 +94,7 @@ Result<void> Cleaner::run_round_if_due() {
   advance_grace_period(elapsed_ms);
 
   const bool disk_full = access_.store().changes().take_disk_full();
+  if (disk_full) reclaiming_.refused(at_ms);
   const std::int64_t next_retention_ms = retention_at_ms_
                                              ? later_by(*retention_at_ms_, settings_.retention_interval_ms)
                                              : std::min(settings_.initial_delay_ms, settings_.retention_interval_ms);
@@ -103,7 +104,8 @@ Result<void> Cleaner::run_round_if_due() {
   was_disk_full_ = due.disk_full && !due.compaction;
   if (due.retention) retention_at_ms_ = at_ms;
   if (due.compaction) compaction_at_ms_ = at_ms;
-  if (!std::exchange(follows_up_, false) && !due.retention && !due.compaction && deletions_ == deletions_before)
+  if (!std::exchange(follows_up_, false) && !due.retention && !due.compaction && deletions_ == deletions_before &&
+      !reclaiming_.is_active())
     return protocol::ok();
   return run_round(due);
 }
@@ -137,8 +139,8 @@ Result<void> Cleaner::run_round(Due due) {
 
 Result<void> Cleaner::publish_status() {
   const bool holds = grace_.reason != GracePeriod::Reason::kNone;
-  auto latest = std::make_shared<const CleanerStatus>(
-      CleanerStatus{access_.counters(), space_, holds ? settings_.grace_ms - grace_.elapsed_ms : 0});
+  auto latest = std::make_shared<const CleanerStatus>(CleanerStatus{
+      access_.counters(), space_, holds ? settings_.grace_ms - grace_.elapsed_ms : 0, reclaiming_.shortfall_bytes()});
   return host_.on_lane([&] { status_.swap(latest); });
 }
 
@@ -164,9 +166,25 @@ Result<void> Cleaner::load_shared_files() {
 Result<void> Cleaner::free_shared_files(const Survey& survey) {
   DiskPressure pressure = access_.disk_pressure();
   RelocatingStore& store = access_.store();
-  TRY_DO(host_.on_lane([&] { pressure.reserve_bytes = store.layout().reserve_bytes(); }));
+  std::int64_t wanted_bytes = 0;
+  const auto look = [&] {
+    pressure.reserve_bytes = store.layout().reserve_bytes();
+    wanted_bytes = store.layout().resuming_bytes(pressure.total_bytes) + kRelocationSlackBytes;
+  };
+  TRY_DO(host_.on_lane(look));
+  // On a small disk, a released reserve keeps producers out even below the usage that makes the cleaner eager.
+  const bool is_nearly_full = pressure.eager || pressure.available_bytes < wanted_bytes;
+  pressure.full = is_nearly_full && reclaiming_.is_active();  // with a quota, the free space is unknown
   const RelocationPlan plan =
       plan_relocation(survey, shared_files_, pressure, now_ms(), settings_.retention_interval_ms);
+  const Reclaiming::Round round{
+      .is_nearly_full = is_nearly_full,
+      .has_work = !plan.boundaries.empty() || compaction_.has_work(),
+      .shortfall_bytes = pressure.full ? estimate_shortfall(survey, shared_files_, pressure, wanted_bytes) : 0};
+  if (reclaiming_.observe(round, tick_at_ms_))
+    host_.report(Severity::kWarning, "the disk is full and relocation cannot free enough; delete or move about " +
+                                         std::to_string((round.shortfall_bytes >> 20) + 1) +
+                                         " MiB more of the oldest records, or enlarge the volume");
   bool catalog_is_bloated = false;
   const auto request = [&] {
     if (plan.rolls) store.layout().roll();

@@ -11,6 +11,7 @@
 #include "storage/cleaner/arrival_times.h"
 #include "storage/cleaner/compaction.h"
 #include "storage/cleaner/grace_period.h"
+#include "storage/cleaner/reclaiming.h"
 #include "storage/cleaner/relocation.h"
 #include "storage/cleaner/retention.h"
 #include "storage/cleaner/space_report.h"
@@ -23,6 +24,7 @@ struct CleanerStatus {
   CleanerCounters counters;
   SpaceReport space;
   std::int64_t grace_left_ms = 0;
+  std::int64_t shortfall_bytes = 0;  // see Reclaiming
 };
 
 /// Frees disk space. A round surveys the partitions, applies retention, and schedules compaction and relocation. These
@@ -72,6 +74,7 @@ class Cleaner {
   Retention retention_;
   CompactionJob compaction_;
   RelocationJob relocation_;
+  Reclaiming reclaiming_;
   ArrivalTimes arrivals_;
   GracePeriod grace_;
   CleanerSettings settings_;

@@ -53,6 +53,12 @@ inline constexpr std::int64_t kCompactionSpaceWaitMs = 5000;
 /// While the disk refuses writes, a partition is compacted from this dirty ratio on.
 inline constexpr double kFullDiskDirtyRatio = 0.01;
 
+/// After this long without a refusal a disk accepts records again, and after this long without a plan relocation has
+/// ended. The broker tries a reservation four times a second, and freeing a file takes a round or two.
+inline constexpr std::int64_t kReclaimingPauseMs = 3000;
+/// An unchanged shortfall is logged again at this interval.
+inline constexpr std::int64_t kShortfallLogIntervalMs = 60'000;
+
 /// An open transaction keeps retention from deleting at most this much of its partition.
 inline constexpr std::int64_t kHeldByTransactionBytesMax = std::int64_t{16} << 20;
 

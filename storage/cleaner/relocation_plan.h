@@ -23,10 +23,16 @@ struct DiskPressure {
   std::int64_t available_bytes = INT64_MAX / 2;
   std::int64_t total_bytes = INT64_MAX / 2;
   std::int64_t reserve_bytes = 0;  // can be made available in addition
+  bool full = false;               // records have been refused, so even a small gain is worth a move
 };
 
 /// A pure function. docs/retention.md describes the rules.
 RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
                                std::int64_t now_ms, std::int64_t retention_interval_ms);
+
+/// A pure function. About how many bytes of the oldest records must be deleted before relocation on a full disk can
+/// bring its free space to `wanted_bytes`. It is 0 if relocation gets there by itself.
+std::int64_t estimate_shortfall(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
+                                std::int64_t wanted_bytes);
 
 }  // namespace braid::storage

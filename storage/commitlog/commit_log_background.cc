@@ -61,7 +61,8 @@ Result<void> CommitLogBackground::start(protocol::WallTime now) {
   if (written.has_error()) return written.error();
   marked_end_ = shard_.progress.synced();
   if (shard_.progress.waits_for_space()) return protocol::ok();
-  return recover_reserve(space_reserve_, log_bytes());
+  // SpaceReserve takes a quarter of the size it is given.
+  return recover_reserve(space_reserve_, std::max(log_bytes(), 4 * shard_.options.reserve_bytes_min));
 }
 
 Result<void> CommitLogBackground::close() {

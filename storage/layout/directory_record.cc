@@ -1,12 +1,14 @@
 #include "storage/layout/directory_record.h"
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/format/identity.h"
+#include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/errors.h"
 #include "storage/layout/limits.h"
 
@@ -19,6 +21,17 @@ constexpr std::size_t kDirectoryRecordCoveredFrom = 8;
 constexpr std::size_t kDirectoryRecordFixedBytes = 52;
 constexpr std::size_t kRecordedDirectoryBytes = 20;  // without its path
 constexpr std::size_t kRecordedPartitionBytes = 22;
+/// The space that is reserved beyond the record's size holds about 3,000 new partitions or moves.
+constexpr std::size_t kDirectoryRecordGrowthBytes = std::size_t{64} << 10;
+
+std::string next_record_path() { return std::string(kDirectoryRecordPath) + ".tmp"; }
+
+std::size_t directory_record_bytes(const DirectoryRecord& record) {
+  std::size_t size =
+      kDirectoryRecordFixedBytes + (record.partitions.size() + record.moves.size()) * kRecordedPartitionBytes;
+  for (const auto& [id, path] : record.paths) size += kRecordedDirectoryBytes + path.size();
+  return size;
+}
 
 /// The newest intact slot of the identity, in either layout.
 std::optional<StoredIdentity> find_identity(FileSystem& files) {
@@ -35,9 +48,7 @@ std::optional<StoredIdentity> find_identity(FileSystem& files) {
 
 protocol::Bytes encode_directory_record(const DirectoryRecord& record) {
   const std::size_t entries = record.partitions.size() + record.moves.size();
-  std::size_t size = kDirectoryRecordFixedBytes + entries * kRecordedPartitionBytes;
-  for (const auto& [id, path] : record.paths) size += kRecordedDirectoryBytes + path.size();
-  protocol::Bytes bytes(size);
+  protocol::Bytes bytes(directory_record_bytes(record));
   const MutableBytes covered = MutableBytes(bytes).subspan(kDirectoryRecordCoveredFrom);
   protocol::Writer out(covered);
   out.u32(kDirectoryRecordVersion);
@@ -108,7 +119,7 @@ Result<std::optional<DirectoryRecord>> load_directory_record(FileSystem& files) 
 
 Result<void> save_directory_record(FileSystem& files, const DirectoryRecord& record) {
   const protocol::Bytes bytes = encode_directory_record(record);
-  const std::string temporary = std::string(kDirectoryRecordPath) + ".tmp";
+  const std::string temporary = next_record_path();
   TRY(std::unique_ptr<File> file, files.open(temporary, {.mode = OpenMode::kCreate}));
   TRY_DO(file->write(0, bytes));
   TRY_DO(file->truncate(bytes.size()));
@@ -117,7 +128,18 @@ Result<void> save_directory_record(FileSystem& files, const DirectoryRecord& rec
   const Result<void> renamed = files.rename(temporary, kDirectoryRecordPath);
   if (is_disk_full(renamed)) return renamed;
   if (renamed.has_error() || files.sync_directory("").has_error()) return make_error_code(StorageErrc::failed);
+  // The old record has just freed its blocks. If they are gone already, the next save reports the full disk.
+  if (record.holds_metadata()) static_cast<void>(reserve_directory_record(files, record, 0));
   return protocol::ok();
+}
+
+Result<void> reserve_directory_record(FileSystem& files, const DirectoryRecord& record, std::size_t added_partitions) {
+  const std::size_t needed = directory_record_bytes(record) + added_partitions * kRecordedPartitionBytes;
+  TRY(const std::unique_ptr<File> file, files.open(next_record_path(), {.mode = OpenMode::kCreate}));
+  for (std::size_t growth = kDirectoryRecordGrowthBytes;; growth /= 4) {
+    const Result<void> occupied = occupy_space(*file, needed + growth);
+    if (growth == 0 || !is_disk_full(occupied)) return occupied;
+  }
 }
 
 Result<void> raise_to_multi_directory_format(FileSystem& files) {

@@ -39,8 +39,11 @@ Result<DirectoryRecord> decode_directory_record(ByteView bytes);
 /// missing although the format version requires it.
 Result<std::optional<DirectoryRecord>> load_directory_record(FileSystem& files);
 /// Replaces the file atomically and durably. After StorageErrc::failed, a crash may leave either record. Every other
-/// error leaves the old one.
+/// error leaves the old one. In the metadata directory it then reserves the space for the next record, if there is any.
 Result<void> save_directory_record(FileSystem& files, const DirectoryRecord& record);
+/// Occupies the blocks into which the record will be saved once it has `added_partitions` more, so that this succeeds
+/// on a full disk. It takes space for further growth if it can.
+Result<void> reserve_directory_record(FileSystem& files, const DirectoryRecord& record, std::size_t added_partitions);
 /// Raises the format version of a store that has a record, so that releases with only one data directory refuse it. The
 /// store's threads must not be running.
 Result<void> raise_to_multi_directory_format(FileSystem& files);

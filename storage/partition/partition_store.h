@@ -51,6 +51,7 @@ class PartitionStore final : public LogStore, public BackgroundWork {
   Result<Reservation> reserve(std::size_t bytes, Purpose purpose) override;
   std::size_t entry_bytes(std::size_t batch_bytes) const override { return batch_bytes + kBufferedEntryBytes; }
   std::int64_t file_bytes() const override { return SegmentPolicy{}.bytes; }
+  SpaceReserve& space_reserve() { return space_reserve_; }
   Appended append(PartitionId partition, const Batch& batch, Reservation& reservation) override;
   Result<LogPosition> start_epoch(PartitionId partition, LeaderEpoch epoch) override;
   Result<LogPosition> truncate(PartitionId partition, Offset end, NextEpoch epoch = {}) override;

@@ -28,11 +28,13 @@ Result<std::unique_ptr<PartitionStore>> PartitionStore::open(FileSystem& files, 
     return recover_partitions(store->cache_, store->catalog_, store->pool_, options, report);
   };
   auto outcome = recover();
-  if (is_disk_full(outcome)) {
-    TRY_DO(store->space_reserve_.release());
+  const auto recover_again = [&]() -> Result<void> {
     report.errors.clear();
     outcome = recover();
-  }
+    if (outcome.has_error()) return outcome.error();
+    return protocol::ok();
+  };
+  if (is_disk_full(outcome)) TRY_DO(store->space_reserve_.release_until(recover_again));
   TRY(const auto recovered, std::move(outcome));
   for (const RecoveredPartition& partition : recovered) {
     store->add(partition.log);

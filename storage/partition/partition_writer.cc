@@ -65,10 +65,7 @@ Result<void> PartitionWriter::write_queued() {
   }
   for (; !groups_.empty(); groups_.pop_front()) {
     Result<void> written = write_group(groups_.front());
-    if (is_disk_full(written)) {
-      TRY_DO(parts_.reserve.release());
-      written = write_group(groups_.front());
-    }
+    if (is_disk_full(written)) written = parts_.reserve.release_until([this] { return write_group(groups_.front()); });
     if (is_disk_full(written)) break;
     TRY_DO(written);
     must_sync = must_sync || needs_sync(groups_.front());

@@ -61,6 +61,9 @@ class CommitLogSpace final : public LayoutSpace {
   void roll() override { store_.background().roll(); }
   std::int64_t reserve_bytes() const override { return store_.background().space_reserve().held_bytes(); }
   Result<void> release_reserve() override { return store_.background().space_reserve().release(); }
+  std::int64_t resuming_bytes(std::int64_t /*disk_bytes*/) const override {
+    return 2 * reserve_bytes_for(store_.background().log_bytes());
+  }
 
  private:
   CommitLogStore& store_;

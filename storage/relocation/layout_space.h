@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -51,6 +52,13 @@ class LayoutSpace {
   virtual std::int64_t reserve_bytes() const { return 0; }
   /// Any thread. Producers are refused until the store has been able to restore its reserve.
   virtual Result<void> release_reserve() { return protocol::ok(); }
+  /// Any thread. Repeats a write outside the store that has just lacked space, with space from the reserve.
+  virtual Result<void> retry_with_reserve(const std::function<Result<void>()>& write) {
+    TRY_DO(release_reserve());
+    return write();
+  }
+  /// The free space from which a store that has used its reserve accepts records again, on a disk of this size.
+  virtual std::int64_t resuming_bytes(std::int64_t disk_bytes) const = 0;
 };
 
 /// The arguments must outlive the result.

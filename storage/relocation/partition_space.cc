@@ -1,5 +1,8 @@
 // The LayoutSpace of the partition layout.
 #include "storage/partition/partition_store.h"
+
+#include <algorithm>
+#include "storage/partition/limits.h"
 #include "storage/relocation/layout_space.h"
 
 namespace braid::storage {
@@ -28,6 +31,14 @@ class PartitionSpace final : public LayoutSpace {
   Result<LogPosition> persist_state(PartitionId partition) override { return store_.persist_state(partition); }
   bool trim_persists_state() const override { return true; }
   std::optional<FilePosition> find_damage(const ReadPlan& plan) const override { return PartitionStore::locate(plan); }
+
+  Result<void> retry_with_reserve(const std::function<Result<void>()>& write) override {
+    return store_.space_reserve().release_until(write);
+  }
+  std::int64_t resuming_bytes(std::int64_t disk_bytes) const override {
+    const std::int64_t headroom_bytes = std::min(kDiskHeadroomBytes, disk_bytes / 16);
+    return headroom_bytes + reserve_bytes_for(4 * headroom_bytes);
+  }
 
  private:
   PartitionStore& store_;

@@ -17,6 +17,7 @@
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
 #include "broker/directories/directory_placement.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/partition/store_set.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"
 
@@ -48,9 +49,10 @@ ErrorCode begin_move(Node& node, const MetadataImage& image, const TopicImage* t
   if (target->store == nullptr || node.registry.offline()->contains({stored, index}))
     return ErrorCode::kKafkaStorageError;
   const Partition* const partition = node.registry.find(stored, index);
-  if (partition == nullptr) return ErrorCode::kReplicaNotAvailable;
-  if (&partition->store() != target->store && is_cordoned(image, target->path))
+  // This comes first, because the reassignment tool retries REPLICA_NOT_AVAILABLE until its timeout.
+  if ((partition == nullptr || &partition->store() != target->store) && is_cordoned(image, target->path))
     return ErrorCode::kInvalidReplicaAssignment;
+  if (partition == nullptr) return ErrorCode::kReplicaNotAvailable;
   node.placement.move(*partition, *target->store);
   return ErrorCode::kNone;
 }

@@ -1,8 +1,8 @@
 // AlterPartitionReassignments, key 45, versions 0-1: starts, redirects or cancels the move of partitions.
 //
 // - The response comes once the target is committed; ListPartitionReassignments shows when the move is complete.
-// - A target must list distinct, registered brokers, else INVALID_REPLICA_ASSIGNMENT. A view moves only with its
-// source.
+// - A target must list distinct, registered brokers that have a directory that is not cordoned, else
+//   INVALID_REPLICA_ASSIGNMENT. A view moves only with its source.
 // - Null replicas cancel the move, or give NO_REASSIGNMENT_IN_PROGRESS.
 // - 1 can forbid a change of the number of replicas: INVALID_REPLICATION_FACTOR.
 #include "broker/api/handlers.h"
@@ -18,6 +18,7 @@
 #include "broker/api/replicas/limits.h"
 #include "broker/api/replicas/partition_operation.h"
 #include "broker/cluster/controller/placement.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/metadata/replica_assignment.h"
 #include "protocol/messages/45_alter_partition_reassignments.h"
 
@@ -40,6 +41,8 @@ LeadershipDecision reassign(const OperatedPartition& partition, PartitionOperati
   if (!operation.target) return cancel(partition, operation);
   const BrokerIds& target = *operation.target;
   if (const auto error = assignment_error(target, registered_brokers(partition.image)))
+    return operation.fail(ErrorCode::kInvalidReplicaAssignment, *error);
+  if (const auto error = cordoned_replica_error(target, cordoned_brokers(partition.image)))
     return operation.fail(ErrorCode::kInvalidReplicaAssignment, *error);
   const BrokerIds current = target_replicas(partition.state);
   if (target == current) return std::nullopt;

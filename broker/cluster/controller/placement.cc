@@ -10,12 +10,13 @@
 
 namespace braid::broker {
 
-ReplicaPlacer::ReplicaPlacer(const ClusterImage& cluster, std::size_t rotation)
+ReplicaPlacer::ReplicaPlacer(const ClusterImage& cluster, std::size_t rotation, const BrokerIds& excluded)
     : cluster_(cluster), rotation_(rotation) {
   // Alternating between racks gives all brokers of a rack an equal chance to win a tie.
   std::map<std::string_view, std::size_t> rack_sizes;
   std::map<std::pair<std::size_t, std::string_view>, const BrokerRegistration*> alternating;
-  for (const auto& [id, broker] : cluster.brokers) alternating[{rack_sizes[broker.rack]++, broker.rack}] = &broker;
+  for (const auto& [id, broker] : cluster.brokers)
+    if (!has_broker(excluded, id)) alternating[{rack_sizes[broker.rack]++, broker.rack}] = &broker;
   for (const auto& [position, broker] : alternating) {
     candidates_.push_back({broker});
     if (broker->is_active()) leaders_.push_back(broker->id);

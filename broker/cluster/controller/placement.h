@@ -14,10 +14,12 @@ namespace braid::broker {
 /// fewest followers. Each leader's first followers rotate too, so that its partitions spread out when it fails.
 class ReplicaPlacer {
  public:
-  /// The cluster must outlive the placer and have an active broker. `rotation` selects the first leader.
-  ReplicaPlacer(const ClusterImage& cluster, std::size_t rotation);
+  /// The cluster must outlive the placer and have an active broker that is not `excluded`. `rotation` selects the first
+  /// leader.
+  ReplicaPlacer(const ClusterImage& cluster, std::size_t rotation, const BrokerIds& excluded = {});
 
-  /// The replicas of the next partition, preferred leader first. `count` is at most the number of registered brokers.
+  /// The replicas of the next partition, preferred leader first. `count` is at most the number of registered brokers
+  /// that are not excluded.
   BrokerIds place(std::size_t count);
   /// Appends brokers to a non-empty assignment until it has `count`.
   BrokerIds extend(BrokerIds replicas, std::size_t count);

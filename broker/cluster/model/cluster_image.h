@@ -13,6 +13,13 @@
 
 namespace braid::broker {
 
+/// A broker's static log.dirs and cordoned.log.dirs, as lists with commas.
+struct DirectorySettings {
+  std::string log_dirs = {};
+  std::string cordoned_log_dirs = {};
+  bool operator==(const DirectorySettings&) const = default;
+};
+
 /// What a broker published when it joined, and its current status. It outlives the process, until UnregisterBroker.
 struct BrokerRegistration {
   BrokerId id = kNoBroker;
@@ -21,6 +28,7 @@ struct BrokerRegistration {
   std::string rack = {};                                  // empty: none
   std::vector<Endpoint> endpoints = {};                   // the advertised listeners
   FeatureLevel supported_level = FeatureLevel::kInitial;  // an earlier release drops it when it rewrites the record
+  DirectorySettings directories = {};                     // empty below FeatureLevel::kMigration
 
   /// Null if the broker has no listener of this name.
   const Endpoint* endpoint(std::string_view listener) const;

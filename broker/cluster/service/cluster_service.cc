@@ -12,6 +12,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/cluster_records.h"
+#include "broker/metadata/cordoning.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -45,7 +46,8 @@ ClusterService::ClusterService(LaneServices& lane, MetadataLog& metadata, std::u
       first_registration_(lane.loop()),
       own_{.id = metadata.image()->node_id,
            .rack = std::string(metadata.image()->broker->text("broker.rack")),
-           .supported_level = kSupportedFeatureLevel} {
+           .supported_level = kSupportedFeatureLevel,
+           .directories = directory_settings(*metadata.image()->broker)} {
   metadata_.use_backend(backend_);
   metadata_.listen([this](const MetadataChange& change) {
     controller_.metadata_changed(change);
@@ -150,7 +152,7 @@ asio::awaitable<Result<ClusterStep>> ClusterService::step() {
     if (registered_ || holders_.at(own_.id).value != protocol::to_text(own_.store_id)) co_return ClusterStep::kIdle;
     done = co_await leases_.remove(holders_.at(own_.id));
     holders_outdated_ = true;
-  } else if (!registered_ || recorded != own_.status || !level_is_announced()) {
+  } else if (!registered_ || recorded != own_.status || !is_announced()) {
     done = co_await commit_registration();
   } else if (!raise_feature_level(*metadata_.image()).empty()) {
     done = co_await commit_feature_level();
@@ -183,7 +185,9 @@ asio::awaitable<Result<void>> ClusterService::commit_registration() {
     const auto cluster = metadata_.state().image()->cluster;
     if (!registered_) own_.status = status_of_new_process(*cluster, own_, clean_shutdown_epoch_);
     MetadataDecision records;
-    if (cluster->status(own_.id).epoch <= own_.status.epoch) records.push_back(record_of_broker(own_));
+    BrokerRegistration published = own_;
+    if (!cluster->has_feature(FeatureLevel::kMigration)) published.directories = {};
+    if (cluster->status(own_.id).epoch <= own_.status.epoch) records.push_back(record_of_broker(published));
     return records;
   });
   const auto committed = co_await std::move(committing);
@@ -255,10 +259,11 @@ asio::awaitable<void> ClusterService::give_up_lease() {
 bool ClusterService::holds_lease() const { return holders_.contains(own_.id) && leases_.is_own(holders_.at(own_.id)); }
 
 /// A snapshot written by an earlier release has no announcements.
-bool ClusterService::level_is_announced() const {
+bool ClusterService::is_announced() const {
   const auto cluster = metadata_.image()->cluster;
   const BrokerRegistration* const recorded = cluster->find(own_.id);
-  return recorded != nullptr && recorded->supported_level == own_.supported_level;
+  return recorded != nullptr && recorded->supported_level == own_.supported_level &&
+         (recorded->directories == own_.directories || !cluster->has_feature(FeatureLevel::kMigration));
 }
 
 void ClusterService::leases_changed() {

@@ -61,7 +61,7 @@ class ClusterService {
   boost::asio::awaitable<protocol::Result<void>> commit_feature_level();
   boost::asio::awaitable<void> send_heartbeats();
   boost::asio::awaitable<void> give_up_lease();
-  bool level_is_announced() const;
+  bool is_announced() const;
   bool holds_lease() const;
   void leases_changed();
 

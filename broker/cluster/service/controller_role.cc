@@ -6,6 +6,7 @@
 
 #include "broker/cluster/service/limits.h"
 #include "broker/metadata/cluster_records.h"
+#include "broker/metadata/cordoning.h"
 
 namespace braid::broker {
 namespace {
@@ -40,7 +41,8 @@ ControllerRole::ControllerRole(MetadataLog& metadata, EtcdBackend& backend, cons
 
 void ControllerRole::metadata_changed(const MetadataChange& change) {
   if (change.before.cluster != change.after.cluster || change.before.broker != change.after.broker ||
-      std::ranges::any_of(change.topics, concerns_controller))
+      std::ranges::any_of(change.topics, concerns_controller) ||
+      cordoned_brokers(change.before) != cordoned_brokers(change.after))
     needs_reconciling_ = true;
   if (change.before.cluster->controller != change.after.cluster->controller) balance_at_ = next_balance_time();
 }

@@ -24,15 +24,22 @@ Result<void> BlockSupply::start() {
   return protocol::ok();
 }
 
-/// Grants the essential entries space in the last file without allocating it, so that the store can open.
+/// Grants the essential entries space in the last file even if it cannot be allocated, so that the store can open.
 Result<void> BlockSupply::start_on_full_disk() {
   const LogPosition needed{round_up(shard_.tail.end().value + shard_.options.essential_bytes, kBlockBytes)};
   if (allocated_ >= needed) return protocol::ok();
-  if (shard_.geometry.place_in_file(allocated_) != 0) {
+  TRY_DO(reserve_.release());
+  // Otherwise the program that has filled the disk could take the released space before the first deletion does.
+  BlockPreparation first = piece(shard_.geometry.file_bytes);
+  first.end =
+      std::min(first.end, LogPosition{round_up(first.begin.value + shard_.options.essential_bytes / 2, kBlockBytes)});
+  const Result<void> allocated = allocate_blocks(shard_.files, first);
+  if (!is_disk_full(allocated)) TRY_DO(allocated);
+  if (allocated.has_value() || shard_.geometry.place_in_file(allocated_) != 0) {
     allocated_ = std::min(needed, shard_.geometry.next_file(allocated_));
     shard_.room.prepared(allocated_);
   }
-  return reserve_.release();
+  return protocol::ok();
 }
 
 std::int64_t BlockSupply::target_bytes() const {
@@ -131,7 +138,8 @@ Result<void> BlockSupply::give_back() {
     TRY_DO(shard_.files.remove_file(log_file_path(file)));
   for (const LogPosition pooled : pool_) TRY_DO(shard_.files.remove_file(pooled_file_path(pooled)));
   if (behind < prepared_end) TRY_DO(shard_.files.sync_directory("commitlog"));
-  if (geometry.place_in_file(end) == 0) return protocol::ok();
+  // Without a reserve, these blocks are all that the next start has for deletions.
+  if (geometry.place_in_file(end) == 0 || reserve_.is_released()) return protocol::ok();
   TRY(const std::unique_ptr<File> last,
       shard_.files.open(log_file_path(geometry.file_of(end)), {.mode = OpenMode::kWrite}));
   TRY_DO(last->truncate(static_cast<std::uint64_t>(round_up(geometry.place_in_file(end), kBlockBytes))));

@@ -16,16 +16,15 @@ constexpr const char* kReservePath = "reserve";
 /// A large log reserves up to a 64th of its size, so that the live half of a file can be relocated on a full disk.
 constexpr std::int64_t kRelocationReserveBytesMax = std::int64_t{512} << 20;
 
-Result<void> occupy_space(File& file, std::uint64_t bytes) {
-  const auto allocated = file.allocate(0, bytes);
-  if (allocated.has_value() || allocated.error() != boost::system::errc::operation_not_supported) return allocated;
-  SplitMix random(bytes);  // zeros would take no space on a compressing file system
-  protocol::Bytes piece(kZerosBytes);
-  for (std::uint64_t at = 0; at < bytes; at += piece.size()) {
-    std::ranges::generate(piece, [&] { return static_cast<std::byte>(random.next()); });
-    TRY_DO(file.write(at, piece));
-  }
-  return protocol::ok();
+/// The first part that release_until() frees: enough for a few catalog entries and new files.
+constexpr std::uint64_t kReservePartBytesMin = std::uint64_t{64} << 10;
+
+/// Returns false if the file is missing or not larger, or if a copy-on-write file system has no space to truncate it.
+bool shorten_reserve(FileSystem& files, std::uint64_t bytes) {
+  const auto file = files.open(kReservePath, {.mode = OpenMode::kWrite});
+  if (file.has_error()) return false;
+  const Result<std::uint64_t> size = (*file)->size();
+  return size.has_value() && *size > bytes && (*file)->truncate(*size - bytes).has_value();
 }
 
 /// Grows the reserve file, provided that as much space again remains free. A full disk is not an error here: it would
@@ -63,17 +62,42 @@ class GrowReserve final : public StoreChore {
 
 }  // namespace
 
+Result<void> occupy_space(File& file, std::uint64_t bytes) {
+  const auto allocated = file.allocate(0, bytes);
+  if (allocated.has_value() || allocated.error() != boost::system::errc::operation_not_supported) return allocated;
+  SplitMix random(bytes);  // zeros would take no space on a compressing file system
+  protocol::Bytes piece(kZerosBytes);
+  for (std::uint64_t at = 0; at < bytes; at += piece.size()) {
+    std::ranges::generate(piece, [&] { return static_cast<std::byte>(random.next()); });
+    TRY_DO(file.write(at, piece));
+  }
+  return protocol::ok();
+}
+
+std::int64_t reserve_bytes_for(std::int64_t log_bytes) {
+  const auto share = static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(log_bytes / 4)));
+  return std::max(std::clamp(share, kSpaceReserveBytesMin, kSpaceReserveBytesMax),
+                  std::min(share / 16, kRelocationReserveBytesMax));
+}
+
 Result<void> SpaceReserve::release() {
   const Result<void> removed = remove_tree(files_, kReservePath);
   releases_.fetch_add(1);
   return is_disk_full(removed) ? protocol::ok() : removed;
 }
 
+Result<void> SpaceReserve::release_until(const std::function<Result<void>()>& attempt) {
+  for (std::uint64_t bytes = kReservePartBytesMin; shorten_reserve(files_, bytes); bytes *= 2) {
+    releases_.fetch_add(1);
+    if (const Result<void> done = attempt(); !is_disk_full(done)) return done;
+  }
+  TRY_DO(release());
+  return attempt();
+}
+
 std::unique_ptr<StoreChore> SpaceReserve::next_chore(std::int64_t log_bytes, protocol::Instant now) {
-  const auto share = static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(log_bytes / 4)));
-  const std::int64_t bytes = std::max(std::clamp(share, kSpaceReserveBytesMin, kSpaceReserveBytesMax),
-                                      std::min(share / 16, kRelocationReserveBytesMax));
-  const bool is_too_small = share >= kSpaceReserveBytesMin && bytes > size_bytes_;
+  const std::int64_t bytes = reserve_bytes_for(log_bytes);
+  const bool is_too_small = log_bytes / 4 >= kSpaceReserveBytesMin && bytes > size_bytes_;
   if (now < retry_at_ || (!is_released() && !is_too_small)) return nullptr;
   auto task = std::make_unique<GrowReserve>(files_, bytes);
   task->then([this, &done = *task, bytes, now, releases = releases_.load()](bool /*disk_full*/) {

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "protocol/base/clock.h"
@@ -9,6 +10,12 @@
 #include "storage/env/file_system.h"
 
 namespace braid::storage {
+
+/// Gives the file blocks for its first `bytes`, and extends it if necessary. The content is unspecified.
+Result<void> occupy_space(File& file, std::uint64_t bytes);
+
+/// The size of the reserve file for a log of this size.
+std::int64_t reserve_bytes_for(std::int64_t log_bytes);
 
 /// The file "reserve", which only occupies space. It is deleted when the log cannot be written, so that the entries
 /// that delete data still fit. Producers are refused until it has been restored.
@@ -19,6 +26,9 @@ class SpaceReserve {
 
   /// Any thread. Deletes the file.
   Result<void> release();
+  /// Any thread. Frees ever larger parts for as long as `attempt`, which has just lacked space, still does.
+  /// Another program could take all that is freed beyond that.
+  Result<void> release_until(const std::function<Result<void>()>& attempt);
   /// Any thread.
   bool is_released() const { return releases_.load() != restored_releases_.load(); }
   /// Lane. The space that release() would free.

@@ -1,0 +1,85 @@
+// What the cleaner does and says on a disk that refuses records.
+#include "storage/cleaner/reclaiming.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "storage/cleaner/limits.h"
+#include "storage/testing/cleaned_store.h"
+
+namespace braid::storage {
+namespace {
+namespace reclaiming_test {
+
+constexpr std::int64_t kStartMs = 100'000;
+constexpr std::int64_t kShortfallBytes = 1000;
+
+TEST(Reclaiming, ContinuesAfterTheLastRefusalWhileTheDiskIsNearlyFullAndThereIsWork) {
+  for (const bool ends_for_lack_of_work : {false, true}) {
+    Reclaiming reclaiming;
+    reclaiming.refused(kStartMs);
+    EXPECT_FALSE(reclaiming.observe({true, true, kShortfallBytes}, kStartMs + kReclaimingPauseMs));
+    EXPECT_TRUE(reclaiming.is_active());
+    EXPECT_EQ(reclaiming.shortfall_bytes(), 0) << "records are accepted";
+    reclaiming.observe({ends_for_lack_of_work, !ends_for_lack_of_work, 0}, kStartMs + 2 * kReclaimingPauseMs);
+    EXPECT_FALSE(reclaiming.is_active());
+  }
+}
+
+TEST(Reclaiming, LogsAShortfallWhenItIsNewChangedOrOld) {
+  Reclaiming reclaiming;
+  const auto logs = [&](std::int64_t after_ms, std::int64_t bytes) {
+    reclaiming.refused(kStartMs + after_ms);
+    return reclaiming.observe({true, false, bytes}, kStartMs + after_ms);
+  };
+  EXPECT_TRUE(logs(0, kShortfallBytes));
+  EXPECT_FALSE(logs(kReclaimingPauseMs, kShortfallBytes));
+  EXPECT_TRUE(logs(kReclaimingPauseMs, kShortfallBytes / 2));
+  EXPECT_TRUE(logs(kReclaimingPauseMs + kShortfallLogIntervalMs, kShortfallBytes / 2));
+}
+
+/// Five topics take turns until a disk of 16 MiB refuses them.
+class FiveTopics : public testing::Test {
+ protected:
+  void fill(const CleaningPolicy& policy) {
+    world.commit_log_options = {};
+    world.commit_log_options.new_store = small_store_options().new_store;
+    world.commit_log_options.new_store.file_bytes = 1 << 20;
+    ASSERT_TRUE(world.open().has_value());
+    for (int topic = 0; topic < 5; ++topic) world.create(topic, policy);
+    for (int batch = 0; append(batch % 5); ++batch) world.advance(10'000);
+  }
+  bool append(int topic) { return world.append(topic, {{"k", std::string(20'000, 'v')}}); }
+  bool resumes() {
+    for (int round = 0; round < 30; ++round) {
+      world.clean(1000);
+      if (append(1)) return true;
+    }
+    return false;
+  }
+
+  MemoryFileSystem disk{{.capacity_bytes = 16 << 20}};
+  CleanedStore world{disk, Layout::kCommitLog};
+};
+
+TEST_F(FiveTopics, NothingIsRewrittenUntilATopicIsDeletedAndThenSpaceReturns) {
+  fill({.retention_ms = 9'000'000});  // the oldest records expire within their files' age, but not soon
+  while (resumes()) continue;
+  EXPECT_EQ(world.counters().relocated_bytes, 0);
+  EXPECT_GT(world.cleaner->status()->shortfall_bytes, 0);
+  EXPECT_NE(world.messages.find("MiB more of the oldest records"), std::string::npos) << world.messages;
+
+  ASSERT_TRUE(world.store->remove(world.id(0)).has_value());
+  world.settle();
+  EXPECT_TRUE(resumes()) << world.messages;
+  world.clean(1000, 30);
+  EXPECT_EQ(world.cleaner->status()->shortfall_bytes, 0);
+  EXPECT_GT(disk.space().value().available_bytes, 1U << 19);
+  for (int topic = 1; topic < 5; ++topic) EXPECT_EQ(world.consume(topic), world.appended[topic]);
+}
+
+}  // namespace reclaiming_test
+}  // namespace
+}  // namespace braid::storage
