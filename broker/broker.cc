@@ -128,18 +128,18 @@ std::string Broker::Wiring::run_step(asio::awaitable<std::string> step) {
 
 std::string Broker::Wiring::open_directories() {
   if (std::string problem = opened_.open_metadata(); !problem.empty()) return problem;
-  parts_ = std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops_.first(),
-                                                               .store = parts_of(opened_.metadata()),
-                                                               .directories = opened_,
-                                                               .config = config_,
-                                                               .clock = clock_,
-                                                               .authentication = authentication_,
-                                                               .facts = facts_,
-                                                               .request_bytes = request_bytes_,
-                                                               .fetch_bytes = fetch_bytes_,
-                                                               .worker_threads = ThreadPlan::worker_count(
-                                                                   usable_cpus(), settings_.storage.log_dirs.size())},
-                                       [this] { shutdown_.storage_failed(); });
+  parts_ =
+      std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops_.first(),
+                                                          .store = parts_of(opened_.metadata()),
+                                                          .directories = opened_,
+                                                          .config = config_,
+                                                          .clock = clock_,
+                                                          .authentication = authentication_,
+                                                          .facts = facts_,
+                                                          .request_bytes = request_bytes_,
+                                                          .fetch_bytes = fetch_bytes_,
+                                                          .worker_threads = ThreadPlan::worker_count(usable_cpus())},
+                                  [this] { shutdown_.storage_failed(); });
   shutdown_.add(*parts_);
   return run_step(parts_->directories.open());
 }

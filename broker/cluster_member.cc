@@ -8,6 +8,7 @@
 
 #include "broker/cluster/service/clean_shutdown.h"
 #include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/runtime/thread_plan.h"
 #include "broker/security/sasl/authentication.h"
 
@@ -37,8 +38,8 @@ BrokerEpoch common_clean_shutdown_epoch(StoreSet& stores) {
 
 ClusterMember::ClusterMember(NodeParts& parts, std::function<void()> superseded)
     : parts_(parts),
-      replication_(parts.registry, parts.metadata, parts.workers, parts.mapped_reads, parts.peers,
-                   parts.node.facts.node_id, &files_of(parts.stores.metadata_store())),
+      replication_(parts.registry, parts.metadata, parts.stores.metadata_store().disk().threads(), parts.mapped_reads,
+                   parts.peers, parts.node.facts.node_id, &files_of(parts.stores.metadata_store())),
       service_(parts.lane, parts.metadata,
                std::make_unique<EtcdClient>(parts.lane.loop(), cluster_settings(parts.node.config).etcd_endpoints,
                                             parts.node.authentication.etcd_tls()),

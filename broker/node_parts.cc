@@ -37,14 +37,14 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       producer_ids(metadata),
       fetch_sessions(session_limits(of.config)),
       workers(of.worker_threads),
-      mapped_reads(of.config.boolean("fetch.zero.copy.enable"), of.loop, workers, of.clock),
-      indexer(registry, metadata, workers),
-      groups(registry, metadata, topics, workers, of.config, kGroupKinds),
-      transactions({registry, metadata, topics, producer_ids, workers, peers, of.config},
+      mapped_reads(of.config, of.loop, of.clock),
+      indexer(registry, metadata),
+      groups(registry, metadata, topics, of.config, kGroupKinds),
+      transactions({registry, metadata, topics, producer_ids, peers, of.config},
                    [this](Partition& partition, const protocol::EndTxnMarker& marker) {
                      groups.marker_appended(partition, marker);
                    }),
-      share_coordinator(registry, metadata, topics, workers, peers, of.config),
+      share_coordinator(registry, metadata, topics, peers, of.config),
       share_sessions({registry, workers, groups.environment(), share_coordinator,
                       DeadLetterQueue(registry, metadata, topics, workers, peers,
                                       [this](std::int16_t version, protocol::Bytes body) {
@@ -54,7 +54,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
-      directories(registry, metadata, workers, of.directories, of.config),
+      directories(registry, metadata, of.directories, of.config),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,

@@ -5,6 +5,7 @@
 #include "broker/logging/log.h"
 #include "broker/net/network.h"
 #include "broker/node_parts.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/runtime/service_state.h"
 #include "broker/runtime/spawn.h"
 
@@ -65,6 +66,7 @@ int ShutdownSequence::close_storage() {
   parts_->directories.stop_cleaning();
   parts_->mirror.stop();
   parts_->workers.stop();
+  for (HostedStore* const store : parts_->stores.all()) store->stop_reading();
   if (cluster_ != nullptr) cluster_->close();
   parts_->indexer.stop();
   parts_->stores.stop();

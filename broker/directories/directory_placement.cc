@@ -80,14 +80,14 @@ std::size_t internal_partition_count(const MetadataImage& image, const Directory
 
 }  // namespace
 
-DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
-                                       DirectoryLedger& ledger, const std::set<storage::DirectoryId>& lost)
+DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
+                                       const std::set<storage::DirectoryId>& lost)
     : registry_(registry),
       metadata_(metadata),
       ledger_(ledger),
       lost_(lost),
       offline_(registry, metadata, [this](const Key& key) { enqueue(key); }),
-      mover_(registry, metadata, workers, ledger,
+      mover_(registry, metadata, ledger,
              [this](const Key& key) {
                has_spare_copies_ = true;
                enqueue(key);

@@ -22,7 +22,7 @@ namespace braid::broker {
 class DirectoryPlacement final : public LocalReplicas {
  public:
   /// The references must outlive this object. The partitions of the `lost` directories are created anew.
-  DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, DirectoryLedger& ledger,
+  DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
                      const std::set<storage::DirectoryId>& lost);
 
   boost::asio::awaitable<protocol::Result<void>> open() override;

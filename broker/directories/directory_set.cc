@@ -22,12 +22,12 @@ std::set<storage::DirectoryId> lost_directories(const Config& config,
 
 }  // namespace
 
-DirectorySet::DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers,
-                           OpenedDirectories& opened, const Config& config)
+DirectorySet::DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, OpenedDirectories& opened,
+                           const Config& config)
     : config_(config),
       lost_(lost_directories(config, opened.record())),
       ledger_(registry.stores(), opened.record()),
-      placement_(registry, metadata, workers, ledger_, lost_),
+      placement_(registry, metadata, ledger_, lost_),
       context_{.registry = registry,
                .metadata = metadata,
                .ledger = ledger_,

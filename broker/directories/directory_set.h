@@ -16,8 +16,7 @@ class DirectorySet {
  public:
   /// Starts the metadata store, and begins to open the other directories. The metadata must not be started yet. The
   /// references must outlive this object.
-  DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, OpenedDirectories& opened,
-               const Config& config);
+  DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, OpenedDirectories& opened, const Config& config);
 
   /// Waits for the directories to open. One that takes longer than log.dir.failure.timeout.ms comes online later.
   boost::asio::awaitable<void> open();

@@ -32,7 +32,7 @@ void DiskHealth::Alarm::update(bool has_cause, Duration elapsed) {
 void DiskHealth::observe(const Sample& sample, Duration elapsed) {
   // While the whole process was paused or starved of CPU, the disk's threads could not run either.
   elapsed = std::min<Duration>(elapsed, 2 * kDiskSampleInterval);
-  hung_.update(is_hung(sample, elapsed), elapsed);
+  hung_.update(is_hung(sample, elapsed) || is_read_hung(sample), elapsed);
   full_.update(stays_refused(sample.for_records, elapsed, records_refused_), elapsed);
   unwritable_.update(stays_refused(sample.for_metadata, elapsed, metadata_refused_), elapsed);
   previous_ = sample;
@@ -42,6 +42,12 @@ DiskState DiskHealth::state() const {
   if (hung_.raised()) return DiskState::kHung;
   if (unwritable_.raised()) return DiskState::kUnwritable;
   return full_.raised() ? DiskState::kFull : DiskState::kHealthy;
+}
+
+// A read may queue behind a write that is within its own timeout, so it gets twice as long.
+bool DiskHealth::is_read_hung(const Sample& sample) const {
+  const Duration timeout = 2 * stall_timeout_ + kSlowSyncFactor * sample.activity.sync_time;
+  return sample.read_stall >= std::min<Duration>(timeout, kStallTimeoutsMax * stall_timeout_);
 }
 
 bool DiskHealth::is_hung(const Sample& sample, Duration elapsed) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 
@@ -23,6 +24,7 @@ class DiskHealth {
     bool has_queued_work = false;
     Space for_records = Space::kGranted;
     Space for_metadata = Space::kGranted;
+    Duration read_stall{0};  // how long one read has been making no progress
   };
 
   explicit DiskHealth(std::chrono::milliseconds stall_timeout) : stall_timeout_(stall_timeout) {}
@@ -30,8 +32,8 @@ class DiskHealth {
   /// `elapsed` is the time since the previous sample.
   void observe(const Sample& sample, Duration elapsed);
   DiskState state() const;
-  /// How long the log has been waiting for one system call.
-  Duration stall() const { return stall_; }
+  /// How long the log has been waiting for one system call, or a reader for one read.
+  Duration stall() const { return std::max(stall_, previous_.read_stall); }
 
  private:
   /// Stays raised for a while after its cause has gone, and longer each time the cause returns.
@@ -47,6 +49,7 @@ class DiskHealth {
   };
 
   bool is_hung(const Sample& sample, Duration elapsed);
+  bool is_read_hung(const Sample& sample) const;
 
   const Duration stall_timeout_;
   Sample previous_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <utility>
 
 #include "broker/directories/limits.h"
 
@@ -42,6 +43,16 @@ struct Disk {
     return time;
   }
 };
+
+TEST(DiskHealth, ReportsAHungReadAfterTwiceTheTimeoutAndLaterOnASlowDisk) {
+  for (const auto& [sync_time, timeout] : {std::pair(0s, 6s), std::pair(1s, 10s), std::pair(10s, 30s)}) {
+    Disk disk;
+    disk.sample.activity.sync_time = sync_time;
+    EXPECT_EQ(disk.pass(timeout - 250ms, [&] { disk.sample.read_stall += kDiskSampleInterval; }), DiskState::kHealthy);
+    disk.sample.read_stall += kDiskSampleInterval;
+    EXPECT_EQ(disk.pass(250ms), DiskState::kHung);
+  }
+}
 
 TEST(DiskHealth, ReportsAHungWriteAfterTheTimeoutEvenIfAppendsContinue) {
   Disk disk;

@@ -18,6 +18,7 @@ namespace braid::broker {
 DiskMonitor::DiskMonitor(StoreSet& stores, HostedStore& store, std::chrono::milliseconds stall_timeout,
                          std::function<void()> on_sample)
     : stores_(stores), store_(store), health_(stall_timeout), on_sample_(std::move(on_sample)) {
+  if (&store != &stores.metadata_store()) store.disk().set_blocking_timeout(stall_timeout);
   spawn(lane_.loop(), run());
 }
 
@@ -28,7 +29,10 @@ boost::asio::awaitable<void> DiskMonitor::run() {
     if (store_.failed()) co_return;
     const DiskState before = state();
     const protocol::Instant now = lane_.clock().now();
-    health_.observe(sample(), now - std::exchange(sampled_at, now));
+    const DiskHealth::Duration elapsed = now - std::exchange(sampled_at, now);
+    DiskHealth::Sample taken = sample();
+    taken.read_stall = store_.disk().sample_stall(std::min<DiskHealth::Duration>(elapsed, 2 * kDiskSampleInterval));
+    health_.observe(taken, elapsed);
     if (state() != before) log_state();
     on_sample_();
   }
@@ -68,7 +72,7 @@ void DiskMonitor::log_state() const {
     case DiskState::kUnwritable:
       return log(LogLevel::kError, "storage", "no space even for deletions and metadata; free some on the volume");
     case DiskState::kHung:
-      return log(LogLevel::kError, "storage", "the disk is hung: a write or fsync exceeded disk.stall.timeout.ms",
+      return log(LogLevel::kError, "storage", "the disk is hung: a read, write or fsync exceeded disk.stall.timeout.ms",
                  {{"waited_ms", std::to_string(stall() / std::chrono::milliseconds(1))}});
   }
 }

@@ -35,10 +35,8 @@ storage::Batch copied_batch(const Partition& original, protocol::ByteView bytes,
 
 }  // namespace
 
-PartitionCopy::PartitionCopy(PartitionRegistry& registry, Workers& workers, const Partition& original,
-                             HostedStore& destination)
+PartitionCopy::PartitionCopy(PartitionRegistry& registry, const Partition& original, HostedStore& destination)
     : registry_(registry),
-      workers_(workers),
       key_(original.topic().id, original.place().index),
       origin_(original.store()),
       original_(original.place().stored),
@@ -84,8 +82,10 @@ asio::awaitable<Result<std::size_t>> PartitionCopy::step() {
 
   const auto plan = origin_.plan_read(**original, {next_, end, kMoveStepBytes});
   Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_plan = [&] { read = read_planned(*plan); };
-  if (plan.has_value()) co_await workers_.finish(registry_.lane().loop(), read_plan);
+  if (plan.has_value()) {
+    auto reading = read_on_disk(origin_, *plan);
+    read = co_await std::move(reading);
+  }
   const boost::system::error_code error = plan.has_error() ? plan.error() : read.error();
   if (error == make_error_code(StorageErrc::offset_out_of_range)) co_return make_error_code(StorageErrc::stale_read);
   if (error == make_error_code(StorageErrc::not_yet)) {  // the partition's index is being rebuilt

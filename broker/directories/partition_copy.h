@@ -8,7 +8,6 @@
 
 #include "broker/directories/placement_rules.h"
 #include "broker/partition/partition_registry.h"
-#include "broker/runtime/workers.h"
 
 namespace braid::broker {
 
@@ -24,8 +23,8 @@ struct FutureReplica {
 /// begin again; with unknown_partition if the partition was closed; or like a read or an append. Lane only.
 class PartitionCopy {
  public:
-  /// The registry and the workers must outlive this object.
-  PartitionCopy(PartitionRegistry& registry, Workers& workers, const Partition& original, HostedStore& destination);
+  /// The registry must outlive this object.
+  PartitionCopy(PartitionRegistry& registry, const Partition& original, HostedStore& destination);
 
   const PartitionName& key() const { return key_; }
   HostedStore& target() const { return target_; }
@@ -59,7 +58,6 @@ class PartitionCopy {
   protocol::Result<void> note(const protocol::Result<storage::LogPosition>& position);
 
   PartitionRegistry& registry_;
-  Workers& workers_;
   const PartitionName key_;
   HostedStore& origin_;
   const storage::PartitionId original_;

@@ -77,7 +77,7 @@ asio::awaitable<void> ReplicaMover::run() {
       continue;
     }
     const std::string name = partition->topic().name + "-" + std::to_string(key.second);
-    copy_.emplace(registry_, workers_, *partition, target);
+    copy_.emplace(registry_, *partition, target);
     protocol::Result<void> done = co_await catch_up();
     if (done.has_value()) {
       co_await ledger_.lock();

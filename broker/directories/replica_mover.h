@@ -23,9 +23,8 @@ class ReplicaMover {
   using Ended = std::function<void(const Key&)>;
 
   /// The references must outlive this object.
-  ReplicaMover(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, DirectoryLedger& ledger,
-               Ended ended)
-      : registry_(registry), metadata_(metadata), workers_(workers), ledger_(ledger), ended_(std::move(ended)) {}
+  ReplicaMover(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger, Ended ended)
+      : registry_(registry), metadata_(metadata), ledger_(ledger), ended_(std::move(ended)) {}
 
   /// See DirectoryPlacement::move().
   void move(const Partition& partition, HostedStore& target);
@@ -47,7 +46,6 @@ class ReplicaMover {
 
   PartitionRegistry& registry_;
   MetadataLog& metadata_;
-  Workers& workers_;
   DirectoryLedger& ledger_;
   const Ended ended_;
   std::map<Key, HostedStore*> wanted_;  // including the current move

@@ -48,6 +48,11 @@ void add_mapped_reads(const MappedReadStatistics& reads, MetricFamilies& page) {
       .add(reads.idle_mappings, {{"state", "idle"}});
   page.counter("braid_file_mapping_reloads_total", "times that evicted pages were read again during a send")
       .add(reads.reloads);
+  page.gauge("braid_file_mapping_bytes", "address space that the mappings of log files take").add(reads.mapped_bytes);
+  page.gauge("braid_fetch_deleted_file_bytes", "disk space of deleted files that unsent responses keep")
+      .add(reads.deleted_file_bytes);
+  page.counter("braid_fetch_deleted_file_disconnects_total", "connections closed because a response kept deleted files")
+      .add(reads.abandoned_responses);
 }
 
 void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {

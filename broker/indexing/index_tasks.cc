@@ -18,6 +18,8 @@ using protocol::Result;
 using storage::Offset;
 using storage::OffsetSpan;
 
+using StoredHashes = storage::QueueTags::Read::result_type;
+
 /// Extends the indexes that are furthest behind, and corrects the ConsumeQueue's tag hashes where they differ.
 class IndexRecords final : public IndexTask {
  public:
@@ -31,14 +33,21 @@ class IndexRecords final : public IndexTask {
     if (!unverified_.empty()) read_hashes_ = context.tags->plan_read(context.id.topic, context.id.queue, unverified_);
   }
 
+  Job loader() override {
+    return [input = input_, plan = plan_, read_hashes = read_hashes_] {
+      input->records = read_planned(plan);
+      if (input->records.has_value() && read_hashes) input->hashes = read_hashes();
+    };
+  }
+
   Result<void> run() override {
-    TRY(const storage::ReadBatches read, read_planned(plan_));
+    TRY(const storage::ReadBatches read, std::move(input_->records));
     if (!read.batches.empty())
       span_.end = std::min(span_.end, Offset{protocol::RecordBatch(read.batches.back()).next_offset()});
     TRY(const auto hashes, context_.writer.add({context_.id, topic_name_, span_, read.batches}, state_));
     const auto expected = std::span(hashes).last(unverified_.within(span_).size());
     if (expected.empty()) return protocol::ok();
-    const auto stored = read_hashes_();
+    const auto& stored = input_->hashes;
     if (stored.has_error() || !std::ranges::equal(expected, std::span(*stored).first(expected.size())))
       corrections_.assign(expected.begin(), expected.end());
     return protocol::ok();
@@ -51,6 +60,12 @@ class IndexRecords final : public IndexTask {
   }
 
  private:
+  struct Input {
+    Result<storage::ReadBatches> records;
+    StoredHashes hashes;
+  };
+
+  const std::shared_ptr<Input> input_ = std::make_shared<Input>();
   const IndexTaskContext context_;
   const std::string topic_name_;
   const storage::ReadPlan plan_;
@@ -67,8 +82,12 @@ class VerifyHashes final : public IndexTask {
   VerifyHashes(const IndexTaskContext& context, OffsetSpan page)
       : context_(context), page_(page), read_(context.tags->plan_read(context.id.topic, context.id.queue, page)) {}
 
+  Job loader() override {
+    return [hashes = hashes_, read = read_] { *hashes = read(); };
+  }
+
   Result<void> run() override {
-    const auto stored = read_();
+    const StoredHashes& stored = *hashes_;
     intact_ = stored.has_value() && context_.entry.state->checksums->matches(page_, *stored);
     return protocol::ok();
   }
@@ -87,6 +106,7 @@ class VerifyHashes final : public IndexTask {
   const IndexTaskContext context_;
   const OffsetSpan page_;
   const storage::QueueTags::Read read_;
+  const std::shared_ptr<StoredHashes> hashes_ = std::make_shared<StoredHashes>();
   bool intact_ = false;
 };
 

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "broker/indexing/index_catalog.h"
+#include "broker/runtime/job.h"
 #include "storage/index/index_writer.h"
 
 namespace braid::broker {
@@ -11,6 +12,10 @@ namespace braid::broker {
 class IndexTask {
  public:
   virtual ~IndexTask() = default;
+  /// Called once. The result reads the partition's files before run(), and may outlive this object.
+  virtual Job loader() {
+    return [] {};
+  }
   /// Runs on the indexer's thread.
   virtual protocol::Result<void> run() = 0;
   /// Runs on the lane if run() succeeded.

@@ -50,13 +50,20 @@ void Indexer::stop() {
   if (!catalog_) return;
   timer_.cancel();
   if (thread_) thread_->stop();
+  if (task_ != nullptr && task_entry_ != nullptr && !outcome_) {  // its loader may be running on a hung disk
+    task_ = nullptr;
+    task_entry_ = nullptr;
+  }
   if (task_ == nullptr) {
     follow_changes();
     task_ = next_partition_task();
   }
   const protocol::Instant deadline = lane_.clock().now() + kIndexShutdownMax;
   while (task_ != nullptr) {
-    if (!outcome_) outcome_ = task_->run();
+    if (!outcome_) {
+      task_->loader()();
+      outcome_ = task_->run();
+    }
     finish_task();
     follow_changes();
     if (lane_.clock().now() < deadline) task_ = next_partition_task();
@@ -80,6 +87,20 @@ void Indexer::step() {
     timer_.on_expiry([this] { step(); });
     return;
   }
+  // The indexer's own thread waits only for the metadata directory.
+  const Partition* const partition =
+      task_entry_ == nullptr ? nullptr : registry_.find(cursor_.topic, cursor_.queue.value);
+  if (partition == nullptr) return run_task();
+  partition->store().disk().submit(DiskQueue::Kind::kOwning, task_->loader(),
+                                   [this](const boost::system::error_code& error) {
+                                     if (!error) return run_task();
+                                     outcome_ = error;
+                                     finish_task();
+                                     step();
+                                   });
+}
+
+void Indexer::run_task() {
   if (!thread_) thread_.emplace(1);
   thread_->run([this] {
     outcome_ = task_->run();

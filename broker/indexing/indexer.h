@@ -20,8 +20,8 @@ namespace braid::broker {
 class Indexer {
  public:
   /// All arguments must outlive this object.
-  Indexer(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers)
-      : registry_(registry), metadata_(metadata), workers_(workers), timer_(registry.lane().loop()) {}
+  Indexer(PartitionRegistry& registry, MetadataLog& metadata)
+      : registry_(registry), metadata_(metadata), timer_(registry.lane().loop()) {}
 
   /// Loads the checkpoint from the directory and starts indexing. `tags` is null without ConsumeQueues.
   void start(storage::FileSystem& directory, storage::QueueTags* tags);
@@ -35,7 +35,6 @@ class Indexer {
   PartitionRegistry& registry() { return registry_; }
   LaneServices& lane() { return lane_; }
   MetadataLog& metadata() { return metadata_; }
-  Workers& workers() { return workers_; }
   /// Null before start().
   storage::FileSystem* files() { return files_; }
   /// Null if the partition has no index. Valid until the caller suspends.
@@ -49,6 +48,7 @@ class Indexer {
   class Commit;
 
   void step();
+  void run_task();
   void finish_task();
   void follow_changes();
   bool commit_is_due() const;
@@ -58,7 +58,6 @@ class Indexer {
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
   MetadataLog& metadata_;
-  Workers& workers_;
   Timer timer_;
   storage::FileSystem* files_ = nullptr;
   std::shared_ptr<const MetadataImage> image_;

@@ -24,13 +24,17 @@ boost::asio::awaitable<Result<void>> PartitionScan::run() {
   while (next_ < options_.span.end && !stopped_ && outcome.has_value()) {
     const Result<Query> query = plan_query();
     if (query.has_error()) co_return query.error();
-    if (*query) co_await indexer_.workers().finish(indexer_.lane().loop(), *query);
+    if (*query) {
+      const boost::system::error_code error = co_await query_store_->disk().finish(*query);
+      if (error) co_return error;
+    }
     outcome = plan_reads();
     if (outcome.has_error()) break;
     if (plans_.empty()) {
       next_ = candidates_.end;
     } else {
-      co_await indexer_.workers().finish(indexer_.lane().loop(), read);
+      const boost::system::error_code error = co_await (*partition())->store().disk().finish(read);
+      if (error) co_return error;
     }
     if (indexer_.lane().clock().now() >= options_.deadline) break;
   }
@@ -70,6 +74,7 @@ PartitionScan::Query PartitionScan::query_queues(const State& state) {
     if (queue == state->queues.end() || queue->end <= next_) return {};
     queues.push_back(*queue);
   }
+  query_store_ = &indexer_.registry().stores().metadata_store();
   return [this, wanted = std::move(queues)] {
     auto found = storage::find_in_tag_queues(*indexer_.files(), wanted, {next_, options_.span.end});
     queue_error_ = found.error();
@@ -89,6 +94,7 @@ PartitionScan::Query PartitionScan::query_hashes(const State& state) {
   const auto [topic, queue] = options_.id;
   if (span.empty() || span.begin != next_ || first_page.begin < tags->offsets(topic, queue).begin) return {};
   const OffsetSpan pages{first_page.begin, checksums.page_of(Offset{span.end.value - 1}).end};
+  query_store_ = &(*partition())->store();
   return [this, state, span, read = tags->plan_read(topic, queue, pages)] {
     const auto stored = read();
     if (stored.has_error()) return;  // reading the records reports it, and has the ConsumeQueue rebuilt

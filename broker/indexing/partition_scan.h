@@ -44,7 +44,7 @@ class PartitionScan {
 
  private:
   using State = std::shared_ptr<const storage::IndexedPartition>;
-  /// Narrows candidates_ on a worker. Empty if no index needs to be read.
+  /// Narrows candidates_ on a reader thread of query_store_. Empty if no index needs to be read.
   using Query = std::function<void()>;
 
   protocol::Result<const Partition*> partition() const;
@@ -64,6 +64,7 @@ class PartitionScan {
   std::size_t read_bytes_ = 0;
 
   // The current round.
+  HostedStore* query_store_ = nullptr;
   storage::Candidates candidates_;
   std::vector<storage::ReadPlan> plans_;
   std::optional<storage::Offset> wrong_hashes_;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/producers/producer_entry.h"
 #include "storage/errors.h"
 
@@ -68,7 +69,8 @@ boost::asio::awaitable<void> RecordFinder::look_up_key() {
     found = storage::look_up_key(*indexer_.files(), *checkpoint,
                                  {stored_.id, stored_.name, *search_.key, search_.since, search_.until});
   };
-  co_await indexer_.workers().finish(indexer_.lane().loop(), work);
+  const boost::system::error_code refusal = co_await indexer_.registry().stores().metadata_store().disk().finish(work);
+  if (refusal) co_return;  // the search scans instead
   if (found.has_value())
     keys_ = *std::move(found);
   else if (found.error() != make_error_code(StorageErrc::too_large))

@@ -44,6 +44,9 @@ struct MappedReadStatistics {
   std::uint64_t reloads = 0;
   std::uint64_t active_mappings = 0;
   std::uint64_t idle_mappings = 0;
+  std::uint64_t mapped_bytes = 0;
+  std::uint64_t deleted_file_bytes = 0;
+  std::uint64_t abandoned_responses = 0;
 };
 
 }  // namespace braid::broker

@@ -273,10 +273,23 @@ void Connection::reload() {
 
 // The response's size has been sent, so it cannot carry an error any more. The client's next fetch gets one.
 void Connection::give_up_unreadable(const std::string& cause) {
+  if (give_up_if_abandoned()) return;
   log(LogLevel::kError, "net", "cannot send records from their file; closing the connection",
       {{"peer", peer_.address + ":" + std::to_string(peer_.port)}, {"cause", cause}});
   session_.end({false, cause});
   close();
+}
+
+bool Connection::give_up_if_abandoned() {
+  const auto is_abandoned = [this](const storage::MappingSet& files) { return mapped_reads_.has_abandoned(files); };
+  if (!socket_.is_open() || !session_.replies().any_files(is_abandoned)) return false;
+  mapped_reads_.count_abandoned_response();
+  log(LogLevel::kWarning, "net", "closing a connection whose unread response keeps deleted log files",
+      {{"peer", peer_.address + ":" + std::to_string(peer_.port)},
+       {"limits", "fetch.deleted.files.max.bytes, fetch.deleted.files.max.ms"}});
+  session_.end({false, "its response kept deleted log files"});
+  close();
+  return true;
 }
 
 void Connection::send_when_writable() {
@@ -331,6 +344,7 @@ std::optional<std::size_t> Connection::discard_input() {
 }
 
 void Connection::check_deadline(protocol::Instant now) {
+  if (give_up_if_abandoned()) return;
   if (input_.check_for_reset()) settle_soon();
   if (session_.login_timed_out(now)) {
     session_.fail_login("the client did not authenticate within connections.authentication.timeout.ms");

@@ -75,10 +75,12 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
   /// False: the socket takes no more for now.
   bool send_ready();
   protocol::Result<std::size_t> write_from_memory();
-  /// Also returns 0 while a worker reloads evicted pages.
+  /// Also returns 0 while a reader thread reloads evicted pages.
   protocol::Result<std::size_t> write_from_files();
   void reload();
   void give_up_unreadable(const std::string& cause);
+  /// Returns whether it has closed the connection.
+  bool give_up_if_abandoned();
   void send_when_writable();
   /// Closes once the client has what was sent, or at once when it has.
   void finish();

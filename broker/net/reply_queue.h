@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <boost/circular_buffer.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +40,12 @@ class ReplyQueue {
   const storage::MappingSet& first_files() const { return slots_.front().reply.files; }
   /// That reply's first hole that is not wholly sent, and those that begin within `bytes` after it.
   std::vector<protocol::ByteView> next_holes(std::size_t bytes) const;
+
+  /// Whether `test` is true for the files of any reply that is not wholly sent.
+  template <class Test>
+  bool any_files(const Test& test) const {
+    return std::ranges::any_of(slots_, [&](const Slot& slot) { return test(slot.reply.files); });
+  }
 
   bool has_output() const;
   std::size_t in_flight() const { return slots_.size(); }         // reserved and not yet sent whole

@@ -9,7 +9,9 @@
 #include "broker/partition/replication_hooks.h"
 #include "broker/partition/suspended_ack.h"
 #include "broker/runtime/large_block_pool.h"
+#include "broker/runtime/resource_limits.h"
 #include "broker/runtime/spawn.h"
+#include "broker/runtime/thread_plan.h"
 #include "broker/runtime/wake.h"
 #include "protocol/base/check.h"
 #include "storage/errors.h"
@@ -61,17 +63,30 @@ HostedStore::HostedStore(StoreSet& owner, std::size_t number, const StoreParts& 
       lane_(owner.lane()),
       index_(number),
       parts_(parts),
-      producer_keeper_(parts.log, producer_expiration_ms) {}
+      producer_keeper_(parts.log, producer_expiration_ms),
+      disk_(
+          lane_.loop(),
+          [this] {
+            return ThreadPlan::reader_count(static_cast<std::size_t>(read_resource_limits().cpu_count),
+                                            owner_.directories().size());
+          },
+          [this] { fail(); }) {}
 
 HostedStore::~HostedStore() = default;
 
 void HostedStore::start() {
+  disk_.threads();  // later there may be no address space left for them
   threads_ = std::make_unique<storage::StoreThreads>(log(), lane_.clock(),
                                                      [this] { post_to(lane_.loop(), [this] { turn(); }); });
   tell_writer_soon();
 }
 
+void HostedStore::stop_reading() {
+  if (!failed_ || this == &owner_.metadata_store()) disk_.stop();
+}
+
 void HostedStore::stop() {
+  stop_reading();
   if (threads_ == nullptr) return;
   if (!failed_) producer_keeper_.keep_all(lane_.age_now());
   if (const auto stopped = threads_->stop(); stopped.has_error()) fail();
@@ -81,7 +96,7 @@ void HostedStore::stop() {
 std::unique_ptr<storage::StoreThreads> HostedStore::release_threads() { return std::move(threads_); }
 
 Result<storage::Reservation> HostedStore::reserve(std::size_t bytes, storage::Purpose purpose) {
-  if (failed_) return make_error_code(storage::StorageErrc::failed);
+  if (disk_.failed()) return make_error_code(storage::StorageErrc::failed);  // that may precede fail() by a turn
   Result<storage::Reservation> reservation = log().reserve(bytes, purpose);
   if (reservation.has_error()) note_refusal(reservation.error(), bytes, purpose);
   return reservation;
@@ -172,7 +187,8 @@ void HostedStore::report_read_error(const Partition& partition, Offset offset, c
   if (!suppressed) return;
   std::string cause = error.message();
   if (error == make_error_code(storage::StorageErrc::corrupt)) cause = "the stored batch is corrupt or unreadable";
-  if (error == make_error_code(storage::StorageErrc::not_yet)) cause = "the partition's index is being rebuilt";
+  if (error == make_error_code(storage::StorageErrc::not_yet))
+    cause = "the partition's index is being rebuilt, or too many reads wait for its disk";
   const auto damage = log().find_damage(partition.place().stored, offset);
   broker::log(LogLevel::kError, "partition", "cannot read records: " + cause,
               {{"topic", partition.topic().name},
@@ -262,7 +278,7 @@ void HostedStore::tell_writer_soon() {
 
 void HostedStore::turn() {
   if (threads_ == nullptr || failed_) return;
-  if (threads_->turn().has_error()) {
+  if (disk_.failed() || threads_->turn().has_error()) {
     fail();
     return;
   }
@@ -300,6 +316,7 @@ void HostedStore::handle(const AckQueue::Entry& entry, bool is_durable) {
 void HostedStore::fail() {
   if (failed_) return;
   failed_ = true;
+  disk_.fail();
   if (this == &owner_.metadata_store()) owner_.lane_failed();
   if (lane_.failed())
     broker::log(LogLevel::kError, "storage", "a write or an fsync failed: nothing more is acknowledged");

@@ -12,6 +12,7 @@
 
 #include "broker/logging/log_rate.h"
 #include "broker/partition/ack_queue.h"
+#include "broker/partition/disk_queue.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/producer_keeper.h"
 #include "broker/partition/store_set.h"
@@ -74,6 +75,10 @@ class HostedStore {
 
   // -- reading
 
+  /// Everything that reads this store's files runs there.
+  DiskQueue& disk() { return disk_; }
+  /// At shutdown. Waits for the reads that are running, except on a secondary disk that has failed and may be hung.
+  void stop_reading();
   /// As LogStore::plan_read(). The functions of planned_reads.h carry the plan out.
   protocol::Result<storage::ReadPlan> plan_read(const Partition& partition, const storage::ReadRequest& request);
   /// Logs a failed read, at a limited rate because clients retry.
@@ -142,6 +147,7 @@ class HostedStore {
   std::size_t refused_bytes_ = 0;
   bool writer_told_soon_ = false;
   bool failed_ = false;
+  DiskQueue disk_;
 };
 
 }  // namespace braid::broker

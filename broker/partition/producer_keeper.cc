@@ -75,8 +75,9 @@ void ProducerKeeper::appended(Partition& partition, protocol::ByteView batch, co
 }
 
 void ProducerKeeper::truncated(Partition& partition, WallTime now) {
-  if (!partition.producers().roll_back(store_.view(partition.place().stored).end))
-    restore(std::array{&partition}, now, Patience::kGoesOn);
+  if (!partition.producers().roll_back(store_.view(partition.place().stored).end) &&
+      !restore(std::array{&partition}, now, Patience::kGoesOn).empty())
+    return;              // the disk hangs, and an incomplete state must not be saved
   keep(partition, now);  // the truncation may have dropped the saved state
 }
 

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
@@ -34,8 +36,8 @@ Offset behind_damage(Offset damaged, Offset end, CanBeRead can_be_read) {
 
 class ProducerReplayer {
  public:
-  ProducerReplayer(storage::LogStore& store, protocol::WallTime now, bool wait_for_rebuild)
-      : store_(store), now_(now), wait_for_rebuild_(wait_for_rebuild) {}
+  ProducerReplayer(storage::LogStore& store, DiskQueue& disk, protocol::WallTime now, bool wait_for_rebuild)
+      : store_(store), disk_(disk), now_(now), wait_for_rebuild_(wait_for_rebuild) {}
 
   /// Advances every partition by the same fraction of its backlog, which keeps them close together in the log.
   /// Returns those that need another round.
@@ -55,7 +57,8 @@ class ProducerReplayer {
         unfinished.push_back(replay);
       }
     }
-    const storage::ReadResults results = store_.read_many(plans, {.bytes_left = 2 * kRestoreRoundBytes});
+    const storage::ReadResults results = read_many(std::move(plans));
+    if (disk_.failed()) return {};
     for (std::size_t i = 0; i < planned.size(); ++i) {
       const bool has_batches = results[i].has_value() && !results[i]->batches.empty();
       if (has_batches ? apply(*results[i], *planned[i]) : advance_alone(*planned[i])) unfinished.push_back(planned[i]);
@@ -88,19 +91,36 @@ class ProducerReplayer {
   bool advance_alone(ProducerReplay& replay) {
     const auto read = read_one_batch(replay, replay.next);
     if (read.has_value()) return apply(*read, replay);
+    if (disk_.failed()) return false;
     if (wait_for_rebuild_ && read.error() == make_error_code(storage::StorageErrc::not_yet)) return false;
     if (!replay.first_corrupt) replay.first_corrupt = replay.next;
-    replay.next =
+    const Offset next =
         behind_damage(replay.next, replay.end, [&](Offset from) { return read_one_batch(replay, from).has_value(); });
+    if (disk_.failed()) return false;
+    replay.next = next;
     return replay.next < replay.end;
   }
 
   Result<storage::ReadBatches> read_one_batch(const ProducerReplay& replay, Offset from) {
     TRY(const storage::ReadPlan plan, store_.plan_read(replay.partition->place().stored, {from, replay.end, 1}));
-    return store_.read(plan);
+    return std::move(read_many({plan}).front());
+  }
+
+  /// The reads own their data, because they are left behind if the disk hangs.
+  storage::ReadResults read_many(std::vector<storage::ReadPlan> plans) {
+    const std::size_t count = plans.size();
+    const auto results = std::make_shared<storage::ReadResults>();
+    const bool ended = disk_.run_blocking([&store = store_, results, owned = std::move(plans)] {
+      *results = store.read_many(owned, {.bytes_left = 2 * kRestoreRoundBytes});
+    });
+    if (ended) return std::move(*results);
+    storage::ReadResults failures;
+    while (failures.size() < count) failures.emplace_back(make_error_code(storage::StorageErrc::failed));
+    return failures;
   }
 
   storage::LogStore& store_;
+  DiskQueue& disk_;
   const protocol::WallTime now_;
   const bool wait_for_rebuild_;
 };
@@ -109,7 +129,8 @@ class ProducerReplayer {
 
 void replay_producers(storage::LogStore& store, std::span<ProducerReplay> replays, protocol::WallTime now,
                       bool wait_for_rebuild) {
-  ProducerReplayer replayer(store, now, wait_for_rebuild);
+  if (replays.empty()) return;
+  ProducerReplayer replayer(store, replays.front().partition->store().disk(), now, wait_for_rebuild);
   std::vector<ProducerReplay*> active;
   for (auto next = replays.begin(); next != replays.end() || !active.empty();) {
     while (next != replays.end() && active.size() < kRestorePartitionsMax) active.push_back(&*next++);

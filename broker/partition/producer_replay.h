@@ -19,7 +19,7 @@ struct ProducerReplay {
 
 /// Applies the batches to the producer tables. The partitions advance together, so a shared log is read in one pass.
 /// Corrupt batches are skipped. With `wait_for_rebuild`, a partition whose queue is being rebuilt is left with
-/// next < end. Runs on the lane during start-up and waits for the disk.
+/// next < end, as are all if the disk hangs. Runs on the lane and waits for the disk; see DiskQueue::run_blocking().
 void replay_producers(storage::LogStore& store, std::span<ProducerReplay> replays, protocol::WallTime now,
                       bool wait_for_rebuild);
 

@@ -23,10 +23,12 @@ TEST(ThreadPlan, SizesThePoolsFromCpusAndDisks) {
   EXPECT_EQ(ThreadPlan::loop_count(0, 1), 1U);
   EXPECT_EQ(ThreadPlan::loop_count(0, 8), 7U);
   EXPECT_EQ(ThreadPlan::loop_count(3, 8), 3U);
-  EXPECT_EQ(ThreadPlan::worker_count(2, 0), 4U);
-  EXPECT_EQ(ThreadPlan::worker_count(2, 3), 12U);
-  EXPECT_EQ(ThreadPlan::worker_count(16, 1), 16U);
-  EXPECT_EQ(ThreadPlan::worker_count(256, 1), 64U);
+  EXPECT_EQ(ThreadPlan::worker_count(2), 4U);
+  EXPECT_EQ(ThreadPlan::worker_count(256), 64U);
+  EXPECT_EQ(ThreadPlan::reader_count(2, 3), 4U);
+  EXPECT_EQ(ThreadPlan::reader_count(16, 1), 16U);
+  EXPECT_EQ(ThreadPlan::reader_count(16, 2), 8U);
+  EXPECT_EQ(ThreadPlan::reader_count(256, 1), 64U);
 }
 
 }  // namespace

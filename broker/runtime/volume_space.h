@@ -12,7 +12,7 @@ struct VolumeSpace {
   std::int64_t usable_bytes = 0;  // by us, who may not be root
 };
 
-/// None when the system doesn't tell: the directory is gone, or there is none. Any thread; doesn't wait for a disk.
+/// None when the system doesn't tell: the directory is gone, or there is none. It can wait for the disk.
 std::optional<VolumeSpace> volume_space(const std::string& directory);
 
 }  // namespace braid::broker

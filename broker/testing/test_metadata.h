@@ -50,8 +50,7 @@ struct TestMetadata {
   StoreSet stores;
   PartitionRegistry registry{stores};
   MetadataLog metadata;
-  Workers workers{1};
-  DirectorySet directories{registry, metadata, workers, opened, config};
+  DirectorySet directories{registry, metadata, opened, config};
   std::unique_ptr<MemoryEtcd> etcd;  // these three are null on a single broker
   std::unique_ptr<EtcdHistory> history;
   std::unique_ptr<EtcdBackend> backend;

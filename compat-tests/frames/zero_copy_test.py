@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import resource
 import select
 import socket
 import ssl
@@ -11,7 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness.broker import LOOPS, PATIENCE_SECONDS, Broker, eventually
+from harness.broker import LOOPS, PATIENCE_SECONDS, SANITIZED, Broker, eventually
 from harness.certificates import AUTHORITY
 from harness.faults import Faults
 from harness.http_pages import ON, scrape
@@ -124,20 +125,39 @@ class ZeroCopyCase(unittest.TestCase):
                 names.append(os.readlink(link))
         return names
 
+    def check_disconnect(self, limits):
+        self.start({**SMALL_SOCKETS, **limits})
+        self.fill(MEDIUM, 600)
+        consumer = self.stall()
+        delete_topic(self.client, "t")
+        self.broker.logged("closing a connection whose unread response keeps deleted log files")
+        eventually(lambda: not any(name.startswith(str(self.first_file())) for name in self.open_files()), "the file is closed")
+        self.assertLess(len(consumer.until_closed()), MIB)
+        self.assertEqual(self.metric("braid_fetch_deleted_file_disconnects_total"), 1)
+        eventually(lambda: self.metric("braid_fetch_deleted_file_bytes") == 0, "no deleted file is counted")
+
 
 class BothLayouts:
-    def test_a_share_fetch_is_sent_from_the_page_cache(self):
+    def check_share_fetch(self, count):
         self.start({"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1})
         self.fill(MEDIUM, 100, partitions=2)
         session = self.enterContext(contextlib.closing(Session(self.broker.port)))
         set_start_offsets(session, "g", "t", [10])
         member = ShareSession(self.broker.port, "g", topic_id(session, "t"))
         self.addCleanup(member.client.close)
-        delivered = member.fetch(max_records=50)
-        self.assertEqual(list(delivery_counts(delivered)), list(range(10, 60)))
-        self.check_batches(delivered["records"], MEDIUM, 50, first=10)
-        eventually(lambda: self.sent() == 50 * len(MEDIUM), "the bytes are counted")
+        delivered = member.fetch(max_records=count)
+        self.assertEqual(list(delivery_counts(delivered)), list(range(10, 10 + count)))
+        self.check_batches(delivered["records"], MEDIUM, count, first=10)
+        eventually(lambda: self.sent() == count * len(MEDIUM), "the bytes are counted")
+
+    def test_a_share_fetch_is_sent_from_the_page_cache(self):
+        self.check_share_fetch(50)
         self.assertEqual(self.sent(path="copy"), 0)
+
+    def test_a_share_fetch_below_128_kib_is_copied(self):
+        self.check_share_fetch(6)  # a Fetch of this size is mapped
+        self.assertEqual(self.sent(path="copy"), 6 * len(MEDIUM))
+        self.assertEqual(self.metric("braid_file_mappings"), 0)
 
     def test_each_batch_size_takes_its_path(self):
         # The large batches fit into the socket, because what follows a partly sent one is spliced.
@@ -239,6 +259,24 @@ class BothLayouts:
         self.assertEqual(self.sent(path="copy"), 0)
         eventually(lambda: not any(name.startswith(str(self.first_file())) for name in self.open_files()), "the file is closed")
 
+    def test_a_consumer_that_keeps_deleted_files_for_too_long_is_disconnected(self):
+        self.check_disconnect({"fetch.deleted.files.max.ms": 300})
+
+    def test_mappings_stay_within_a_limited_address_space(self):
+        if SANITIZED:
+            self.skipTest("a sanitizer reserves terabytes of address space")
+        self.start(SMALL_SOCKETS)
+        self.fill(MEDIUM, 40, partitions=16)
+        used = self.broker.resident_bytes("VmSize")
+        resource.prlimit(self.broker.process.pid, resource.RLIMIT_AS, (used * 13 // 10, resource.RLIM_INFINITY))  # less than a quarter is free
+        self.check_fetch(MEDIUM, 40, "copy")
+        resource.prlimit(self.broker.process.pid, resource.RLIMIT_AS, (used * 4, resource.RLIM_INFINITY))
+        consumers = [self.stall(partition) for partition in range(16)]
+        self.assertEqual(self.sent(path="copy"), 40 * len(MEDIUM))
+        self.assertTrue(0 < self.metric("braid_file_mapping_bytes") <= 64 * MIB)
+        for consumer in consumers:
+            self.check_batches(fetched(consumer.receive_frame(), "t")[1], MEDIUM, 40)
+
     def test_records_that_are_compacted_during_a_send_arrive_intact(self):
         record = b"\0\0\0" + varint(1) + b"k" + varint(16_000) + b"t" * 16_000 + b"\0"
         keyed = batch_around(varint(len(record)) + record, 1)
@@ -310,6 +348,10 @@ class CommitLog(BothLayouts, ZeroCopyCase):
                 eventually(lambda: not self.first_file().exists(), "the file is freed")
                 self.append("filler", FILLER, 100)
                 self.check_batches(fetched(consumer.receive_frame(), "t")[1], MEDIUM, 4, first=200)
+
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "it waits for the grace period")
+    def test_a_consumer_that_keeps_too_many_deleted_bytes_is_disconnected(self):
+        self.check_disconnect({"fetch.deleted.files.max.bytes": MIB, "fetch.deleted.files.max.ms": 3_600_000})
 
     def test_a_cold_read_of_one_partition_loads_little_else(self):
         def disk_bytes():

@@ -38,7 +38,7 @@ bool is_below(int descriptor, const char* directory) {
   return readlink(link.c_str(), path, sizeof path - 1) > 0 && strstr(path, directory) != nullptr;
 }
 
-/// The faults of writes and fsyncs spare the files outside the directory that the link "only-below" names.
+/// The faults of reads, writes and fsyncs spare the files outside the directory that the link "only-below" names.
 bool is_spared(int descriptor) {
   char directory[4096] = {};
   return readlink(path_of("only-below").c_str(), directory, sizeof directory - 1) > 0 &&
@@ -99,6 +99,7 @@ extern "C" ssize_t pwritev(int descriptor, const iovec* pieces, int count, off_t
 extern "C" ssize_t pread(int descriptor, void* into, size_t count, off_t at) {
   static const auto real = next<ssize_t (*)(int, void*, size_t, off_t)>("pread");
   while (at > 0 && has("copy-reads-wait") && is_below(descriptor, "/copies/")) poll(nullptr, 0, 1);
+  while (has("reads-wait") && is_below(descriptor, "/shard-0/") && !is_spared(descriptor)) poll(nullptr, 0, 5);
   return real(descriptor, into, count, at);
 }
 

@@ -26,13 +26,11 @@ Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Cloc
       compaction_(access_),
       relocation_(access_),
       arrivals_(started_ms_) {
-  std::set<TopicId> existing;
+  std::set<TopicId>& existing = initial_topics_.emplace();
   for (const PartitionId id : store.partitions()) {
     const PartitionView view = store.view(id);
     if (!existing.contains(view.topic) && host.cleanable({view.topic, view.queue})) existing.insert(view.topic);
   }
-  grace_ = GracePeriod::load(files_, existing, started_ms_);
-  save_state();
 }
 
 std::int64_t Cleaner::uptime_ms() const {
@@ -52,6 +50,10 @@ void Cleaner::run() {
 }
 
 Result<void> Cleaner::tick() {
+  if (const auto existing = std::exchange(initial_topics_, std::nullopt)) {
+    grace_ = GracePeriod::load(files_, *existing, started_ms_);
+    save_state();
+  }
   TRY_DO(run_round_if_due());
   if (!compaction_.has_work() && !relocation_.has_work()) return protocol::ok();
   // Counted from the end of a round, so that slow rounds leave time for the jobs.

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -31,7 +32,7 @@ struct CleanerStatus {
 /// two take turns in short steps, between which further rounds run on time. See docs/retention.md.
 class Cleaner {
  public:
-  /// Runs on the lane before the broker serves, and waits for the disk. The arguments must outlive this object.
+  /// Runs on the lane before the store is served, and does not use the disk. The arguments must outlive this object.
   Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Clock& clock);
 
   /// The cleaner's thread: calls tick() until the host shuts down.
@@ -77,6 +78,7 @@ class Cleaner {
   Reclaiming reclaiming_;
   ArrivalTimes arrivals_;
   GracePeriod grace_;
+  std::optional<std::set<TopicId>> initial_topics_;  // until the first tick has loaded grace_
   CleanerSettings settings_;
   std::vector<SharedFile> shared_files_;
   SpaceReport space_;

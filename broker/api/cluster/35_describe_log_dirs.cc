@@ -9,7 +9,10 @@
 #include "broker/api/handlers.h"
 
 #include <map>
+#include <memory>
+#include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "broker/api/later.h"
@@ -17,6 +20,7 @@
 #include "broker/directories/directory_placement.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/volume_space.h"
 #include "protocol/messages/35_describe_log_dirs.h"
@@ -93,12 +97,30 @@ void list_requested(const MetadataImage& image, const DescribeLogDirsRequest& re
   }
 }
 
+using Spaces = std::map<const HostedStore*, VolumeSpace>;
+
+/// Asks each volume on its own reader threads, because statvfs can hang with the disk.
+boost::asio::awaitable<Spaces> measure_volumes(Node& node) {
+  Spaces spaces;
+  for (const LogDirectory& directory : node.stores.directories()) {
+    HostedStore* const store = directory.store;
+    if (store == nullptr) continue;
+    const auto space = std::make_shared<std::optional<VolumeSpace>>();
+    Job measure = [space, path = directory.path] { *space = volume_space(path); };
+    auto running = store->disk().run(DiskQueue::Kind::kOwning, std::move(measure));
+    const boost::system::error_code error = co_await std::move(running);
+    if (!error && *space) spaces.emplace(store, **space);
+  }
+  co_return spaces;
+}
+
 boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<DescribeLogDirsRequest>> request) {
   DescribeLogDirsResponse response;
   if (!request->client.permissions.authorize(AclOperation::kDescribe, kClusterResource)) {
     response.error_code = protocol::ErrorCode::kClusterAuthorizationFailed;
     co_return request->reply(response);
   }
+  const Spaces spaces = co_await measure_volumes(node);
   const auto image = node.metadata.image();
   Listing listing(node);
   list_requested(*image, request->message, request->arena, listing);
@@ -112,9 +134,9 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<De
       continue;
     }
     result.topics = listing.topics_in(directory.store);
-    if (const auto space = volume_space(directory.path)) {
-      result.total_bytes = space->total_bytes;
-      result.usable_bytes = space->usable_bytes;
+    if (const auto space = spaces.find(directory.store); space != spaces.end()) {
+      result.total_bytes = space->second.total_bytes;
+      result.usable_bytes = space->second.usable_bytes;
     }
   }
   response.results = results;

@@ -43,7 +43,7 @@ FetchRun::FetchRun(Node& serving, FetchClient client, std::shared_ptr<FetchSessi
       complete_(complete),
       limits_(limits),
       arrived_at_(serving.clock.now()),
-      reader_(serving.registry, serving.workers),
+      reader_(serving.registry),
       timer_(serving.lane.loop()) {
   reader_.allow_mappings(serving.mapped_reads);
   if (promise_.loop() != nullptr) reader_.copy_on(*promise_.loop());
@@ -393,8 +393,8 @@ void FetchRun::prefetch_next() {
   ByteBudget& budget = node_.fetch_bytes;
   const bool has_memory = budget.used_bytes() + granted_bytes_ <= budget.limit_bytes() - budget.limit_bytes() / 4;
   if (!has_memory || std::ranges::none_of(found_, continues) || !budget.try_take(granted_bytes_)) return;
-  const auto prefetch = std::make_shared<FetchPrefetch>(node_.registry, node_.workers, node_.mapped_reads,
-                                                        ByteShare(budget, granted_bytes_));
+  const auto prefetch =
+      std::make_shared<FetchPrefetch>(node_.registry, node_.mapped_reads, ByteShare(budget, granted_bytes_));
   for (const bool was_served : {false, true}) {  // the order that settle() has given the session
     for (const Found& found : found_)
       if (continues(found) && (found.bytes() > 0) == was_served)

@@ -1,4 +1,5 @@
 #include "broker/api/share/share_fetch_run.h"
+#include "broker/partition/hosted_store.h"
 
 #include <algorithm>
 
@@ -141,10 +142,12 @@ std::vector<ShareFetchRun::Candidate> ShareFetchRun::plan_round(std::span<const 
 }
 
 boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate> round) {
-  VisibleReader reader(node_.registry, node_.workers);
+  VisibleReader reader(node_.registry);
   reader.allow_large_first_batches();
+  std::vector<HostedStore*> stores;
   for (const Candidate& each : round) {
     const Partition& source = *each.partition->source();
+    stores.push_back(&source.store());
     const std::size_t index = reader.add(source, each.plan.request, each.plan.isolation);
     // The isolation level of a view only selects the form of its skip markers, which are never delivered.
     if (const auto& view = each.settings->view)
@@ -162,12 +165,7 @@ boost::asio::awaitable<void> ShareFetchRun::acquire_round(std::vector<Candidate>
   std::vector<ShareRead> reads;
   reads.reserve(round.size());
   for (const Candidate& each : round) reads.emplace_back(each.plan.request, std::move(reader.outcome(reads.size())));
-  const auto scan = [&reads] { std::ranges::for_each(reads, &ShareRead::scan); };
-  if (std::ranges::any_of(reads, &ShareRead::needs_worker)) {
-    co_await node_.workers.finish(node_.lane.loop(), scan);
-  } else {
-    scan();
-  }
+  co_await scan_share_reads(reads, stores);
   // Only the first batch of the whole response may exceed the limit.
   const bool fits = read_bytes_ == 0 || reader.read_bytes() <= bytes_max;
   for (std::size_t index = 0; index < round.size(); ++index) acquire(round[index], reads[index], fits);

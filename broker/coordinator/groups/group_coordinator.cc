@@ -72,7 +72,7 @@ NewTopic offsets_topic(const Config& config) {
 
 }  // namespace
 
-GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
+GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
                                    const Config& config, GroupKinds kinds)
     : lane_(registry.lane()),
       metadata_(metadata),
@@ -82,7 +82,7 @@ GroupCoordinator::GroupCoordinator(PartitionRegistry& registry, MetadataLog& met
       settings_(settings_from(config)),
       environment_(registry.lane().clock(),
                    std::chrono::milliseconds(config.integer("group.consumer.regex.refresh.interval.ms"))),
-      runtime_(registry, metadata, topics, workers, offsets_topic(config), offsets_codec(config),
+      runtime_(registry, metadata, topics, offsets_topic(config), offsets_codec(config),
                [this, kinds](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<GroupLog>(context, partition, settings_, environment_, kinds);
                }),

@@ -24,8 +24,8 @@ class GroupCoordinator final : private TopicFollower {
   using Access = Runtime::Access;
 
   /// All arguments must outlive this object.
-  GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
-                   const Config& config, GroupKinds kinds);
+  GroupCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, const Config& config,
+                   GroupKinds kinds);
 
   /// Call it once the metadata is loaded. Groups load while the broker serves.
   void start();

@@ -14,7 +14,6 @@
 #include "broker/coordinator/runtime/coordinator_record.h"
 #include "broker/coordinator/runtime/live_records.h"
 #include "broker/partition/partition_registry.h"
-#include "broker/runtime/workers.h"
 #include "protocol/messages/error_code.h"
 #include "protocol/records/compression.h"
 #include "protocol/records/control_batch.h"
@@ -28,7 +27,6 @@ class CoordinatorLog;
 /// What the logs of one coordinator share. The runtime owns it.
 struct CoordinatorContext {
   PartitionRegistry& registry;
-  Workers& workers;
   protocol::Codec codec = protocol::Codec::kNone;
   std::size_t batch_bytes_max = 0;
   std::function<void(CoordinatorLog&)> arm_timer = {};

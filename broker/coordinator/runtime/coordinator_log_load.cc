@@ -33,6 +33,7 @@ boost::asio::awaitable<void> CoordinatorLog::load() {
     const protocol::Instant now = lane().clock().now();
     if (!repair_deadline) repair_deadline = now + kCoordinatorRepairWaitMax;
     if (reached.error() == make_error_code(storage::StorageErrc::not_yet) ||
+        reached.error() == make_error_code(storage::StorageErrc::failed) ||
         reached.error() == make_error_code(storage::StorageErrc::stale_read)) {
       repair_deadline.reset();  // the record is intact
       co_await lane().moved();
@@ -57,9 +58,8 @@ boost::asio::awaitable<protocol::Result<storage::Offset>> CoordinatorLog::load_s
 
   const auto plan = partition_->store().plan_read(*partition_, {from, end, kCoordinatorLoadBytes});
   if (plan.has_error()) co_return plan.error();
-  protocol::Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_plan = [&read, &plan] { read = read_planned(*plan); };
-  co_await context_.workers.finish(lane().loop(), read_plan);
+  auto reading = read_on_disk(partition_->store(), *plan);
+  const protocol::Result<storage::ReadBatches> read = co_await std::move(reading);
   if (has_resigned()) co_return from;
   if (read.has_error()) co_return read.error();
   if (read->batches.empty()) co_return make_error_code(storage::StorageErrc::corrupt);

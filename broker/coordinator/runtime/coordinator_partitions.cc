@@ -21,14 +21,13 @@ std::int32_t coordinator_partition(std::string_view key, std::int32_t partition_
 }
 
 CoordinatorPartitions::CoordinatorPartitions(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
-                                             Workers& workers, NewTopic topic, protocol::Codec codec,
-                                             LogFactory factory)
+                                             NewTopic topic, protocol::Codec codec, LogFactory factory)
     : registry_(registry),
       metadata_(metadata),
       topics_(topics),
       topic_(std::move(topic)),
       factory_(std::move(factory)),
-      context_{registry, workers, codec},
+      context_{registry, codec},
       timer_(registry.lane().loop()) {
   // A batch must fit into one log file.
   context_.batch_bytes_max = std::min(kCoordinatorBatchBytesMax,

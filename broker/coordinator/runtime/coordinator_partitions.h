@@ -28,9 +28,9 @@ class CoordinatorPartitions : private LeadershipListener {
  public:
   using LogFactory = std::function<std::shared_ptr<CoordinatorLog>(CoordinatorContext&, Partition&)>;
 
-  /// The registry, metadata, topics and workers must outlive this object. Topics chooses the replication factor.
-  CoordinatorPartitions(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
-                        NewTopic topic, protocol::Codec codec, LogFactory factory);
+  /// The registry, metadata and topics must outlive this object. Topics chooses the replication factor.
+  CoordinatorPartitions(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, NewTopic topic,
+                        protocol::Codec codec, LogFactory factory);
   virtual ~CoordinatorPartitions() = default;
 
   /// Call it once the metadata is loaded. The partitions load in the background.

@@ -65,8 +65,7 @@ TransactionCoordinator::TransactionCoordinator(const Dependencies& with, MarkerW
               with.config.integer("transaction.remove.expired.transaction.cleanup.interval.ms")),
           .id_expiration_ms = with.config.integer("transactional.id.expiration.ms"),
           .has_commit_log = storage::layout_named(with.config.text("storage.layout")) == storage::Layout::kCommitLog},
-      runtime_(with.registry, with.metadata, with.topics, with.workers, transaction_state_topic(with.config),
-               protocol::Codec::kNone,
+      runtime_(with.registry, with.metadata, with.topics, transaction_state_topic(with.config), protocol::Codec::kNone,
                [this](CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<TransactionLog>(context, partition, shared_);
                }),

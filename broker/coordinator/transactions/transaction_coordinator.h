@@ -26,7 +26,6 @@ class TransactionCoordinator {
     MetadataLog& metadata;
     Topics& topics;
     ProducerIds& producer_ids;
-    Workers& workers;
     Peers& peers;
     const Config& config;
   };

@@ -9,6 +9,7 @@
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/partition/store_set.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/inspect/entry_text.h"
@@ -69,7 +70,7 @@ HttpReply entries_response(const storage::ShardState& state, const LogBrowser::E
 }
 
 /// Null if the directory is offline.
-const HostedStore* requested_store(const ExplorerSources& sources, UrlQuery& query) {
+HostedStore* requested_store(const ExplorerSources& sources, UrlQuery& query) {
   const std::vector<LogDirectory>& all = sources.node.stores.directories();
   const auto number = query.integer("directory", 0, std::ssize(all) - 1);
   return number ? all[static_cast<std::size_t>(*number)].store : &sources.node.stores.metadata_store();
@@ -112,7 +113,7 @@ boost::asio::awaitable<HttpReply> get_log_files(const ExplorerSources& sources, 
 boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources, UrlQuery query) {
   const LogPosition before{query.integer("before").value_or(INT64_MAX)};
   const auto limit = static_cast<std::size_t>(query.integer("limit", 1, kPageItemsMax).value_or(kPageItemsDefault));
-  const HostedStore* const hosted = requested_store(sources, query);
+  HostedStore* const hosted = requested_store(sources, query);
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
   if (hosted == nullptr) co_return offline_directory();
   storage::CommitLogStore* const store = commit_log_of(*hosted);
@@ -123,7 +124,8 @@ boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources
                                   kEntrySearchBytesMax};
   protocol::Result<LogBrowser::Entries> entries = LogBrowser::Entries{};
   const auto read = [&] { entries = browser.entries(search); };
-  co_await sources.node.workers.finish(sources.node.lane.loop(), read);
+  const boost::system::error_code error = co_await hosted->disk().finish(read);
+  if (error) co_return read_error_response(error);
   if (entries.has_error()) co_return read_error_response(entries.error());
   co_return entries_response(store->state(), *entries);
 }

@@ -10,6 +10,7 @@
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
+#include "broker/partition/hosted_store.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/errors.h"
 #include "storage/segment/segment.h"
@@ -172,7 +173,8 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
                                                         " is a transaction marker, or was compacted or deleted");
   Result<void> located = protocol::ok();
   const auto locate = [&] { located = locator(trace); };
-  co_await sources.node.workers.finish(sources.node.lane.loop(), locate);
+  const boost::system::error_code error = co_await sources.find(topic, index)->store().disk().finish(locate);
+  if (error) co_return read_error_response(error);
   if (located.has_error()) co_return read_error_response(located.error());
   co_return json_response(trace);
 }

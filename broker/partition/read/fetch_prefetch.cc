@@ -7,8 +7,8 @@
 
 namespace braid::broker {
 
-FetchPrefetch::FetchPrefetch(PartitionRegistry& registry, Workers& workers, MappedReads& mapped, ByteShare share)
-    : reader_(registry, workers), share_(std::move(share)), expiry_(registry.lane().loop()) {
+FetchPrefetch::FetchPrefetch(PartitionRegistry& registry, MappedReads& mapped, ByteShare share)
+    : reader_(registry), share_(std::move(share)), expiry_(registry.lane().loop()) {
   reader_.allow_mappings(mapped);
   reader_.make_speculative();
 }

@@ -15,7 +15,7 @@ namespace braid::broker {
 class FetchPrefetch : public std::enable_shared_from_this<FetchPrefetch> {
  public:
   /// The references must outlive this object. `share` is the fetch memory that it may fill.
-  FetchPrefetch(PartitionRegistry& registry, Workers& workers, MappedReads& mapped, ByteShare share);
+  FetchPrefetch(PartitionRegistry& registry, MappedReads& mapped, ByteShare share);
 
   /// For adding the expected reads before start(). While it runs, only VisibleReader::begins_like() may be given it.
   VisibleReader& reader() { return reader_; }

@@ -40,14 +40,12 @@ bool takes_long(const storage::ReadBatches& read) {
 
 }  // namespace
 
-asio::awaitable<Result<storage::ReadBatches>> read_batches(PartitionRegistry& registry, Workers& workers,
-                                                           const Partition& partition, storage::ReadRequest request) {
+asio::awaitable<Result<storage::ReadBatches>> read_batches(const Partition& partition, storage::ReadRequest request) {
   const auto plan = partition.store().plan_read(partition, request);
   if (plan.has_error()) co_return plan.error();
   if (plan->from_memory) co_return read_planned(*plan);
-  Result<storage::ReadBatches> read = storage::ReadBatches{};
-  const auto read_it = [&] { read = read_planned(*plan); };
-  co_await workers.finish(registry.lane().loop(), read_it);
+  auto reading = read_on_disk(partition.store(), *plan);
+  Result<storage::ReadBatches> read = co_await std::move(reading);
   co_return read;
 }
 
@@ -67,7 +65,7 @@ asio::awaitable<Result<std::optional<TimedRecord>>> find_time(PartitionRegistry&
     next = std::max(next, start);
     if (next >= end) co_return std::optional<TimedRecord>{};
     const storage::ReadRequest request{next, end, kTimeLookupReadBytes, timestamp};
-    const auto read = co_await read_batches(registry, workers, *of, request);
+    const auto read = co_await read_batches(*of, request);
     if (read.has_error() && read.error() == make_error_code(StorageErrc::stale_read)) continue;
     // Records were deleted or the read failed; only the latter is worth a log line.
     if (read.has_error() && read.error() != make_error_code(StorageErrc::offset_out_of_range)) {

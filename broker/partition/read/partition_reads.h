@@ -11,11 +11,9 @@
 
 namespace braid::broker {
 
-/// Reads one partition for the broker itself, on a worker if that waits for the disk. VisibleReader reads for clients.
-/// The partition may be deleted meanwhile. Lane.
-boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_batches(PartitionRegistry& registry,
-                                                                            Workers& workers,
-                                                                            const Partition& partition,
+/// Reads one partition for the broker itself, on a reader thread if that waits for the disk. VisibleReader reads for
+/// clients. The partition may be deleted meanwhile. Lane.
+boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_batches(const Partition& partition,
                                                                             storage::ReadRequest request);
 
 /// The first record that readers see with at least this timestamp; none: there is none. Lane.

@@ -2,10 +2,23 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "broker/partition/hosted_store.h"
+
 namespace braid::broker {
+
+boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_on_disk(HostedStore& store,
+                                                                            storage::ReadPlan plan) {
+  const auto read = std::make_shared<protocol::Result<storage::ReadBatches>>();
+  Job work = [read, owned = std::move(plan)] { *read = read_planned(owned); };
+  auto running = store.disk().run(DiskQueue::Kind::kOwning, std::move(work));
+  const boost::system::error_code error = co_await std::move(running);
+  if (error) co_return error;
+  co_return std::move(*read);
+}
 
 storage::ReadResults read_planned(std::span<const storage::ReadPlan> plans, storage::ReadBudget budget) {
   if (plans.empty()) return {};

@@ -7,6 +7,7 @@
 
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/runtime/spawn.h"
@@ -23,6 +24,16 @@ std::size_t estimate_bytes(const storage::PartitionView& view, const storage::Re
 }
 
 }  // namespace
+
+/// Packing can move all bytes of a read, so it is done by the thread that has read them.
+struct VisibleReader::Packed {
+  Packed() = default;
+  explicit Packed(storage::ReadBatches found)
+      : is_limited(found.limited), batches(FetchedBatches::pack(std::move(found))) {}
+
+  bool is_limited = false;
+  FetchedBatches batches;
+};
 
 std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest request, Isolation isolation) {
   request.end = std::min(request.end, std::max(request.from, visible_end(partition, isolation)));
@@ -129,17 +140,18 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
     }
     expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(partition->view(), next.request));
     next.generation = plan->generation;
-    if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings();
+    if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings(partition->store());
+    uses_mappings_ = uses_mappings_ || plan->mappings != nullptr;
     plans_.push_back(*std::move(plan));
   }
   return place_round(std::min(expected_bytes, budget_.bytes_left));
 }
 
-// A copy from memory avoids the workers if it can, because they may all be waiting for the disk.
+// A copy from memory avoids the reader threads if it can, because they may all be waiting for the disk.
 VisibleReader::Round VisibleReader::place_round(std::size_t expected_bytes) {
   if (is_speculative_ || expected_bytes > kFetchOnLoopBytesMax ||
       !std::ranges::all_of(plans_, &storage::ReadPlan::from_memory))
-    return Round::kOnWorker;
+    return Round::kOnDisks;
   if (copying_loop_ == &lane_.loop() || expected_bytes <= kFetchOnLaneBytesMax) return Round::kOnLane;
   for (storage::ReadPlan& plan : plans_) plan.avoids_disk = true;  // the lane may reuse the tail meanwhile
   return Round::kOnLoop;
@@ -154,26 +166,35 @@ void VisibleReader::read_round_on_loop(std::function<void()> next) {
   });
 }
 
-void VisibleReader::read_round() {
-  storage::ReadResults results = read_planned(plans_, budget_);
+template <class Results>
+void VisibleReader::store_round(Results results) {
   auto result = results.begin();
   for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
     if (each.outcome.error) continue;
     if (result->has_error()) {
       each.outcome.error = result->error();
     } else {
-      const bool is_limited = (*result)->limited;
-      FetchedBatches& batches = each.outcome.batches;
-      batches = FetchedBatches::pack(std::move(**result));
-      each.outcome.has_more = is_limited || (batches.bytes() > 0 && batches.end < each.request.end);
+      Packed packed(std::move(**result));
+      each.outcome.has_more =
+          packed.is_limited || (packed.batches.bytes() > 0 && packed.batches.end < each.request.end);
+      each.outcome.batches = std::move(packed.batches);
     }
     ++result;
   }
 }
 
+void VisibleReader::read_round_on_disks(std::function<void()> next) {
+  DiskReads<Packed>::start(registry_.stores(), std::exchange(plans_, {}), budget_,
+                           [this, resume = std::move(next)](DiskReads<Packed>::Results results) {
+                             store_round(std::move(results));
+                             resume();
+                           });
+}
+
+void VisibleReader::read_round() { store_round(read_planned(plans_, budget_)); }
+
 void VisibleReader::finish_round(std::size_t bytes_max) {
-  if (std::ranges::any_of(plans_, [](const storage::ReadPlan& plan) { return plan.mappings != nullptr; }))
-    mapped_reads_->schedule_sweep();
+  if (std::exchange(uses_mappings_, false)) mapped_reads_->schedule_sweep();
   plans_.clear();
   for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
     if (each.outcome.error) {

@@ -13,7 +13,6 @@
 #include "broker/partition/read/fetched_batches.h"
 #include "broker/partition/read/visibility.h"
 #include "broker/runtime/spawn.h"
-#include "broker/runtime/workers.h"
 #include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
@@ -40,14 +39,14 @@ class VisibleReader {
   using FilteredRead =
       std::function<void(const storage::ReadRequest&, storage::ReadBudget, std::function<void(Outcome)>)>;
 
-  /// The registry and the workers must outlive this object.
-  VisibleReader(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
+  /// The registry must outlive this object.
+  explicit VisibleReader(PartitionRegistry& registry) : registry_(registry) {}
 
   /// Lets reads from files leave their batches in the page cache. `mapped` must outlive this object.
   void allow_mappings(MappedReads& mapped) { mapped_reads_ = &mapped; }
   /// Moves copies from memory off the lane, to the loop that will send them.
   void copy_on(boost::asio::io_context& loop) { copying_loop_ = &loop; }
-  /// For a read that nobody has requested yet: it runs on workers only, and does not report errors.
+  /// For a read that nobody has requested yet: it runs on reader threads only, and does not report errors.
   void make_speculative() { is_speculative_ = true; }
   /// Lets the first batch of every partition exceed that partition's limit, if it fits into the limit of read().
   void allow_large_first_batches() { totals_.first_batch_bytes_max = SIZE_MAX; }
@@ -113,15 +112,20 @@ class VisibleReader {
     bool full = false;
     bool lagging = false;
   };
-  enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnWorker, kFiltered };
+  enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnDisks, kFiltered };
+  struct Packed;
 
   Round plan_round(std::size_t bytes_max);
   Round place_round(std::size_t expected_bytes);
   bool can_adopt(const Read& wanted, const Read& earlier) const;
   /// Calls `next` on the lane after a round on the copying loop.
   void read_round_on_loop(std::function<void()> next);
-  /// Runs on any thread.
+  /// The same for a round on the reader threads of the stores.
+  void read_round_on_disks(std::function<void()> next);
+  /// Reads from memory, on any thread.
   void read_round();
+  template <class Results>
+  void store_round(Results results);
   void finish_round(std::size_t bytes_max);
   void attach_aborted();
   void handle_error(Read& failed);
@@ -129,7 +133,6 @@ class VisibleReader {
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
-  Workers& workers_;
   MappedReads* mapped_reads_ = nullptr;
   boost::asio::io_context* copying_loop_ = &lane_.loop();
   bool is_speculative_ = false;
@@ -141,6 +144,7 @@ class VisibleReader {
   std::size_t round_end_ = 0;
   protocol::RecycledVector<storage::ReadPlan> plans_;
   storage::ReadBudget budget_;
+  bool uses_mappings_ = false;
   std::function<void()> after_loop_round_;
 };
 
@@ -164,19 +168,12 @@ void VisibleReader::read(std::size_t bytes_max, Done done) {
                            read(bytes_max, std::move(later));
                          });
   }
-  if (round == Round::kOnLoop) {
-    return read_round_on_loop([this, bytes_max, later = std::move(done)]() mutable {
-      finish_round(bytes_max);
-      read(bytes_max, std::move(later));
-    });
-  }
-  workers_.run([this, bytes_max, on_worker = std::move(done)]() mutable {
-    read_round();
-    post_to(lane_.loop(), [this, bytes_max, on_lane = std::move(on_worker)]() mutable {
-      finish_round(bytes_max);
-      read(bytes_max, std::move(on_lane));
-    });
-  });
+  std::function<void()> resume = [this, bytes_max, later = std::move(done)]() mutable {
+    finish_round(bytes_max);
+    read(bytes_max, std::move(later));
+  };
+  if (round == Round::kOnLoop) return read_round_on_loop(std::move(resume));
+  read_round_on_disks(std::move(resume));
 }
 
 }  // namespace braid::broker

@@ -86,7 +86,7 @@ class VisibleReads : public testing::Test {
 
   /// Calls `meanwhile` between the plan and the end of the read.
   VisibleReader::Outcome read(std::int64_t from, Isolation isolation, const std::function<void()>& meanwhile = [] {}) {
-    VisibleReader reader(node_.node().registry, node_.node().workers);
+    VisibleReader reader(node_.node().registry);
     reader.add(partition_, {Offset{from}, Offset{INT64_MAX}, kBytesMax}, isolation);
     if (view_) reader.filter(0, view_read(node_.node().indexer, *view_, partition_, isolation));
     bool is_done = false;
@@ -172,7 +172,7 @@ TEST_F(VisibleReads, AViewHasItsOwnBatchesUnderTheSameRules) {
 
 TEST_F(VisibleReads, RecordsThatAreBeingDeletedAreNoError) {
   store_.is_trimming = true;
-  VisibleReader reader(node_.node().registry, node_.node().workers);
+  VisibleReader reader(node_.node().registry);
   reader.add(partition_, {Offset{0}, Offset{1}, kBytesMax}, kReadUncommitted);
   reader.read(kBytesMax, [] {});  // without a plan, it completes at once
   EXPECT_FALSE(reader.outcome(0).error);

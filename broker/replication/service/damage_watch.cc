@@ -61,7 +61,7 @@ boost::asio::awaitable<void> DamageWatch::verify(ReplicaKey key) {
     end = std::min(end, partition->view().end);
     if (next >= end) co_return;
     const storage::ReadRequest request{next, end, kVerifyReadBytes};
-    const auto read = co_await read_batches(registry_, workers_, *partition, request);
+    const auto read = co_await read_batches(*partition, request);
     if (read.has_value() && !read->batches.empty()) {
       next = storage::Offset{protocol::RecordBatch(read->batches.back()).next_offset()};
     } else if (read.has_value() || read.error() == make_error_code(storage::StorageErrc::corrupt)) {

@@ -7,7 +7,6 @@
 
 #include "broker/cluster/model/partition_state.h"
 #include "broker/partition/partition_registry.h"
-#include "broker/runtime/workers.h"
 #include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {
@@ -18,8 +17,8 @@ class DamageWatch {
  public:
   using Report = std::function<void(const ReplicaKey& key, storage::Offset offset)>;
 
-  /// The registry and the workers must outlive this object, which must outlive the last read and the lane's last job.
-  DamageWatch(PartitionRegistry& registry, Workers& workers) : registry_(registry), workers_(workers) {}
+  /// The registry must outlive this object, which must outlive the last read and the lane's last job.
+  explicit DamageWatch(PartitionRegistry& registry) : registry_(registry) {}
 
   /// Must precede the loading of the partitions. If recovery found damage, start() also reads all replicas once,
   /// because recovery cannot always tell whose batches it hit.
@@ -34,7 +33,6 @@ class DamageWatch {
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
-  Workers& workers_;
   Report report_;
   std::map<ReplicaKey, storage::Offset> unreported_;  // until start()
   bool verifies_all_ = false;

@@ -112,7 +112,7 @@ asio::awaitable<Result<void>> DiscardedRecords::write_batches(ReplicaKey key, Of
     if (!queue_.contains(key)) co_return make_error_code(StorageErrc::unknown_partition);
     const Offset from = std::min(std::max(saved.end, logs_.view(key).start), end);
     const storage::ReadRequest request{from, end, kSideFileChunkBytes};
-    const auto read = co_await read_batches(registry_, workers_, logs_.replica(key).partition(), request);
+    const auto read = co_await read_batches(logs_.replica(key).partition(), request);
     if (read.has_error()) {
       if (read.error() == make_error_code(StorageErrc::corrupt) || ++retries > kDiscardedRetriesMax)
         co_return read.error();

@@ -53,7 +53,7 @@ ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog&
       peers_(peers),
       self_(self),
       files_(files),
-      logs_(registry, workers, mapped_reads,
+      logs_(registry, mapped_reads,
             [this](std::uint64_t read_id, std::span<const CatchUpBatches> results) {
               replicator_->read_finished(read_id, results);
               flush_soon();
@@ -63,7 +63,7 @@ ReplicationService::ReplicationService(PartitionRegistry& registry, MetadataLog&
                 replicator_->files_finished(key, outcome);
                 flush_soon();
               }),
-      damage_watch_(registry, workers),
+      damage_watch_(registry),
       timer_(registry.lane().loop()),
       save_soon_(registry.lane().loop()) {
   const storage::TopicId metadata_topic = protocol::uuid_from_halves(0, 1);

@@ -30,7 +30,7 @@ namespace braid::broker {
 class ReplicationService final : private ReplicationHooks, private ReplicatorHost, private BrokerStatuses {
  public:
   /// Must precede MetadataLog::start(). The arguments must outlive this object, which must outlive the last job of the
-  /// lane. `files` is the metadata store's directory, or null for a store in memory.
+  /// lane. `files` is the metadata store's directory, or null for a store in memory. `workers` may wait for its disk.
   ReplicationService(PartitionRegistry& registry, MetadataLog& metadata, Workers& workers, MappedReads& mapped_reads,
                      Peers& peers, BrokerId self, storage::FileSystem* files);
 

@@ -7,9 +7,8 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
-#include "broker/partition/read/planned_reads.h"
-#include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"
@@ -145,23 +144,24 @@ storage::LogPosition ShardLogs::sync(const ReplicaKey& key) {
 }
 
 void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> ranges, std::size_t bytes_max) {
-  auto read = std::make_unique<Read>();
+  auto read = std::make_shared<Read>();
   read->id = read_id;
   read->ranges = std::move(ranges);
-  std::vector<storage::ReadPlan> plans;
+  DiskReads<storage::ReadBatches>::Plans plans;
   for (std::size_t index = 0; index < read->ranges.size(); ++index) {
     const CatchUpRange& range = read->ranges[index];
     const Partition& partition = replica(range.key).partition();
     auto plan = partition.store().plan_read(partition, {range.from, range.end, bytes_max});
     if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
-    if (!plan->from_memory) plan->mappings = mapped_reads_.mappings();
+    if (!plan->from_memory) plan->mappings = mapped_reads_.mappings(partition.store());
     plans.push_back(*std::move(plan));
     read->planned.push_back(index);
   }
-  workers_.run([this, bytes_max, to_read = std::move(plans), running = std::move(read)]() mutable {
-    running->results = read_planned(to_read, {.bytes_left = bytes_max});
-    post_to(lane_.loop(), [this, done = std::move(running)] { finish(*done); });
-  });
+  DiskReads<storage::ReadBatches>::start(registry_.stores(), std::move(plans), {.bytes_left = bytes_max},
+                                         [this, read](storage::ReadResults results) {
+                                           read->results = std::move(results);
+                                           finish(*read);
+                                         });
 }
 
 void ShardLogs::finish(const Read& read) {

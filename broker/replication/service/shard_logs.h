@@ -14,7 +14,6 @@
 #include "broker/partition/store_set.h"
 #include "broker/replication/machine/ports.h"
 #include "broker/replication/service/mapped_chunk.h"
-#include "broker/runtime/workers.h"
 
 namespace braid::broker {
 
@@ -24,8 +23,8 @@ class ShardLogs final : public ReplicaLogs {
   using ReadHandler = std::function<void(std::uint64_t read_id, std::span<const CatchUpBatches>)>;
 
   /// The references must outlive this object.
-  ShardLogs(PartitionRegistry& registry, Workers& workers, MappedReads& mapped_reads, ReadHandler on_read)
-      : registry_(registry), workers_(workers), mapped_reads_(mapped_reads), on_read_(std::move(on_read)) {}
+  ShardLogs(PartitionRegistry& registry, MappedReads& mapped_reads, ReadHandler on_read)
+      : registry_(registry), mapped_reads_(mapped_reads), on_read_(std::move(on_read)) {}
 
   HostedReplica& replica(const ReplicaKey& key) const;
   /// While the ReadHandler runs, the mappings that its batches may lie in. Otherwise null.
@@ -60,7 +59,6 @@ class ShardLogs final : public ReplicaLogs {
 
   PartitionRegistry& registry_;
   LaneServices& lane_ = registry_.lane();
-  Workers& workers_;
   MappedReads& mapped_reads_;
   std::shared_ptr<const MappedChunk> mapped_chunk_;
   const ReadHandler on_read_;

@@ -158,9 +158,8 @@ protocol::Result<std::size_t> StreamPump::write_once(std::span<const Piece> piec
   }
   const std::span<const ByteView> views = std::span(window).first(count);
   if (chunk == nullptr) return stream_.try_write(views);
-  const Residency residency = std::exchange(has_reloaded_, false)
-                                  ? Residency::kAssumed
-                                  : residency_of(chunk->files, chunk->reads.mappings()->now());
+  const Residency residency =
+      std::exchange(has_reloaded_, false) ? Residency::kAssumed : residency_of(chunk->files, chunk->reads.now());
   TRY(const MappedWrite written,
       write_mapped(stream_.channel(), views, chunk->files, residency, chunk->reads.catch_up_bytes()));
   if (written.needs_reload) evicted_ = chunk;

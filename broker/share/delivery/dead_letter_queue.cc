@@ -112,7 +112,7 @@ boost::asio::awaitable<std::optional<protocol::RecycledBytes>> DeadLetterQueue::
   // A new leader's high watermark can be below records that its predecessor delivered.
   if (visible_end(*partition, Isolation::kReadUncommitted) <= from && from < partition->view().end)
     co_return std::nullopt;
-  VisibleReader reader(registry_, workers_);
+  VisibleReader reader(registry_);
   reader.add(*partition, request, Isolation::kReadUncommitted);  // the group has decided which records it may see
   co_await reader.read(request.bytes_max);
   VisibleReader::Outcome& read = reader.outcome(0);

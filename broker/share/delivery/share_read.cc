@@ -5,8 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <utility>
 #include <vector>
 
+#include "broker/partition/hosted_store.h"
 #include "protocol/records/record_scanner.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"
@@ -55,7 +57,7 @@ void ShareRead::scan() {
   if (scanned.has_value()) {
     offsets_.end = std::max(offsets_.end, outcome_.batches.end.value);
   } else if (scanned.error() == make_error_code(storage::StorageErrc::stale_read)) {
-    outcome_ = {.stale = true};
+    discard();
   } else {
     scan_error_ = scanned.error();
   }
@@ -113,6 +115,22 @@ FetchedBatches ShareRead::take_batches(std::span<const AcquiredRange> acquired) 
     if (!outcome_.batches.mapped.empty()) taken.offsets.push_back(offsets);
   }
   return FetchedBatches::pack(std::move(taken));
+}
+
+boost::asio::awaitable<void> scan_share_reads(std::span<ShareRead> reads, std::span<HostedStore* const> stores) {
+  for (std::size_t first = 0; first < reads.size(); ++first) {
+    if (std::cmp_less(std::ranges::find(stores, stores[first]) - stores.begin(), first)) continue;  // its store is done
+    std::vector<ShareRead*> own;
+    for (std::size_t index = first; index < reads.size(); ++index)
+      if (stores[index] == stores[first]) own.push_back(&reads[index]);
+    const auto scan = [&own] { std::ranges::for_each(own, &ShareRead::scan); };
+    if (std::ranges::none_of(own, &ShareRead::needs_worker)) {
+      scan();
+      continue;
+    }
+    const boost::system::error_code error = co_await stores[first]->disk().finish(scan);
+    if (error) std::ranges::for_each(own, &ShareRead::discard);
+  }
 }
 
 }  // namespace braid::broker

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/asio/awaitable.hpp>
 #include <boost/system/error_code.hpp>
 #include <span>
 #include <utility>
@@ -17,10 +18,16 @@ class ShareRead {
   ShareRead(const storage::ReadRequest& request, VisibleReader::Outcome outcome)
       : request_(request), outcome_(std::move(outcome)), offsets_{request.from.value, request.from.value} {}
 
-  /// Whether scan() may decompress records or wait for the disk, and must therefore run on a worker.
+  /// Whether scan() may decompress records or wait for the disk, and must therefore run on a reader thread.
   bool needs_worker() const;
   /// Fills offsets(). If mapped batches have become unreadable, the outcome becomes stale.
   void scan();
+  /// Makes the outcome stale, so that nothing is delivered.
+  void discard() {
+    outcome_ = {.stale = true};
+    offsets_ = {request_.from.value, request_.from.value};
+    deliverable_.clear();
+  }
   /// After scan(). Returns the batches that hold an acquired record.
   FetchedBatches take_batches(std::span<const AcquiredRange> acquired);
 
@@ -40,5 +47,8 @@ class ShareRead {
   protocol::RecycledVector<std::pair<protocol::ByteView, storage::BatchOffsets>> deliverable_;
   boost::system::error_code scan_error_;
 };
+
+/// Scans each read, if necessary on a reader thread of the store with the same index. Lane.
+boost::asio::awaitable<void> scan_share_reads(std::span<ShareRead> reads, std::span<HostedStore* const> stores);
 
 }  // namespace braid::broker

@@ -43,13 +43,13 @@ bool is_worth_retrying(const StateCall& call) {
 
 }  // namespace
 
-ShareCoordinator::ShareCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers,
-                                   Peers& peers, const Config& config)
+ShareCoordinator::ShareCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Peers& peers,
+                                   const Config& config)
     : lane_(registry.lane()),
       metadata_(metadata),
       peers_(peers),
       write_timeout_(config.integer("share.coordinator.write.timeout.ms")),
-      runtime_(registry, metadata, topics, workers, share_state_topic(config), share_state_codec(config),
+      runtime_(registry, metadata, topics, share_state_topic(config), share_state_codec(config),
                [this, updates = config.integer("share.coordinator.snapshot.update.records.per.snapshot")](
                    CoordinatorContext& context, Partition& partition) {
                  return std::make_shared<ShareStateLog>(context, partition, metadata_, updates);

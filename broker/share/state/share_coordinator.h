@@ -19,7 +19,7 @@ class ShareCoordinator {
   using Runtime = CoordinatorRuntime<ShareStateLog>;
 
   /// All arguments must outlive this object.
-  ShareCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Workers& workers, Peers& peers,
+  ShareCoordinator(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Peers& peers,
                    const Config& config);
 
   /// Call it once the metadata is loaded.
