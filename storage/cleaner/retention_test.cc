@@ -116,9 +116,10 @@ TEST_P(TopicRetention, AnUpgradeHoldsExistingTopicsUntilTheOperatorEndsIt) {
   world.create(2, {{.compacts = true, .segment_ms = 1}});
   world.create(3, CleaningPolicy{});
   for (const int topic : {1, 2, 3}) fill(topic, 20, 10);
-  ASSERT_TRUE(disk.remove_file(kCleanerStatePath).has_value());
+  ASSERT_TRUE(remove_tree(disk, std::string(kCleanerStatePath)).has_value());
   restart();
   world.create(4, {{.retention_bytes = 0}});
+  world.clean(1000);  // the first tick saves which topics are held
   fill(4, 3, 10);
   restart();
   world.clean(1000);
