@@ -165,6 +165,13 @@ void warn_of_dev_mode(const BrokerSettings& settings) {
     log(LogLevel::kWarning, "broker", "DEVELOPMENT MODE (--dev): writes are acknowledged before they are fsynced");
 }
 
+void warn_of_default_directory(const Config& config) {
+  if (config.given("log.dir") || !config.list("log.dirs").empty()) return;
+  log(LogLevel::kWarning, "broker",
+      "log.dirs is not set, so the data is in a temporary directory that the system may empty",
+      {{"log.dirs", std::string(config.text("log.dir"))}});
+}
+
 int reject_config(const ConfigProblems& problems, const ServeOptions& options) {
   log_problems(problems);
   if (!options.check_config || !options.print_json) return kExitUsage;
@@ -215,6 +222,7 @@ int prepare_and_act(const ServeOptions& options) {
   if (!prepared.problems.empty()) return reject_config(prepared.problems, options);
   if (options.check_config) return confirm_config(prepared, options.print_json);
   if (options.dev) warn_of_dev_mode(prepared.settings);
+  warn_of_default_directory(prepared.config);
   select_simulated_disk(options.simulated_disk);
   return run_broker(std::move(prepared.settings), prepared.config, authentication, clock);
 }
