@@ -18,7 +18,12 @@ void add_mirror(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     page.add(report.groups.counts[i], {{"state", std::string(kMirrorGroupStateNames[i])}});
   page.gauge("braid_mirror_source_error", "1 while the source's topics or offsets cannot be followed")
       .add(!report.error.empty());
+  page.gauge("braid_mirror_growing_sources", "promoted topics whose source was written in the last ten minutes")
+      .add(std::ranges::count_if(report.topics, [](const auto& entry) { return entry.second.source_grows; }));
   if (snapshot.detail == MetricsDetail::kBroker) return;
+  page.gauge("braid_mirror_uncopied_offsets", "offsets that the source of a promoted topic has beyond the copy");
+  for (const auto& [name, topic] : report.topics)
+    if (topic.uncopied_offsets >= 0) page.add(topic.uncopied_offsets, {{"topic", name}});
   page.gauge("braid_mirror_lag_offsets", "offsets that a topic's partitions led here are behind the source");
   for (const auto& [name, topic] : report.topics)
     if (const auto lag = topic.reported_lag(); lag && !topic.partitions.empty()) page.add(*lag, {{"topic", name}});

@@ -23,8 +23,10 @@ protocol::Result<void> apply(const protocol::MetaAclData& record, SecurityImage&
   auto acls = std::make_shared<AclSet>(*image.acls);
   if (record.removed) {
     acls->remove(acl);
+    if (record.mirrored) image.mirrored_acls.remove(acl);
   } else {
     acls->add(acl);
+    if (record.mirrored) image.mirrored_acls.add(acl);
   }
   image.acls = std::move(acls);
   return protocol::ok();
@@ -34,8 +36,10 @@ protocol::Result<void> apply(const protocol::MetaQuotaData& record, SecurityImag
   const auto kind = find_quota_kind(record.key);
   if (!kind || !(record.removed || record.value > 0)) return make_error_code(protocol::Errc::malformed);
   auto quotas = std::make_shared<QuotaSet>(*image.quotas);
-  quotas->set({record.user, record.client_id, record.ip}, *kind,
-              record.removed ? std::nullopt : std::optional(record.value));
+  const QuotaEntity entity{record.user, record.client_id, record.ip};
+  const std::optional<double> limit = record.removed ? std::nullopt : std::optional(record.value);
+  quotas->set(entity, *kind, limit);
+  if (record.mirrored) image.mirrored_quotas.set(entity, *kind, limit);
   image.quotas = std::move(quotas);
   return protocol::ok();
 }
@@ -66,11 +70,18 @@ protocol::Result<std::shared_ptr<const SecurityImage>> replay(SecurityImage imag
   return std::make_shared<const SecurityImage>(std::move(image));
 }
 
-MetadataRecord encode_acl(const Acl& acl, bool removed) {
+MetadataRecord encode_acl(const Acl& acl, bool removed, bool mirrored) {
   const auto code = [](auto value) { return static_cast<std::int8_t>(value); };
-  return metadata_record(MetadataType::kAcl, protocol::MetaAclData{code(acl.resource_type), code(acl.pattern_type),
-                                                                   acl.resource_name, acl.principal, acl.host,
-                                                                   code(acl.operation), code(acl.permission), removed});
+  return metadata_record(
+      MetadataType::kAcl,
+      protocol::MetaAclData{code(acl.resource_type), code(acl.pattern_type), acl.resource_name, acl.principal, acl.host,
+                            code(acl.operation), code(acl.permission), removed, mirrored});
+}
+
+MetadataRecord encode_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit, bool mirrored) {
+  return metadata_record(MetadataType::kQuota,
+                         protocol::MetaQuotaData{entity.user, entity.client_id, entity.ip, quota_key(kind),
+                                                 limit.value_or(0), !limit, mirrored});
 }
 
 }  // namespace security_records
@@ -89,20 +100,40 @@ protocol::Result<std::shared_ptr<const SecurityImage>> SecurityImage::with_recor
 }
 
 void SecurityImage::append_records(std::vector<MetadataRecord>& records) const {
-  for (const Acl& acl : acls->find({})) records.push_back(record_of_acl(acl));
+  for (const Acl& acl : mirrored_acls.find({})) {
+    records.push_back(record_of_mirrored_acl(acl, false));
+    if (!acls->contains(acl)) records.push_back(record_of_acl_removal(acl));
+  }
+  for (const Acl& acl : acls->find({}))
+    if (!mirrored_acls.contains(acl)) records.push_back(record_of_acl(acl));
+  for (const auto& each : mirrored_quotas) {
+    for (const auto& [kind, limit] : each->limits) {
+      records.push_back(record_of_mirrored_quota(each->entity(), kind, limit));
+      if (!quotas->limit(each->entity(), kind)) records.push_back(record_of_quota(each->entity(), kind, std::nullopt));
+    }
+  }
   for (const auto& each : *quotas)
-    for (const auto& [kind, limit] : each->limits) records.push_back(record_of_quota(each->entity(), kind, limit));
+    for (const auto& [kind, limit] : each->limits)
+      if (mirrored_quotas.limit(each->entity(), kind) != limit)
+        records.push_back(record_of_quota(each->entity(), kind, limit));
   for (const auto& each : scram_credentials)
     records.push_back(record_of_scram_credential(each->user, each->mechanism, &each->credential));
 }
 
-MetadataRecord record_of_acl(const Acl& acl) { return security_records::encode_acl(acl, false); }
+MetadataRecord record_of_acl(const Acl& acl) { return security_records::encode_acl(acl, false, false); }
 
-MetadataRecord record_of_acl_removal(const Acl& acl) { return security_records::encode_acl(acl, true); }
+MetadataRecord record_of_acl_removal(const Acl& acl) { return security_records::encode_acl(acl, true, false); }
 
 MetadataRecord record_of_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit) {
-  return metadata_record(MetadataType::kQuota, protocol::MetaQuotaData{entity.user, entity.client_id, entity.ip,
-                                                                       quota_key(kind), limit.value_or(0), !limit});
+  return security_records::encode_quota(entity, kind, limit, false);
+}
+
+MetadataRecord record_of_mirrored_acl(const Acl& acl, bool removed) {
+  return security_records::encode_acl(acl, removed, true);
+}
+
+MetadataRecord record_of_mirrored_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit) {
+  return security_records::encode_quota(entity, kind, limit, true);
 }
 
 MetadataRecord record_of_scram_credential(std::string_view user, ScramMechanism mechanism,

@@ -35,6 +35,10 @@ struct ScramCredentialsByUser {
 struct SecurityImage {
   std::shared_ptr<const AclSet> acls = std::make_shared<AclSet>();
   std::shared_ptr<const QuotaSet> quotas = std::make_shared<QuotaSet>();
+  // What the mirror has copied from its source. Changes by clients leave these as they are, so the mirror can tell a
+  // change on the source from a local one.
+  AclSet mirrored_acls;
+  QuotaSet mirrored_quotas;
   SharedIndex<UserScramCredential, ScramCredentialsByUser> scram_credentials;
   ScramDecoys scram_decoys;  // imitates scram_credentials
 
@@ -51,6 +55,9 @@ MetadataRecord record_of_acl(const Acl& acl);
 MetadataRecord record_of_acl_removal(const Acl& acl);
 /// No limit removes the quota.
 MetadataRecord record_of_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit);
+/// The same changes, made by the mirror. They need FeatureLevel::kMigration.
+MetadataRecord record_of_mirrored_acl(const Acl& acl, bool removed);
+MetadataRecord record_of_mirrored_quota(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit);
 /// A null credential removes the stored one.
 MetadataRecord record_of_scram_credential(std::string_view user, ScramMechanism mechanism,
                                           const ScramCredential* credential);

@@ -52,6 +52,24 @@ inline constexpr std::int64_t kMirrorProducerIdMargin = std::int64_t{1} << 30;
 inline constexpr std::int64_t kMirrorProducerIdMax = std::int64_t{1} << 62;
 /// The partitions that one metadata commit updates, which must fit into a request to etcd.
 inline constexpr std::size_t kMirrorPartitionsPerCommit = 4096;
+/// The ACLs, or the quotas, that are copied from a source.
+inline constexpr std::size_t kMirrorAccessEntriesMax = 200'000;
+/// One commit of them must fit into a quarter of the smallest log file.
+inline constexpr std::size_t kMirrorAccessBytesPerCommit = 96 << 10;
+/// Each new Allow is compared with the Deny ACLs that are not copied. If there are more, no Allow is copied.
+inline constexpr std::size_t kMirrorHeldDeniesMax = 1000;
+/// The ACLs and quotas that the log names as not copied.
+inline constexpr std::size_t kMirrorLoggedSkipsMax = 100;
+/// The source of a promoted topic counts as growing for this long after its end offsets have moved.
+inline constexpr std::chrono::minutes kMirrorGrowingPeriod{10};
+/// The log repeats that warning at most this often for each topic.
+inline constexpr std::chrono::minutes kMirrorGrowthLogInterval{1};
+/// A check takes at most this long. What it has not read by then is unknown.
+inline constexpr std::int32_t kMirrorCheckTimeoutMsMax = 300'000;
+/// The names for which a check asks, to learn whether the source hides some from the mirror's user.
+inline constexpr std::size_t kMirrorProbedNamesMax = 200;
+/// A check names this many items of each kind and status, and counts the others.
+inline constexpr std::size_t kMirrorFindingsPerStatusMax = 20'000;
 /// The source epochs that are kept of a partition. Older ones matter only if a failover drops unreplicated batches.
 inline constexpr std::size_t kMirrorEpochsKept = 8;
 /// After this many empty responses in a row, the offsets below a compacted partition's end count as removed.

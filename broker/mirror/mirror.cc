@@ -61,6 +61,7 @@ MirrorTopicReport Mirror::report_of(const TopicImage& topic, const MirrorRequest
   const MirrorState& state = *topic.settings->mirror;
   MirrorTopicReport report{state.phase, state.phase != MirrorPhase::kMirroring && is_sealed(topic),
                            topic.partition_count};
+  if (!state.is_read_only() && follower_ != nullptr) follower_->watcher().describe(topic.id, report);
   if (!state.is_read_only()) return report;
   if (state.phase == MirrorPhase::kMirroring) {
     report.error = follower_ != nullptr ? follower_->error_of(topic, request.refresh) : why_idle();
@@ -110,7 +111,7 @@ MirrorReport Mirror::local_report(const MirrorRequest& request) {
                          "newer transactional ids and commits of the source are not copied: " + report.error.message);
     return report;
   }
-  if (request.refresh) follower_->transactions().report(request, report);
+  if (request.refresh || request.check_timeout_ms > 0) follower_->transactions().report(request, report);
   keep_worse(report.error, follower_->error());
   report.refresh_age_ms = follower_->refresh_age_ms();
   report.groups = follower_->groups();
@@ -127,6 +128,10 @@ boost::asio::awaitable<MirrorResponse> Mirror::respond(MirrorRequest request) {
     response.error_code = co_await abort_transaction_copies(context_, std::move(request.producer_ids));
   } else if (request.action == MirrorRequest::Action::kLocalStatus) {
     response.report = local_report(request);
+  } else if (request.check_timeout_ms > 0 && follower_ == nullptr) {
+    response = {protocol::ErrorCode::kInvalidRequest, why_idle().message};
+  } else if (request.check_timeout_ms > 0) {
+    response = co_await follower_->checker().check(request.check_timeout_ms);
   } else {
     ClusterReport all = co_await gather_reports(context_, std::move(request));
     response.report = std::move(all.report);

@@ -58,6 +58,8 @@ void MirrorReport::merge(const MirrorReport& other) {
     ours.is_sealed = ours.is_sealed && theirs.is_sealed;
     ours.partition_count = std::max(ours.partition_count, theirs.partition_count);
     keep_worse(ours.error, theirs.error);
+    ours.uncopied_offsets = std::max(ours.uncopied_offsets, theirs.uncopied_offsets);
+    ours.source_grows = ours.source_grows || theirs.source_grows;
     for (const auto& [index, partition] : theirs.partitions) {
       MirrorPartitionReport& kept = ours.partitions.try_emplace(index, partition).first->second;
       if (partition.leader_epoch > kept.leader_epoch) kept = partition;
@@ -68,6 +70,7 @@ void MirrorReport::merge(const MirrorReport& other) {
 protocol::Bytes encode_mirror_request(const MirrorRequest& request) {
   std::vector<std::string_view> names;
   protocol::MirrorRequestData data{static_cast<std::int8_t>(request.action), request.refresh, std::nullopt};
+  data.check_timeout_ms = request.check_timeout_ms;
   if (request.topics) {
     names.assign(request.topics->begin(), request.topics->end());
     data.topics = names;
@@ -86,6 +89,7 @@ protocol::Result<MirrorRequest> decode_mirror_request(protocol::ByteView body) {
   MirrorRequest request{static_cast<MirrorRequest::Action>(data.action), data.refresh};
   if (data.topics) request.topics.emplace(data.topics->begin(), data.topics->end());
   request.producer_ids.assign(data.producer_ids.begin(), data.producer_ids.end());
+  request.check_timeout_ms = data.check_timeout_ms;
   return request;
 }
 
@@ -101,6 +105,8 @@ protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
       listed.push_back({index, each.leader_epoch, each.end, each.source_end, each.age_ms, each.open_transactions});
     topics.push_back({name, static_cast<std::int8_t>(topic.phase), topic.is_sealed, topic.partition_count,
                       topic.error.cause, topic.error.message, listed});
+    topics.back().uncopied_offsets = topic.uncopied_offsets;
+    topics.back().source_grows = topic.source_grows;
   }
   std::deque<std::vector<Data::Notice>> notices;
   std::vector<Data::NoticeKind> kinds;
@@ -112,6 +118,13 @@ protocol::Bytes encode_mirror_response(const MirrorResponse& response) {
   Data data{response.error_code,  response.error_message, report.error.cause,
             report.error.message, report.refresh_age_ms,  topics};
   data.notice_kinds = kinds;
+  std::vector<Data::Finding> findings;
+  if (response.findings)
+    for (const Finding& each : *response.findings)
+      findings.push_back({each.kind, each.status, each.item, each.message, each.needs_action, each.fix.program,
+                          each.fix.arguments, each.count});
+  data.has_findings = response.findings.has_value();
+  data.findings = findings;
   data.transactions_attempt_age_ms = report.transactions_attempt_age_ms;
   std::vector<Data::Group> groups;
   groups.reserve(report.groups.listed.size());
@@ -141,9 +154,22 @@ protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body)
              listed.is_sealed,
              listed.partition_count,
              {std::string(listed.cause), std::string(listed.message)}};
+    topic.uncopied_offsets = listed.uncopied_offsets;
+    topic.source_grows = listed.source_grows;
     for (const auto& each : listed.partitions)
       topic.partitions[each.index] = {each.leader_epoch, each.end, each.source_end, each.age_ms,
                                       each.open_transactions};
+  }
+  if (data.has_findings) response.findings.emplace();
+  for (const auto& each : data.findings) {
+    if (!response.findings) return make_error_code(protocol::Errc::malformed);
+    response.findings->push_back({std::string(each.kind),
+                                  std::string(each.status),
+                                  std::string(each.item),
+                                  std::string(each.message),
+                                  each.needs_action,
+                                  {std::string(each.program), std::string(each.arguments)},
+                                  each.count});
   }
   for (const auto& listed : data.notice_kinds) {
     for (const auto& each : listed.notices) response.report.notices.add(listed.kind, each.item, each.message);
@@ -162,6 +188,11 @@ protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body)
   return response;
 }
 
+std::string uncopied_offsets_text(const MirrorTopicReport& topic) {
+  return "The source has " + std::to_string(topic.uncopied_offsets) + " offset(s) beyond the promoted copy" +
+         (topic.source_grows ? ", and is still being written. Point its producers at Braid" : "");
+}
+
 boost::json::object mirror_topic_json(const std::string& name, const MirrorTopicReport& topic) {
   const bool is_mirrored = topic.phase != MirrorPhase::kPromoted;
   boost::json::object row;
@@ -174,6 +205,10 @@ boost::json::object mirror_topic_json(const std::string& name, const MirrorTopic
   if (topic.age_ms() != kNeverMs && is_mirrored) row["last_fetch_ms"] = topic.age_ms();
   row["open_transactions"] = topic.open_transactions();
   row["error"] = mirror_error_json(topic.error);
+  if (topic.uncopied_offsets >= 0) {
+    row["uncopied_offsets"] = topic.uncopied_offsets;
+    row["source_grows"] = topic.source_grows;
+  }
   return row;
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/mirror/finding.h"
 #include "broker/mirror/group_report.h"
 #include "broker/mirror/mirror_notices.h"
 #include "broker/partition/mirror_state.h"
@@ -35,6 +36,9 @@ struct MirrorRequest {
   bool refresh = false;                                 // read all configuration and offsets from the source now
   std::optional<std::vector<std::string>> topics = {};  // none: all
   std::vector<std::int64_t> producer_ids = {};
+  /// If positive, kStatus compares the clusters instead, and may read the source for this long. A release without
+  /// that ignores the field, whereas it closes the connection after an unknown action.
+  std::int32_t check_timeout_ms = 0;
 };
 
 /// What the leader of a mirrored partition knows.
@@ -52,6 +56,8 @@ struct MirrorTopicReport {
   std::int32_t partition_count = 0;  // 0: there is no local copy
   MirrorError error = {};
   std::map<std::int32_t, MirrorPartitionReport> partitions = {};
+  std::int64_t uncopied_offsets = -1;  // that the source of a promoted topic has beyond the copy; -1 if unknown
+  bool source_grows = false;           // that number has risen within kMirrorGrowingPeriod
 
   /// starting, mirroring, stopped, promoting or promoted.
   std::string_view state() const;
@@ -70,7 +76,7 @@ struct MirrorReport {
   /// How long ago the last complete refresh that a MirrorRequest asked for began.
   std::int64_t refresh_age_ms = kNeverMs;
   std::map<std::string, MirrorTopicReport> topics = {};
-  /// What a promotion would leave behind. Only a request with `refresh` gets them, which needs Alter on the cluster.
+  /// What a promotion would leave behind. Only a refresh or a check gets them, which need Alter on the cluster.
   MirrorNotices notices = {};
   /// Like `refresh_age_ms` for the transactional ids alone, but a failed attempt counts too. 0 if none is to be made.
   std::int64_t transactions_attempt_age_ms = 0;
@@ -84,12 +90,16 @@ struct MirrorResponse {
   protocol::ErrorCode error_code = protocol::ErrorCode::kNone;
   std::string error_message = {};
   MirrorReport report = {};
+  std::optional<std::vector<Finding>> findings = {};  // of a check
 };
 
 protocol::Bytes encode_mirror_request(const MirrorRequest& request);
 protocol::Result<MirrorRequest> decode_mirror_request(protocol::ByteView body);
 protocol::Bytes encode_mirror_response(const MirrorResponse& response);
 protocol::Result<MirrorResponse> decode_mirror_response(protocol::ByteView body);
+
+/// The warning about a topic with uncopied offsets, without a full stop.
+std::string uncopied_offsets_text(const MirrorTopicReport& topic);
 
 /// As `braid mirror status` and the explorer show them.
 boost::json::object mirror_topic_json(const std::string& name, const MirrorTopicReport& topic);

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/config/authorizer_settings.h"
 #include "broker/logging/warn_once.h"
 #include "broker/security/sasl/sasl_client.h"
 
@@ -38,6 +39,9 @@ Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config
   TRY(settings.groups, NameFilter::load(config, "mirror.groups"));
   if (split_patterns(config.text("mirror.topics")).empty())
     warn_once("config", "mirror.topics has no pattern, so no topic is mirrored");
+  if (config.boolean("mirror.acls.enable") && !has_authorizer(config))
+    return Failure{
+        problem_with(config, "mirror.acls.enable", "needs authorizer.class.name, or the ACLs would have no effect")};
   TRY(const ClientSecurity security, load_client_security(config, "mirror."));
   warn_of_unused_mirror_keys(config, true, security);
   if (security.sasl != nullptr)

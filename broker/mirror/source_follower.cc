@@ -14,6 +14,9 @@ SourceFollower::SourceFollower(const MirrorContext& context, MirrorSettings sett
       settings_(std::move(settings)),
       timer_(context, settings_.refresh_interval),
       led_(context, [this] { timer_.retry(); }),
+      access_(context, settings_),
+      watcher_(context, settings_),
+      checker_(context, settings_),
       topics_(context, settings_),
       offsets_(context, settings_),
       transactions_(context, settings_, led_) {}
@@ -22,6 +25,8 @@ void SourceFollower::start() {
   log(LogLevel::kInfo, "mirror", "mirroring another cluster",
       {{"source", std::string(context_.config.text("mirror.bootstrap.servers"))}});
   context_.registry.add_listener(*this);
+  spawn(context_.loop(), access_.run());
+  spawn(context_.loop(), watcher_.run());
   spawn(context_.loop(), run());
   spawn(context_.loop(), offsets_.run());
   spawn(context_.loop(), transactions_.run());
@@ -30,6 +35,7 @@ void SourceFollower::start() {
 void SourceFollower::stop() {
   std::vector<SourceLink*> links{&topics_.link(), &offsets_.link(), &transactions_.link()};
   for (const auto& [id, fetcher] : fetchers_) links.push_back(&fetcher->link());
+  links.insert(links.end(), {&access_.link(), &watcher_.link(), &checker_.link()});
   for (SourceLink* const link : links) link->cancel();
   for (SourceLink* const link : links) link->join();
 }
@@ -41,17 +47,20 @@ void SourceFollower::pause(const protocol::Uuid& topic) {
 }
 
 void SourceFollower::refresh() {
+  access_.refresh();
   timer_.refresh();
   offsets_.timer().refresh();
   transactions_.timer().refresh();
 }
 
 std::int64_t SourceFollower::refresh_age_ms() {
-  return std::max({timer_.refresh_age_ms(), offsets_.timer().refresh_age_ms(), transactions_.refresh_age_ms()});
+  return std::max({timer_.refresh_age_ms(), offsets_.timer().refresh_age_ms(), transactions_.refresh_age_ms(),
+                   access_.refresh_age_ms()});
 }
 
 MirrorError SourceFollower::error() const {
   MirrorError found = topics_.error();
+  keep_worse(found, access_.error());
   keep_worse(found, offsets_.error());
   keep_worse(found, transactions_.error());
   return found;

@@ -5,9 +5,12 @@
 #include <memory>
 #include <string>
 
+#include "broker/mirror/access_copier.h"
 #include "broker/mirror/group_copier.h"
+#include "broker/mirror/mirror_checker.h"
 #include "broker/mirror/mirror_fetcher.h"
 #include "broker/mirror/round_timer.h"
+#include "broker/mirror/source_watcher.h"
 #include "broker/mirror/topic_sync.h"
 #include "broker/mirror/transaction_copier.h"
 
@@ -29,6 +32,8 @@ class SourceFollower final : private LeadershipListener {
   /// Reads all configuration, offsets and transactional ids soon.
   void refresh();
 
+  MirrorChecker& checker() { return checker_; }
+  const SourceWatcher& watcher() const { return watcher_; }
   const TopicSync& topics() const { return topics_; }
   const TransactionCopier& transactions() const { return transactions_; }
   const LedPartitions& led() const { return led_; }
@@ -56,6 +61,9 @@ class SourceFollower final : private LeadershipListener {
   RoundTimer timer_;
   LedPartitions led_;
   FetchAllowance allowance_;
+  AccessCopier access_;
+  SourceWatcher watcher_;
+  MirrorChecker checker_;
   TopicSync topics_;
   GroupCopier offsets_;
   TransactionCopier transactions_;

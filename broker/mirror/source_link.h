@@ -30,8 +30,10 @@ class SourceLink {
   // -- for jobs
 
   client::Deadline deadline(double seconds = kMirrorStepSeconds) const {
-    return client::Deadline(seconds, &cancelled_);
+    return limit_ ? limit_->within(seconds) : client::Deadline(seconds, &cancelled_);
   }
+  /// No later deadline ends after this time from now, until the next call.
+  void limit(double seconds) { limit_.emplace(seconds, &cancelled_); }
   /// Connects through mirror.bootstrap.servers unless that has been done.
   Outcome<client::Cluster*> cluster();
   Outcome<client::Connection*> connection_to(client::Address address);
@@ -45,6 +47,7 @@ class SourceLink {
   const Config& config_;
   const MirrorSettings& settings_;
   std::atomic<bool> cancelled_ = false;
+  std::optional<client::Deadline> limit_;
   ClientSecurity security_;
   std::optional<client::Cluster> cluster_;
   bool bootstrapped_ = false;

@@ -165,3 +165,77 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: braid, consumergroup: billing, topic: orders}
             exp_annotations: {summary: "Group billing is more than 100,000 records behind on orders."}
+  - interval: 1m
+    input_series:
+      - series: braid_share_group_lag{job="braid", instance="b1", group="workers", topic="jobs"}
+        values: 50000+0x19 50001+0x20
+      - series: braid_share_group_lag{job="braid", instance="b2", group="workers", topic="jobs"}
+        values: 50000+0x40
+    alert_rule_test:
+      - {alertname: BraidShareLag, eval_time: 34m}
+      - alertname: BraidShareLag
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: braid, group: workers, topic: jobs}
+            exp_annotations: {summary: "Share group workers has more than 100,000 incomplete records on jobs."}
+  - interval: 1m
+    input_series:
+      - series: braid_share_dead_letters_total{job="braid", instance="b1", outcome="dropped"}
+        values: 0+0x19 1+0x20
+      - series: braid_share_dead_letters_total{job="braid", instance="b1", outcome="written"}
+        values: 0+5x40
+    alert_rule_test:
+      - {alertname: BraidDeadLettersDropped, eval_time: 19m}
+      - alertname: BraidDeadLettersDropped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b1, job: braid, outcome: dropped}
+            exp_annotations: {summary: "b1 has dropped records instead of writing them to a dead-letter topic. Its log gives the cause."}
+  - interval: 1m
+    input_series:
+      - series: braid_mirror_topics{job="braid", instance="b1", state="stopped"}
+        values: 0+0x19 2+0x20
+      - series: braid_mirror_topics{job="braid", instance="b2", state="stopped"}
+        values: 0+0x19 2+0x20
+      - series: braid_mirror_topics{job="braid", instance="b1", state="mirroring"}
+        values: 7+0x40
+    alert_rule_test:
+      - {alertname: BraidMirrorStopped, eval_time: 24m}
+      - alertname: BraidMirrorStopped
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid}
+            exp_annotations: {summary: "The mirror has stopped copying at least 2 topics. braid mirror status gives the cause."}
+  - interval: 1m
+    input_series:
+      - series: braid_mirror_source_error{job="braid", instance="b1"}
+        values: 0+0x19 1+0x20
+    alert_rule_test:
+      - {alertname: BraidMirrorSourceError, eval_time: 24m}
+      - alertname: BraidMirrorSourceError
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b1, job: braid}
+            exp_annotations: {summary: "b1 cannot follow the mirror's source. braid mirror status gives the cause."}
+  - interval: 1m
+    input_series:
+      - series: braid_mirror_last_fetch_seconds{job="braid", instance="b1", topic="orders"}
+        values: 1+0x18 1+60x20
+    alert_rule_test:
+      - {alertname: BraidMirrorStalled, eval_time: 23m}
+      - alertname: BraidMirrorStalled
+        eval_time: 24m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b1, job: braid, topic: orders}
+            exp_annotations: {summary: "b1 has not fetched orders from the mirror's source for five minutes."}
+  - interval: 1m
+    input_series:
+      - series: braid_mirror_growing_sources{job="braid", instance="b1"}
+        values: 0+0x19 2+0x20
+    alert_rule_test:
+      - {alertname: BraidPromotedSourceGrows, eval_time: 19m}
+      - alertname: BraidPromotedSourceGrows
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b1, job: braid}
+            exp_annotations: {summary: "Producers still write to the source of 2 promoted topics, and those records do not reach Braid. braid mirror status names the topics."}

@@ -28,6 +28,8 @@ ALERTS, DASHBOARD = PACKAGING / "monitoring/alerts.yml", PACKAGING / "monitoring
 SERVICES = yaml.safe_load(COMPOSE.read_text())["services"]
 OBJECTS = {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(MANIFEST.read_text())}
 RULES = {rule["alert"]: rule["expr"] for group in yaml.safe_load(ALERTS.read_text())["groups"] for rule in group["rules"]}
+# The Compose cluster has no mirror and no share group. mirror/check_test.py and the share tests see these metrics.
+ABSENT_METRICS = ("braid_mirror_", "braid_share_group_lag")
 BROKERS = ["broker-1", "broker-2", "broker-3"]
 NAMESPACE = "shop"
 WAIT_SECONDS = 180
@@ -149,7 +151,8 @@ class Compose(unittest.TestCase):
     def check_queries(self):
         """Without its threshold, an alert's expression must find series too."""
         expressions = [target["expr"] for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel.get("targets", [])]
-        expressions += [re.sub(r"^absent| (>|==|!=) \d+$", "", expression) for expression in RULES.values()]
+        expressions += [re.sub(r"^absent| (>|==|!=) \d+$", "", expression) for expression in RULES.values()
+                        if not any(name in expression for name in ABSENT_METRICS)]
         empty = set(expressions)
 
         def all_have_data():

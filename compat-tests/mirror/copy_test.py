@@ -294,7 +294,9 @@ class Promotion(Pair):
         self.assertEqual(self.attempt("promote").returncode, 2)
 
         commit(self.theirs, "billing", "orders", 3)
-        self.assertEqual(self.command("promote", "orders"), [{"topic": "orders", "state": "promoted", "lag": 0, "aborted_transactions": 0}])
+        row, = self.command("promote", "orders")
+        self.assertEqual([each["item"] for each in row.pop("warnings")], ["log.retention.ms"])
+        self.assertEqual(row, {"topic": "orders", "state": "promoted", "lag": 0, "aborted_transactions": 0})
         self.assertEqual(self.ours.committed("billing", "orders"), 3)
         self.mirror.kill()
         self.mirror.start()
@@ -324,6 +326,7 @@ class Promotion(Pair):
         self.assert_refused("timed out", "promote", "--all", "--timeout", "1")
         row, = self.command("promote", "--all", "--force")
         self.assertIn(("forced", "source_unavailable"), [(notice["kind"], notice["item"]) for notice in row.pop("notices")])
+        self.assertEqual({each["status"] for each in row.pop("warnings")}, {"unknown"})
         self.assertEqual(row, {"topic": "orders", "state": "promoted", "lag": 2, "aborted_transactions": 1})
         self.assertEqual(self.mirror.stop(), 0)
         self.mirror.settings["mirror.bootstrap.servers"] = None

@@ -84,3 +84,36 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} is more than 100,000 records behind on {{ $labels.topic }}."
+      - alert: BraidShareLag
+        expr: sum by (job, group, topic) (braid_share_group_lag{job="braid"}) > 100000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has more than 100,000 incomplete records on {{ $labels.topic }}."
+      - alert: BraidDeadLettersDropped
+        expr: increase(braid_share_dead_letters_total{job="braid", outcome="dropped"}[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped records instead of writing them to a dead-letter topic. Its log gives the cause."
+      - alert: BraidMirrorStopped
+        expr: max by (job) (braid_mirror_topics{job="braid", state="stopped"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror has stopped copying at least {{ $value }} topics. braid mirror status gives the cause."
+      - alert: BraidMirrorSourceError
+        expr: braid_mirror_source_error{job="braid"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot follow the mirror's source. braid mirror status gives the cause."
+      - alert: BraidMirrorStalled
+        expr: braid_mirror_last_fetch_seconds{job="braid"} > 300
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not fetched {{ $labels.topic }} from the mirror's source for five minutes."
+      - alert: BraidPromotedSourceGrows
+        expr: braid_mirror_growing_sources{job="braid"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Producers still write to the source of {{ $value }} promoted topics, and those records do not reach Braid. braid mirror status names the topics."

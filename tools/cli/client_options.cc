@@ -3,14 +3,17 @@
 #include <fmt/core.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <limits>
 #include <memory>
 #include <utility>
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/mirror/finding.h"
 #include "tools/cli/client/consume.h"
 #include "tools/cli/client/group_commands.h"
+#include "tools/cli/client/mirror_check.h"
 #include "tools/cli/client/mirror_commands.h"
 #include "tools/cli/client/produce.h"
 #include "tools/cli/client/reset_offsets.h"
@@ -324,6 +327,20 @@ void describe_mirror_status(CLI::App& command, MirrorOptions& options) {
       });
 }
 
+void describe_mirror_check(CLI::App& command, MirrorCheckOptions& options) {
+  command.add_flag("--all", options.all, "list every item, instead of the first few of each sort");
+  add_parsed(command, "--ignore", "KIND", "findings of this kind need no action; may be repeated",
+             [&options](const std::string& text) -> std::string {
+               options.ignored_kinds.push_back(text);
+               if (std::ranges::count(FindingKind::kAll, text) > 0) return {};
+               return "expected one of " + join_list({FindingKind::kAll.begin(), FindingKind::kAll.end()});
+             })
+      ->take_all();
+  command.footer(
+      "It changes nothing. Exit codes: 0 nothing needs action, 10 something does, 11 something could not be read,\n"
+      "1 failure, 2 invalid usage.");
+}
+
 void describe_mirror_promote(CLI::App& command, MirrorOptions& options) {
   command.add_flag("--force", options.force,
                    "do not wait for the source: lose what was not copied, and abort open transactions");
@@ -365,9 +382,12 @@ void add_group_command(CLI::App& app, ClientCommand& chosen) {
 }
 
 void add_mirror_command(CLI::App& app, ClientCommand& chosen) {
-  CLI::App& mirror = *app.add_subcommand("mirror", "show and promote topics that are mirrored from another cluster");
+  CLI::App& mirror =
+      *app.add_subcommand("mirror", "show, check and promote topics that are mirrored from another cluster");
   ClientSubcommands commands(mirror, chosen);
   commands.add("status", "show the state, lag and error of each topic", describe_mirror_status, run_mirror_status);
+  commands.add("check", "compare both clusters, and list what a move would leave behind", describe_mirror_check,
+               run_mirror_check);
   commands.add("promote", "wait until topics have caught up, and make them writable", describe_mirror_promote,
                run_mirror_promote);
   mirror.footer(

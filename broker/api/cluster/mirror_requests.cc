@@ -1,13 +1,14 @@
 // Mirror, private key 10001, version 0: the requests of `braid mirror`, and those between brokers. ApiVersions does not
 // list it.
 //
-// - The status needs Describe on the cluster, and shows the topics and groups that the client may describe. Refreshing
-// and
-//   promoting need Alter on the cluster, which shows all of them. Brokers ask each other with ClusterAction.
+// - The status needs Describe on the cluster, and shows the topics and groups that the client may describe.
+// - Refreshing, checking and promoting need Alter on the cluster, which shows all of them. A check also hides what the
+//   client could not read on this cluster. Brokers ask each other with ClusterAction.
 // - The status is answered at once. A promotion is answered when it has durably begun.
 #include "broker/api/handlers.h"
 
 #include "broker/api/node.h"
+#include "broker/mirror/comparison.h"
 #include "broker/mirror/mirror.h"
 #include "broker/runtime/spawn.h"
 
@@ -18,8 +19,8 @@ Reply mirror_reply(const ReplyHead& head, const MirrorResponse& response) {
   return make_encoded_reply(head, encode_mirror_response(response));
 }
 
-boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest request, Permissions visible,
-                                                  ReplyHead head, ReplyPromise promise) {
+boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest request, Permissions own,
+                                                  Permissions visible, ReplyHead head, ReplyPromise promise) {
   MirrorResponse response = co_await node.mirror.respond(std::move(request));
   std::erase_if(response.report.topics, [&](const auto& entry) {
     return !visible.allows(AclOperation::kDescribe, topic_resource(entry.first));
@@ -27,6 +28,7 @@ boost::asio::awaitable<void> serve_mirror_request(Node& node, MirrorRequest requ
   std::erase_if(response.report.groups.listed, [&](const MirrorGroupReport& group) {
     return !visible.allows(AclOperation::kDescribe, group_resource(group.id));
   });
+  if (response.findings) hide_findings(*response.findings, own);
   promise.complete(mirror_reply(head, response));
 }
 
@@ -37,7 +39,8 @@ protocol::Result<Answer> answer_mirror(RequestContext& context) {
   const Permissions& permissions = context.client.permissions;
   const bool is_local =
       request.action == MirrorRequest::Action::kLocalStatus || request.action == MirrorRequest::Action::kAbortCopies;
-  const bool alters = request.action == MirrorRequest::Action::kPromote || request.refresh;
+  const bool alters =
+      request.action == MirrorRequest::Action::kPromote || request.refresh || request.check_timeout_ms > 0;
   const AclOperation needed = is_local ? AclOperation::kClusterAction
                               : alters ? AclOperation::kAlter
                                        : AclOperation::kDescribe;
@@ -48,8 +51,8 @@ protocol::Result<Answer> answer_mirror(RequestContext& context) {
   }
   const bool sees_all = is_local || permissions.allows(AclOperation::kAlter, kClusterResource);
   spawn(context.node.lane.loop(),
-        serve_mirror_request(context.node, std::move(request), sees_all ? Permissions() : permissions, context.head,
-                             context.promise()));
+        serve_mirror_request(context.node, std::move(request), permissions, sees_all ? Permissions() : permissions,
+                             context.head, context.promise()));
   return Answer(Later{});
 }
 

@@ -12,7 +12,7 @@
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
 #include "broker/api/security/security_request.h"
-#include "broker/security/acl/host_pattern.h"
+#include "broker/security/acl/acl_set.h"
 #include "protocol/messages/30_create_acls.h"
 
 namespace braid::broker {
@@ -32,19 +32,6 @@ Acl to_acl(const Request::AclCreation& creation) {
           AclPermission{creation.permission_type}};
 }
 
-/// Empty if the ACL is valid.
-std::string_view validation_error(const Acl& acl) {
-  if (!acl.has_concrete_values())
-    return "An ACL needs a specific resource type, pattern type, operation and permission.";
-  if (acl.resource_name.empty()) return "The resource name must not be empty.";
-  if (acl.resource_type == ResourceType::kCluster && acl.resource_name != kClusterResource.name)
-    return "The name of the cluster resource must be kafka-cluster.";
-  if (acl.principal.find(':') == std::string_view::npos) return "The principal must have a type, as in User:alice.";
-  if (acl.host.empty() || (acl.host.find('/') != std::string_view::npos && !is_cidr_block(acl.host)))
-    return "The host must be *, an IP address or a CIDR block such as 10.0.0.0/8.";
-  return {};
-}
-
 boost::asio::awaitable<void> create(Node& node, std::unique_ptr<KeptRequest<Request>> request) {
   const auto creations = request->message.creations;
   const DecideMetadata decide = [&] {
@@ -52,7 +39,7 @@ boost::asio::awaitable<void> create(Node& node, std::unique_ptr<KeptRequest<Requ
     MetadataDecision records;
     for (const auto& creation : creations) {
       const Acl acl = to_acl(creation);
-      if (validation_error(acl).empty() && !existing->contains(acl)) records.push_back(record_of_acl(acl));
+      if (acl_objection(acl).empty() && !existing->contains(acl)) records.push_back(record_of_acl(acl));
     }
     return records;
   };
@@ -61,7 +48,7 @@ boost::asio::awaitable<void> create(Node& node, std::unique_ptr<KeptRequest<Requ
   Response response;
   response.results = mapped(request->arena, creations, [&](const auto& creation) -> Response::AclCreationResult {
     if (!status.ok()) return {status.error, status.message};
-    const std::string_view error = validation_error(to_acl(creation));
+    const std::string_view error = acl_objection(to_acl(creation));
     return {error.empty() ? protocol::ErrorCode::kNone : protocol::ErrorCode::kInvalidRequest, error};
   });
   request->reply(response);

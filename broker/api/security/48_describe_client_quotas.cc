@@ -14,9 +14,9 @@
 #include <set>
 #include <vector>
 
-#include "broker/api/security/quota_entity_types.h"
 #include "broker/api/security/security_request.h"
 #include "broker/security/acl/host_pattern.h"
+#include "broker/security/quota/quota_set.h"
 #include "protocol/messages/48_describe_client_quotas.h"
 
 namespace braid::broker {

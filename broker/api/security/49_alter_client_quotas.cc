@@ -6,7 +6,6 @@
 // - Version 1 is flexible.
 #include "broker/api/handlers.h"
 
-#include <cmath>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -16,10 +15,10 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/api/security/quota_entity_types.h"
 #include "broker/api/security/security_request.h"
 #include "broker/config/excerpt.h"
 #include "broker/security/acl/host_pattern.h"
+#include "broker/security/quota/quota_set.h"
 #include "protocol/messages/49_alter_client_quotas.h"
 
 namespace braid::broker {
@@ -52,16 +51,9 @@ ApiError read_entity(const Request::EntryData& entry, protocol::Arena& arena, Qu
 ApiError validate_operations(const Request::EntryData& entry, const QuotaEntity& entity) {
   std::set<std::string_view> keys;
   for (const auto& operation : entry.ops) {
-    const auto invalid = [&](const char* reason) { return invalid_security_request(excerpt(operation.key) + reason); };
-    if (!keys.insert(operation.key).second) return invalid(" is repeated.");
-    if (operation.remove) continue;
-    const auto kind = find_quota_kind(operation.key);
-    if (!kind || (kind == QuotaKind::kConnection) != entity.ip.has_value())
-      return invalid(" is not a quota of this entity type.");
-    if (!std::isfinite(operation.value) || operation.value <= 0) return invalid(" must be a positive number.");
-    const bool may_be_fractional = kind == QuotaKind::kRequest || kind == QuotaKind::kMutation;
-    if (!may_be_fractional && operation.value != std::floor(operation.value))
-      return invalid(" must be a whole number.");
+    std::string_view reason = operation.remove ? "" : quota_objection(entity, operation.key, operation.value);
+    if (!keys.insert(operation.key).second) reason = " is repeated.";
+    if (!reason.empty()) return invalid_security_request(excerpt(operation.key).append(reason));
   }
   return {};
 }

@@ -44,6 +44,18 @@ struct AclSet::Evaluation {
   AclOperations denied = 0;
 };
 
+std::string_view acl_objection(const Acl& acl) {
+  if (!acl.has_concrete_values())
+    return "An ACL needs a specific resource type, pattern type, operation and permission.";
+  if (acl.resource_name.empty()) return "The resource name must not be empty.";
+  if (acl.resource_type == ResourceType::kCluster && acl.resource_name != kClusterResource.name)
+    return "The name of the cluster resource must be kafka-cluster.";
+  if (acl.principal.find(':') == std::string_view::npos) return "The principal must have a type, as in User:alice.";
+  if (acl.host.empty() || (acl.host.find('/') != std::string_view::npos && !is_cidr_block(acl.host)))
+    return "The host must be *, an IP address or a CIDR block such as 10.0.0.0/8.";
+  return {};
+}
+
 void AclSet::add(const Acl& acl) {
   auto entry = std::make_shared<Entry>();
   const std::string_view text = entry->text.append(acl.resource_name).append(acl.principal).append(acl.host);

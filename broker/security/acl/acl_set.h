@@ -24,6 +24,9 @@ struct AclFilter {
   bool matches(const Acl& acl) const;
 };
 
+/// Why the ACL cannot be stored. Empty if it can.
+std::string_view acl_objection(const Acl& acl);
+
 /// A set of ACLs. Copies share their memory, and a change or an evaluation costs O(log n).
 class AclSet {
  public:

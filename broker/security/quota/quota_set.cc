@@ -1,6 +1,7 @@
 #include "broker/security/quota/quota_set.h"
 
 #include <algorithm>
+#include <cmath>
 #include <memory>
 #include <utility>
 
@@ -10,6 +11,25 @@ std::optional<QuotaKind> find_quota_kind(std::string_view key) {
   const auto* const found = std::ranges::find(kQuotaKeys, key);
   if (found == kQuotaKeys.end()) return std::nullopt;
   return static_cast<QuotaKind>(found - kQuotaKeys.begin());
+}
+
+const QuotaEntityType* find_quota_entity_type(std::string_view name) {
+  const auto* const found = std::ranges::find(kQuotaEntityTypes, name, &QuotaEntityType::name);
+  return found == kQuotaEntityTypes.end() ? nullptr : found;
+}
+
+std::string_view quota_objection(const QuotaEntity& entity, std::string_view key, double limit) {
+  const auto kind = find_quota_kind(key);
+  if (!kind || (kind == QuotaKind::kConnection) != entity.ip.has_value()) return " is not a quota of this entity type.";
+  if (!std::isfinite(limit) || limit <= 0) return " must be a positive number.";
+  const bool may_be_fractional = kind == QuotaKind::kRequest || kind == QuotaKind::kMutation;
+  if (!may_be_fractional && limit != std::floor(limit)) return " must be a whole number.";
+  return {};
+}
+
+std::optional<double> QuotaSet::limit(const QuotaEntity& entity, QuotaKind kind) const {
+  const EntityQuotas* const found = find(kind, entity);
+  return found == nullptr ? std::nullopt : std::optional(found->limits.at(kind));
 }
 
 void QuotaSet::set(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit) {

@@ -31,6 +31,22 @@ struct QuotaEntity {
   auto operator<=>(const QuotaEntity&) const = default;
 };
 
+/// A member of QuotaEntity and its name in the protocol.
+struct QuotaEntityType {
+  std::string_view name;
+  std::optional<std::string_view> QuotaEntity::* member;
+};
+
+inline constexpr std::array kQuotaEntityTypes = {QuotaEntityType{"user", &QuotaEntity::user},
+                                                 QuotaEntityType{"client-id", &QuotaEntity::client_id},
+                                                 QuotaEntityType{"ip", &QuotaEntity::ip}};
+
+/// Null if the type is unknown.
+const QuotaEntityType* find_quota_entity_type(std::string_view name);
+
+/// Why the entity cannot have this quota, as the rest of a sentence that begins with the key. Empty if it can.
+std::string_view quota_objection(const QuotaEntity& entity, std::string_view key, double limit);
+
 /// The quotas of one entity.
 struct EntityQuotas {
   std::optional<std::string> user;
@@ -47,6 +63,8 @@ class QuotaSet {
   /// No limit removes the quota.
   void set(const QuotaEntity& entity, QuotaKind kind, std::optional<double> limit);
 
+  /// The limit that is set for exactly this entity.
+  std::optional<double> limit(const QuotaEntity& entity, QuotaKind kind) const;
   /// The most specific entity that limits `client`, in Kafka's order of precedence. Null if there is none. The client
   /// has either a user and a client id, or an IP address.
   const EntityQuotas* resolve(QuotaKind kind, const QuotaEntity& client) const;

@@ -5,8 +5,9 @@
 
 #include "broker/mirror/mirror_report.h"
 #include "broker/mirror/promotion.h"
-#include "broker/transport/request_frame.h"
 #include "protocol/base/printable.h"
+#include "tools/cli/client/mirror_call.h"
+#include "tools/cli/client/mirror_check.h"
 #include "tools/cli/client/text_table.h"
 
 namespace braid::broker {
@@ -17,23 +18,11 @@ constexpr double kMirrorPollSeconds = 0.1;
 constexpr double kMirrorProgressSeconds = 2;
 
 Outcome<MirrorReport> call_mirror(ClientSession& session, const MirrorRequest& request) {
-  constexpr std::size_t kCorrelationIdBytes = 4;
   const client::Deadline deadline = session.deadline();
   int closed = 0;
   const auto attempt = [&]() -> Outcome<MirrorReport> {
-    TRY(client::Connection* const broker, session.cluster.any_broker(deadline));
-    client::PreparedRequest prepared(frame_request(kMirrorApiKey, 0, encode_mirror_request(request)), {});
-    const auto frame = broker->exchange(std::move(prepared), deadline.within(client::kRequestSecondsMax));
-    // A broker closes the connection if it does not know a request.
-    if (frame.has_error() && ++closed == 3)
-      return Failure{frame.error().message + "; the server must be a Braid that supports mirroring"};
-    if (frame.has_error()) return frame.error();
-    auto response = decode_mirror_response(frame->subspan(kCorrelationIdBytes));
-    if (response.has_error()) return Failure{"malformed mirror response"};
-    const bool promotes = request.action == MirrorRequest::Action::kPromote || request.refresh;
-    TRY_DO(client::require_no_error(promotes ? "promote" : "get the mirror's status", response->error_code,
-                                    response->error_message));
-    return std::move(response->report);
+    TRY(MirrorResponse response, call_mirror_once(session, request, deadline, closed));
+    return std::move(response.report);
   };
   // Promotion decides whether its request is repeated.
   return request.action == MirrorRequest::Action::kPromote ? attempt() : session.cluster.retry(deadline, attempt);
@@ -104,7 +93,7 @@ Outcome<> run_mirror_status(ClientSession& session, const MirrorOptions& options
   for (const auto& [name, topic] : report.topics) {
     boost::json::object row = mirror_topic_json(name, topic);
     rows.push_back(row);
-    row["error"] = error_text(topic.error);
+    row["error"] = topic.uncopied_offsets > 0 ? uncopied_offsets_text(topic) : error_text(topic.error);
     shown.push_back(std::move(row));
   }
   std::string text =
@@ -122,6 +111,7 @@ Outcome<> run_mirror_status(ClientSession& session, const MirrorOptions& options
 }
 
 Outcome<> run_mirror_promote(ClientSession& session, const MirrorOptions& options) {
+  const boost::json::array warnings = warn_before_promotion(session, options);
   Promotion promotion({options.topics, options.force, session.options.timeout_seconds}, client::seconds_now());
   TRY_DO(drive_promotion(session, promotion));
   const MirrorReport& before = promotion.accepted();
@@ -133,6 +123,7 @@ Outcome<> run_mirror_promote(ClientSession& session, const MirrorOptions& option
                                        {"aborted_transactions", topic.open_transactions()}});
   // Programs rely on an array of topics, so the notices cannot be its sibling.
   if (!before.notices.empty()) rows.front().as_object()["notices"] = before.notices.json();
+  if (!warnings.empty()) rows.front().as_object()["warnings"] = warnings;
   return session.report(text_table(rows, {"topic", "state", "lag", "aborted_transactions"}), rows);
 }
 

@@ -98,12 +98,14 @@ int run_session(const SessionOptions& options, const std::function<Outcome<>(Cli
     }
   }
   client::Cluster cluster(settings.cluster);
-  ClientSession session{options, cluster};
+  SessionOptions resolved = options;
+  resolved.servers = settings.servers;
+  ClientSession session{resolved, cluster};
   Outcome<> outcome = cluster.connect(settings.servers, session.deadline());
   if (outcome.has_value()) outcome = command(session);
   if (outcome.has_error()) session.note(outcome.error().message);
   if (client::interrupt_signal() != 0) return kExitSignalBase + client::interrupt_signal();
-  return outcome.has_error() ? kExitFailure : kExitOk;
+  return outcome.has_error() ? kExitFailure : session.exit_code;
 }
 
 }  // namespace braid::broker

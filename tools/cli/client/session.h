@@ -23,6 +23,7 @@ struct SessionOptions {
 struct ClientSession {
   const SessionOptions& options;
   client::Cluster& cluster;
+  int exit_code = 0;  // unless the command fails
 
   /// The bound on one operation, from now.
   client::Deadline deadline() const { return client::Deadline(options.timeout_seconds); }
