@@ -128,7 +128,7 @@ class Examples(Directory):
                 self.assertEqual(self.inspect(*words[3:]).stdout, printed)
 
     def test_help_names_every_option_and_has_an_example(self):
-        for command in ("commitlog", "consumequeue", "checkpoint", "where", "verify", "rebuild"):
+        for command in ("commitlog", "consumequeue", "checkpoint", "where", "set-aside", "verify", "rebuild"):
             text = self.inspect(command, "--help").stdout
             for word in ("--format", f"  braid inspect {command} ", "Exit codes"):
                 self.assertIn(word, text, command)

@@ -6,55 +6,19 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/base/printable.h"
 #include "protocol/records/record_scanner.h"
 #include "storage/errors.h"
 #include "storage/index/key_lookup.h"
 #include "storage/inspect/entry_text.h"
 #include "storage/inspect/inspect_directory.h"
-#include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
+#include "storage/inspect/record_rows.h"
 #include "storage/inspect/stored_topic.h"
 
 namespace braid::storage {
 namespace {
 
 constexpr std::size_t kFindReadBytes = 1 << 20;
-
-void add_nullable(JsonRow& row, std::string_view name, std::optional<ByteView> bytes) {
-  if (bytes) return row.bytes(name, *bytes);
-  row.null(name);
-}
-
-std::string found_record_json(std::string_view topic, QueueId queue, protocol::Record record) {
-  JsonRow row;
-  row.text("topic", topic);
-  row.number("partition", queue.value);
-  row.number("offset", record.offset);
-  row.number("timestamp", record.timestamp);
-  add_nullable(row, "key", record.key);
-  add_nullable(row, "value", record.value);
-  std::string headers;
-  while (const auto header = record.headers.next()) {
-    JsonRow item;
-    item.bytes("key", header->key);
-    add_nullable(item, "value", header->value);
-    headers += (headers.empty() ? "" : ",") + item.line();
-  }
-  row.member("headers", "[" + headers + "]");
-  return row.line();
-}
-
-std::string found_record_text(QueueId queue, protocol::Record record) {
-  const auto shown = [](std::optional<ByteView> bytes) {
-    return bytes ? protocol::printable(protocol::as_text(*bytes)) : "(null)";
-  };
-  std::string line = "partition=" + number(queue.value) + " offset=" + number(record.offset) +
-                     " time=" + time_text(record.timestamp) + " key=" + shown(record.key);
-  while (const auto header = record.headers.next())
-    line += " header." + shown(header->key) + "=" + shown(header->value);
-  return line + " value=" + shown(record.value);
-}
 
 class KeySearch {
  public:
@@ -119,8 +83,8 @@ class KeySearch {
     complete_ = out_.summary().rows >= options_.rows_max;
     if (complete_)
       return out_.note("more records match; continue with --from " + number(queue.value) + ":" + number(record.offset));
-    out_.row(options_.format == InspectFormat::kJson ? found_record_json(options_.topic, queue, record)
-                                                     : found_record_text(queue, record));
+    out_.row(options_.format == InspectFormat::kJson ? record_json(options_.topic, queue, record).line()
+                                                     : record_text(queue, record));
     complete_ = out_.enough();
   }
 

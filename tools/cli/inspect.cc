@@ -32,6 +32,7 @@
 #include "tools/cli/directory_list.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/inspect_groups.h"
+#include "tools/cli/inspect_set_aside.h"
 #include "tools/cli/inspect_transactions.h"
 #include "tools/cli/output.h"
 
@@ -160,6 +161,7 @@ storage::InspectSummary look(const InspectOptions& options, storage::FileSystem&
       return inspect_directory(files, path, format, sink, [&](storage::FileSystem& view, storage::InspectOutput& out) {
         inspect_transactions(view, path, options.topic, out);
       });
+    case Subject::kSetAside:
     case Subject::kVerify:
     case Subject::kRebuild:
       break;
@@ -238,7 +240,16 @@ bool concerns(const InspectOptions& options, const std::string& directory) {
   });
 }
 
+int run_set_aside(const InspectOptions& options) {
+  const auto format = options.json ? storage::InspectFormat::kJson : storage::InspectFormat::kText;
+  StandardOutput output(format);
+  storage::InspectOutput out(format, output);
+  inspect_set_aside(options, out);
+  return output.flush() && out.summary().findings == 0 ? kExitOk : kExitFailure;
+}
+
 int run_on_each(InspectOptions options) {
+  if (options.subject == Subject::kSetAside) return run_set_aside(options);
   std::vector<std::string> paths = split_directory_list(options.path);
   if (paths.size() == 1) return run(options);
   std::erase_if(paths, [&](const std::string& path) { return !concerns(options, path); });

@@ -190,6 +190,27 @@ void add_transactions(CLI::App& inspect, InspectOptions& options) {
       std::string(kExitCodes));
 }
 
+void add_set_aside_command(CLI::App& inspect, InspectOptions& options) {
+  CLI::App* const command = add_subject(inspect, options, Subject::kSetAside, "set-aside",
+                                        "list, export or delete records that are kept but not served", "DIRS",
+                                        "the broker's data directories, with commas");
+  CLI::Option* const exported =
+      command->add_option("--export", options.export_id, "print the records of this entry")->type_name("ID");
+  command->add_option("--output", options.output, "write them to this new file as a Kafka segment instead")
+      ->type_name("FILE")
+      ->needs(exported);
+  command->add_option("--delete", options.delete_id, "delete the records of this entry for good")
+      ->type_name("ID")
+      ->excludes(exported);
+  command->footer(
+      "A broker sets records aside after a restored metadata directory, or after an\n"
+      "election has lost them. Deleting an entry that is not a file needs a stopped broker.\n\n"
+      "Examples:\n"
+      "  braid inspect set-aside /mnt/disk1/braid,/mnt/disk2/braid\n"
+      "  braid inspect set-aside /mnt/disk1/braid,/mnt/disk2/braid --export 5f3a09c1 --format json\n\n" +
+      std::string(kExitCodes));
+}
+
 void add_verify(CLI::App& inspect, InspectOptions& options) {
   add_subject(inspect, options, Subject::kVerify, "verify", "verify all checksums and ConsumeQueue entries", "DIR",
               "data directory, shard directory, directory of log files, or log file")
@@ -206,9 +227,8 @@ void add_rebuild(CLI::App& inspect, InspectOptions& options) {
               "rebuild all derived files from the log; the broker must be stopped", "DIR",
               "data directory or shard directory")
       ->footer(
-          "This is the only inspect command that writes. It truncates a torn tail, as startup\n"
-          "does, then deletes the derived files and rebuilds them. If it is interrupted, the\n"
-          "next startup or rebuild finishes the work.\n\n"
+          "It truncates a torn tail, as startup does, then deletes the derived files and rebuilds\n"
+          "them. If it is interrupted, the next startup or rebuild finishes the work.\n\n"
           "Example:\n"
           "  braid inspect rebuild /var/lib/braid\n\n" +
           std::string(kExitCodes));
@@ -228,12 +248,13 @@ CLI::App* add_inspect_command(CLI::App& app, InspectOptions& options) {
   add_space(*inspect, options);
   add_group_listing(*inspect, options);
   add_transactions(*inspect, options);
+  add_set_aside_command(*inspect, options);
   add_verify(*inspect, options);
   add_rebuild(*inspect, options);
   inspect->footer(
-      "All commands except rebuild are read-only, take no lock and work on a live or corrupt\n"
-      "directory. Results go to standard output; notes and progress go to standard\n"
-      "error. `braid inspect COMMAND --help` has examples.\n\n" +
+      "All commands except rebuild and set-aside --delete are read-only, take no lock and work\n"
+      "on a live or corrupt directory. Results go to standard output; notes and progress go to\n"
+      "standard error. `braid inspect COMMAND --help` has examples.\n\n" +
       std::string(kExitCodes));
   return inspect;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include "storage/inspect/inspect_find.h"
 
@@ -22,6 +23,7 @@ struct InspectOptions {
     kSpace,
     kGroups,
     kTransactions,
+    kSetAside,
     kVerify,
     kRebuild
   };
@@ -35,6 +37,9 @@ struct InspectOptions {
   std::int32_t partition = 0;
   std::int64_t offset = 0;
   storage::FindOptions find;
+  std::optional<std::string> export_id;  // these three belong to set-aside
+  std::optional<std::string> output;
+  std::optional<std::string> delete_id;
 };
 
 /// Adds the command with all that it takes; parsing fills `options`, which outlives `app`.

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "protocol/records/record_iterator.h"
+#include "storage/inspect/json_row.h"
+#include "storage/types.h"
+
+/// A record with its key, value and headers as one line of output.
+namespace braid::storage {
+
+JsonRow record_json(std::string_view topic, QueueId queue, protocol::Record record);
+std::string record_text(QueueId queue, protocol::Record record);
+
+}  // namespace braid::storage
