@@ -84,7 +84,11 @@ void Monitoring::gather(MetricsDetail detail, Done done) {
   snapshot->authorizer = &node.authorizer;
   snapshot->quotas = &node.quotas;
   snapshot->running = !of_.shutdown.is_stopping();
-  for (const Directory& directory : of_.parts.directories.all()) add_directory(directory, *snapshot);
+  for (const Directory& directory : of_.parts.directories.all()) {
+    add_directory(directory, *snapshot);
+    if (const HostedStore* const store = directory.entry().store)
+      snapshot->directories.back().set_aside_bytes = node.placement.spare_copies().set_aside_bytes(*store);
+  }
   if (of_.cluster != nullptr) of_.cluster->add_to(*snapshot);
   snapshot->replication.metadata_available = node.metadata.applied().backend_available();
   if (node.config.given("mirror.bootstrap.servers"))

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/directories/copy_rules.h"
 #include "broker/directories/limits.h"
 #include "broker/logging/log.h"
 #include "broker/runtime/backoff.h"
@@ -15,6 +16,27 @@
 namespace braid::broker {
 
 namespace asio = boost::asio;
+
+namespace {
+
+/// A directory that the ledger does not list was either given up, or added after the backup from which the metadata
+/// directory was restored. The partitions of one that was given up have been created anew.
+std::string objection_to_unrecorded(const Directory::Context& context, const storage::LogStore& store) {
+  std::string objection;
+  for (const storage::PartitionId stored : store.partitions()) {
+    const storage::PartitionView view = store.view(stored);
+    const DirectoryLedger::Location recorded = context.ledger.locate({view.topic, view.queue.value});
+    if (context.metadata.clustered() ||
+        (recorded.stored &&
+         was_created_anew(CopyExtent::of(recorded.store->log().view(*recorded.stored)), CopyExtent::of(view))))
+      return "it was given up earlier, and still holds partitions; empty it to use it again";
+    if (recorded.id && recorded.store == nullptr && !context.lost.contains(*recorded.id))
+      objection = "the metadata directory does not list it, and the directories of its partitions are not all online";
+  }
+  return objection;
+}
+
+}  // namespace
 
 Directory::Directory(const Context& context, std::size_t index)
     : context_(context),
@@ -120,9 +142,8 @@ asio::awaitable<std::string> Directory::open(SurveyedDirectory found) {
   };
   co_await thread_->finish(context_.registry.lane().loop(), work);
   if (is_locked && !unlocking) locker->stale_lock_of = {};
-  // Taking it back would delete its partitions, which have been created anew elsewhere.
-  if (problem.empty() && !context_.ledger.record().paths.contains(id) && !opened->data->store->partitions().empty())
-    problem = "it was given up earlier, and still holds partitions; empty it to use it again";
+  if (problem.empty() && !context_.ledger.record().paths.contains(id))
+    problem = objection_to_unrecorded(context_, *opened->data->store);
   if (problem.empty()) {
     go_online(*opened);
   } else {

@@ -40,6 +40,18 @@ std::optional<storage::DirectoryId> DirectoryLedger::find(const Key& key) const 
   return found == record_.partitions.end() ? std::nullopt : std::optional(found->second);
 }
 
+DirectoryLedger::Location DirectoryLedger::locate(const Key& key) const {
+  if (!has_file()) {
+    HostedStore& only = stores_.metadata_store();
+    const auto stored = find_stored(only, key.first, key.second);
+    return stored ? Location{record_.self, &only, stored} : Location{};
+  }
+  Location location{.id = find(key)};
+  if (location.id) location.store = store_of(*location.id);
+  if (location.store != nullptr) location.stored = find_stored(*location.store, key.first, key.second);
+  return location;
+}
+
 std::size_t DirectoryLedger::partition_count(const storage::DirectoryId& id) const {
   const auto found = counts_.find(id);
   return found == counts_.end() ? 0 : found->second;

@@ -35,6 +35,13 @@ class DirectoryLedger {
   bool has_file() const { return writer_ != nullptr; }
   const storage::DirectoryRecord& record() const { return record_; }
   std::optional<storage::DirectoryId> find(const Key& key) const;
+  struct Location {
+    std::optional<storage::DirectoryId> id = {};      // nothing if the partition is not recorded
+    HostedStore* store = nullptr;                     // null while that directory is offline
+    std::optional<storage::PartitionId> stored = {};  // nothing unless that store has the partition
+  };
+  /// Like find(), and with one look-up in the store.
+  Location locate(const Key& key) const;
   std::size_t partition_count(const storage::DirectoryId& id) const;
   /// Null while the directory is offline.
   HostedStore* store_of(const storage::DirectoryId& id) const;

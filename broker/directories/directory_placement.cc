@@ -5,11 +5,12 @@
 #include <string>
 #include <utility>
 
+#include "broker/directories/directory_choice.h"
 #include "broker/directories/limits.h"
+#include "broker/directories/loss_reports.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
-#include "broker/metadata/cordoning.h"
 #include "broker/metadata/limits.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
@@ -35,47 +36,13 @@ bool is_refused_for_space(const Result<void>& result) {
   return result.error() == make_error_code(StorageErrc::disk_full);
 }
 
-Result<void> start_epoch_after_loss(HostedStore& store, const PartitionName& key, protocol::WallTime now,
-                                    StorePositions& positions) {
-  const storage::LeaderEpoch epoch = epoch_after_loss(now);
-  const auto stored = find_stored(store, key.first, key.second);
-  if (!stored) return make_error_code(StorageErrc::unknown_partition);
-  if (const auto known = store.log().view(*stored).epochs; !known.empty() && known.back().epoch >= epoch)
+Result<void> raise_stored_epoch(HostedStore& store, storage::PartitionId stored, storage::LeaderEpoch epoch,
+                                StorePositions& positions) {
+  if (const auto known = store.log().view(stored).epochs; !known.empty() && known.back().epoch >= epoch)
     return protocol::ok();
-  TRY(const storage::LogPosition position, store.log().start_epoch(*stored, epoch));
+  TRY(const storage::LogPosition position, store.log().start_epoch(stored, epoch));
   positions.add(store, position);
   return protocol::ok();
-}
-
-/// It is logged before the ledger forgets the lost directory, so that no crash can leave the loss unreported.
-void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory) {
-  const PartitionState* const state = topic.partitions.find(index);
-  if (state != nullptr && state->replicas.size() > 1) return;
-  log(LogLevel::kError, "storage",
-      "a partition's records are lost, because log.dirs.lost lists the directory of its only replica",
-      {{"topic", topic.name}, {"partition", std::to_string(index)}, {"directory_id", protocol::to_text(directory)}});
-}
-
-void report_partial_copy(const storage::PartitionView& copy, const std::string& directory) {
-  if (copy.start == copy.end) return;
-  log(LogLevel::kError, "storage",
-      "continuing a lost partition from the partial copy of a move; any later records are lost",
-      {{"topic", std::string(copy.name)},
-       {"partition", std::to_string(copy.queue.value)},
-       {"first_lost_offset", std::to_string(copy.end.value)},
-       {"directory", directory}});
-}
-
-std::size_t internal_partition_count(const MetadataImage& image, const DirectoryLedger& ledger,
-                                     const storage::DirectoryId& id) {
-  std::size_t count = 0;
-  for (auto next = image.by_name.from("__"); next != image.by_name.end() && (*next)->name.starts_with("__"); ++next) {
-    const TopicImage& topic = **next;
-    if (!is_internal_topic(topic.name)) continue;
-    for (std::int32_t index = 0; index < topic.partition_count; ++index)
-      if (ledger.find({topic.id, index}) == id) ++count;
-  }
-  return count;
 }
 
 }  // namespace
@@ -92,20 +59,45 @@ DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog&
                has_spare_copies_ = true;
                enqueue(key);
              }),
+      spare_copies_(registry, metadata, ledger, mover_, [this](const Key& key) { spare_copy_changed(key); }),
       work_(registry.lane().loop()) {
   metadata.applied().use_replicas(*this);
 }
 
+void DirectoryPlacement::add_pending(const Key& key) {
+  if (pending_.size() == pending_.capacity()) {  // repetitions must not pile up while a round waits
+    make_distinct(pending_);
+    pending_.reserve(2 * pending_.size());
+  }
+  pending_.push_back(key);
+}
+
+DirectoryPlacement::KeyList DirectoryPlacement::take_pending() {
+  make_distinct(pending_);
+  return std::exchange(pending_, {});
+}
+
 void DirectoryPlacement::enqueue(const Key& key) {
-  pending_.insert(key);
+  add_pending(key);
   work_.fire();
+}
+
+void DirectoryPlacement::spare_copy_changed(const Key& key) {
+  if (Partition* const partition = find(key); partition != nullptr && spare_copies_.is_contested(key)) {
+    offline_.set_away(key);
+    offline_.publish();
+    registry_.close(*partition);
+  }
+  has_spare_copies_ = true;
+  enqueue(key);
+  if (!started_) registry_.lane().wake_moved();
 }
 
 void DirectoryPlacement::store_opened() {
   has_spare_copies_ = true;
-  for (const Key& key : offline_.keys()) pending_.insert(key);
+  for (const Key& key : offline_.keys()) add_pending(key);
   for (const auto& entry : ledger_.record().partitions)
-    if (loaded_ && !is_assigned(entry.first)) pending_.insert(entry.first);
+    if (loaded_ && !is_assigned(entry.first)) add_pending(entry.first);
   work_.fire();
 }
 
@@ -116,6 +108,8 @@ void DirectoryPlacement::store_failed(const HostedStore& store) {
   offline_.publish();
   for (Partition* const partition : closing) registry_.close(*partition);
   for (const Key& key : offline_.keys()) enqueue(key);  // some may have been about to return
+  has_spare_copies_ = true;                             // a contest may have lost one of its copies
+  work_.fire();
 }
 
 void DirectoryPlacement::move(const Partition& partition, HostedStore& target) {
@@ -133,12 +127,21 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   const auto image = metadata_.image();
   for (const auto& topic : image->by_id)
     for (std::int32_t index = 0; index < topic->partition_count; ++index)
-      if (image->hosts(*topic, index, image->node_id)) pending_.emplace_hint(pending_.end(), topic->id, index);
-  for (const auto& entry : ledger_.record().partitions) pending_.insert(entry.first);
+      if (image->hosts(*topic, index, image->node_id)) pending_.emplace_back(topic->id, index);
+  for (const auto& entry : ledger_.record().partitions) pending_.push_back(entry.first);
   loaded_ = true;
-  const Result<storage::LogPosition> done = co_await reconciled();
+  if (ledger_.has_file() && !metadata_.clustered()) producers_.start(metadata_.state().next_producer_id());
+  Result<storage::LogPosition> done = co_await reconciled();
+  LaneServices& lane = registry_.lane();
+  const protocol::Instant deadline = lane.clock().now() + kContestStartupWait;
+  while (done.has_value() && spare_copies_.has_contested() && lane.clock().now() < deadline && !lane.failed()) {
+    if (!has_spare_copies_) static_cast<void>(co_await lane.moved_by(deadline));
+    done = co_await reconciled();
+  }
   // Only a running broker can delete or move records, so it starts without the partitions that have no space.
-  if (done.has_error() && (done.error() != make_error_code(StorageErrc::disk_full) || has_unrecorded_records()))
+  // What it had before it gained directories is recorded only at startup, and would count as a spare copy later.
+  if (done.has_error() && (done.error() != make_error_code(StorageErrc::disk_full) ||
+                           has_stored_records(registry_.stores(), *metadata_.image(), uncreated_)))
     co_return done.error();
   started_ = true;
   if (const std::size_t count = registry_.offline()->size(); count > 0)
@@ -147,19 +150,6 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
         {{"partitions", std::to_string(count)}});
   spawn(registry_.lane().loop(), work());
   co_return protocol::ok();
-}
-
-/// What a broker had before it gained directories is recorded only at startup. Later it would count as a spare copy.
-bool DirectoryPlacement::has_unrecorded_records() const {
-  const auto image = metadata_.image();
-  for (HostedStore* const store : registry_.stores().all()) {
-    for (const Key& key : uncreated_) {
-      const auto stored = store->failed() ? std::nullopt : find_stored(*store, key.first, key.second);
-      const TopicImage* const topic = image->find(key.first);
-      if (stored && topic != nullptr && store->log().view(*stored).end > first_offset(*topic, key.second)) return true;
-    }
-  }
-  return false;
 }
 
 void DirectoryPlacement::update(const MetadataChange& change) {
@@ -173,7 +163,7 @@ void DirectoryPlacement::update(const MetadataChange& change) {
       continue;
     // A cluster's metadata is durable before it is applied, and replication expects the replica to go at once.
     if (partition != nullptr && metadata_.clustered() && registry_.remove(*partition).has_value()) ledger_.erase(key);
-    pending_.insert(pending_.end(), key);
+    add_pending(key);
   }
   if (was_idle && !pending_.empty() && !ledger_.has_file()) reconcile_without_waiting();
   if (!pending_.empty()) work_.fire();
@@ -186,7 +176,7 @@ asio::awaitable<void> DirectoryPlacement::work() {
       warn_once("metadata", "cannot create or remove a partition; retrying", {{"cause", done.error().message()}});
     if (done.has_error() || !postponed_.empty()) {
       co_await delay(kReplicaRetryInterval);
-      pending_.merge(std::exchange(postponed_, {}));
+      for (const Key& key : std::exchange(postponed_, {})) add_pending(key);
     } else {
       static_cast<void>(co_await work_.wait());
     }
@@ -197,7 +187,7 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
   if (!loaded_ || (pending_.empty() && !has_spare_copies_ && !reconciling_)) co_return end_position_;
   co_await ledger_.lock();
   reconciling_ = true;
-  const Keys keys = std::exchange(pending_, {});
+  const KeyList keys = take_pending();
   Result<void> done = protocol::ok();
   if (!keys.empty() || has_spare_copies_) done = co_await reconcile(keys);
   while (is_worth_retrying(done.error()) && !registry_.lane().failed()) {
@@ -205,7 +195,11 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
     done = co_await reconcile(keys);
   }
   // What lacks space is retried in the background, so that it does not fail the changes that free some.
-  if (done.has_error()) (is_refused_for_space(done) ? postponed_ : pending_).insert(keys.begin(), keys.end());
+  if (is_refused_for_space(done)) {
+    postponed_.insert(keys.begin(), keys.end());
+  } else if (done.has_error()) {
+    for (const Key& key : keys) add_pending(key);
+  }
   if (done.has_error()) work_.fire();
   reconciling_ = false;
   if (moves_allowed_) mover_.resume();  // a partition or a directory may have returned
@@ -218,7 +212,7 @@ asio::awaitable<Result<storage::LogPosition>> DirectoryPlacement::reconciled() {
 /// fails is left to reconcile().
 void DirectoryPlacement::reconcile_without_waiting() {
   if (!ledger_.try_lock()) return;
-  Keys keys = std::exchange(pending_, {});
+  const KeyList keys = take_pending();
   Round round = begin_round(keys, metadata_.image());
   Result<void> done = remove_unassigned(round);
   if (done.has_value()) {
@@ -226,11 +220,11 @@ void DirectoryPlacement::reconcile_without_waiting() {
     done = create(round);
     serve(open_recorded(round));
   }
-  if (done.has_error()) pending_.merge(keys);
+  if (done.has_error()) pending_.insert(pending_.end(), keys.begin(), keys.end());
   ledger_.unlock();
 }
 
-asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
+asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const KeyList& keys) {
   const auto durable = metadata_.image();
   Result<void> done = protocol::ok();
   if (ledger_.has_file()) {
@@ -245,28 +239,35 @@ asio::awaitable<Result<void>> DirectoryPlacement::reconcile(const Keys& keys) {
   // Without space, the round still opens the partitions that exist.
   if (done.has_error() && !is_refused_for_space(done)) co_return done;
   if (done.has_value()) co_await forget_deleted(std::move(round.deleted));
+  follow_metadata(round);
   find_unplaced(round);
   if (done.has_value()) done = co_await create_and_record(round);
-  for (const Key& key : round.unplaced) {
-    if (!is_assigned(key) || is_worth_retrying(done.error())) continue;
-    uncreated_.insert(key);
-    offline_.set_away(key);  // in a cluster another replica takes over
+  follow_metadata(round);
+  for (const Replica* const replica : round.unplaced) {
+    if (replica->topic == nullptr || is_worth_retrying(done.error())) continue;
+    uncreated_.insert(replica->key);
+    offline_.set_away(replica->key);  // in a cluster another replica takes over
   }
   metadata_.applied().announce_late_replicas(serve(open_recorded(round)));
-  if (done.has_value() && has_spare_copies_) {
-    if (ledger_.has_file()) done = spare_copies_.remove(*round.durable);  // those of what is open now
-    has_spare_copies_ = done.has_error();
+  if (done.has_value() && std::exchange(has_spare_copies_, false) && ledger_.has_file()) {
+    done = spare_copies_.sweep(*round.durable);  // those of what is open now
+    if (done.has_error()) has_spare_copies_ = true;
   }
   co_return done;
 }
 
-DirectoryPlacement::Round DirectoryPlacement::begin_round(const Keys& keys,
+/// A key that has been assigned since `durable` is pending again, and is left to the next round.
+DirectoryPlacement::Round DirectoryPlacement::begin_round(const KeyList& keys,
                                                           std::shared_ptr<const MetadataImage> durable) const {
-  Round round{.durable = std::move(durable)};
-  const auto image = metadata_.image();
-  for (const Key& key : keys)
-    (is_assigned_in(*round.durable, key) || is_assigned_in(*image, key) ? round.assigned : round.deleted)
-        .push_back(key);
+  Round round{.durable = durable, .image = std::move(durable)};
+  round.replicas.reserve(keys.size());
+  for (const Key& key : keys) {
+    if (const TopicImage* const topic = assigned_topic(*round.durable, key)) {
+      if (find(key) == nullptr) round.replicas.push_back({key, topic});
+    } else if (!is_assigned(key)) {
+      round.deleted.push_back(key);
+    }
+  }
   return round;
 }
 
@@ -284,7 +285,7 @@ Result<void> DirectoryPlacement::remove_unassigned(const Round& round) {
     offline_.erase(key);
     uncreated_.erase(key);
   }
-  if (has_spare_copies_) return spare_copies_.remove(*round.durable);
+  if (has_spare_copies_) return spare_copies_.sweep(*round.durable);
   return protocol::ok();
 }
 
@@ -320,62 +321,52 @@ asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) 
   }
 }
 
-void DirectoryPlacement::find_unplaced(Round& round) {
-  const auto image = metadata_.image();
-  for (const Key& key : round.assigned) {
-    if (find(key) != nullptr) continue;
-    if (image != round.durable && !(is_assigned_in(*round.durable, key) && is_assigned_in(*image, key))) continue;
-    spare_copies_.prefer_newest(*round.durable, key);
-    if (must_create(key)) round.unplaced.push_back(key);
+/// After each wait, so that the steps between waits need not look at the metadata again.
+void DirectoryPlacement::follow_metadata(Round& round) {
+  const auto before = std::exchange(round.image, metadata_.image());
+  if (before == round.image) return;
+  for (Replica& replica : round.replicas) {
+    if (replica.topic != nullptr) replica.topic = assigned_topic(*round.image, replica.key);
+    if (replica.topic == nullptr) enqueue(replica.key);
   }
+}
+
+void DirectoryPlacement::find_unplaced(Round& round) {
+  for (Replica& replica : round.replicas)
+    if (replica.topic != nullptr && must_create(replica, *round.image)) round.unplaced.push_back(&replica);
   std::ranges::reverse(round.unplaced);
   // Should such a directory turn up again, it is then refused instead of being cleared of its partitions.
   for (const storage::DirectoryId& id : lost_)
     if (ledger_.partition_count(id) == 0) ledger_.forget_directory(id);
 }
 
-/// For an assigned replica that is not open. One whose records are gone is created again only on the operator's word,
-/// or if another broker has the partition.
-bool DirectoryPlacement::must_create(const Key& key) {
-  const std::optional<storage::DirectoryId> id = ledger_.find(key);
-  if (!id || !ledger_.has_file()) return !id;
-  const HostedStore* const store = ledger_.store_of(*id);
-  if (store != nullptr && find_stored(*store, key.first, key.second)) return false;
-  if (lost_.contains(*id) || (store != nullptr && has_other_leader(*metadata_.image(), key))) {
-    if (!offline_.may_return(key, ReplicaPresence::kReturnedDamaged)) return false;
-    if (lost_.contains(*id)) report_lost_records(*metadata_.image()->find(key.first), key.second, *id);
-    ledger_.erase(key);
-    if (!metadata_.clustered()) emptied_.insert(key);
-    return true;
+/// Carries out plan_replica(), except for the creation.
+bool DirectoryPlacement::must_create(Replica& replica, const MetadataImage& image) {
+  const Key& key = replica.key;
+  const DirectoryLedger::Location place = ledger_.locate(key);
+  const bool is_missing = place.id && !place.stored;
+  switch (plan_replica({.is_contested = spare_copies_.is_contested(key),
+                        .is_recorded = place.id.has_value(),
+                        .directory_is_online = place.store != nullptr,
+                        .is_stored = place.stored.has_value(),
+                        .directory_is_lost = is_missing && lost_.contains(*place.id),
+                        .has_other_leader = is_missing && has_other_leader(image, key)})) {
+    case ReplicaAction::kOpen:
+      replica.place = place;
+      return false;
+    case ReplicaAction::kStayOffline:
+      offline_.set_away(key);
+      return false;
+    case ReplicaAction::kCreateAgain:
+      if (!offline_.may_return(key, ReplicaPresence::kReturnedDamaged)) return false;
+      if (lost_.contains(*place.id)) report_lost_records(*replica.topic, key.second, *place.id);
+      ledger_.erase(key);
+      if (!metadata_.clustered()) emptied_.insert(key);
+      break;
+    case ReplicaAction::kCreate:
+      break;
   }
-  offline_.set_away(key);
-  return false;
-}
-
-const LogDirectory& DirectoryPlacement::choose_directory(const TopicImage& topic, const Key& key) const {
-  StoreSet& stores = registry_.stores();
-  const LogDirectory* const home = stores.directory_of(stores.metadata_store());
-  if (stores.directories().size() == 1) return *home;
-  const auto image = metadata_.image();
-  std::vector<const LogDirectory*> candidates;
-  for (const LogDirectory& directory : stores.directories()) {
-    if (directory.store == nullptr || directory.store->failed()) continue;
-    // At startup, what a broker had before it gained directories stays where it is.
-    if (!started_ && find_stored(*directory.store, key.first, key.second)) return directory;
-    candidates.push_back(&directory);
-  }
-  // Groups and transactions then depend on no disk that the broker could do without.
-  if (is_internal_topic(topic.name) || candidates.empty()) return *home;
-  // Most partitions of the internal topics are idle.
-  const std::size_t internal = internal_partition_count(*image, ledger_, home->id);
-  const auto load = [&](const LogDirectory* directory) {
-    const auto space = directory->store->log().reserve(kPlacementProbeBytes, storage::Purpose::kProduce);
-    return DirectoryLoad{
-        .is_cordoned = is_cordoned(*image, directory->path),
-        .is_full = space.error() == make_error_code(StorageErrc::disk_full),
-        .partition_count = ledger_.partition_count(directory->id) - (directory == home ? internal : 0)};
-  };
-  return *std::ranges::min(candidates, {}, load);
+  return true;
 }
 
 /// Leaves the partitions that it could not create or record in `unplaced`.
@@ -383,9 +374,10 @@ asio::awaitable<Result<void>> DirectoryPlacement::create_and_record(Round& round
   Result<void> done = protocol::ok();
   // Each attempt that cannot be recorded uses up some of the space that the stores keep for deletions.
   const bool is_retry =
-      std::ranges::any_of(round.unplaced, [this](const Key& key) { return uncreated_.contains(key); });
+      std::ranges::any_of(round.unplaced, [this](const Replica* each) { return uncreated_.contains(each->key); });
   if (is_retry && ledger_.has_file()) done = co_await ledger_.reserve(round.unplaced.size());
   const auto create_rest = [&] {
+    follow_metadata(round);
     done = create(round);
     return registry_.lane().failed() ? boost::system::error_code() : done.error();
   };
@@ -398,29 +390,41 @@ asio::awaitable<Result<void>> DirectoryPlacement::create_and_record(Round& round
 
 /// Stops at the first error, with the rest in `unplaced`.
 Result<void> DirectoryPlacement::create(Round& round) {
-  const auto image = metadata_.image();
-  for (; !round.unplaced.empty(); round.unplaced.pop_back()) {
-    const Key key = round.unplaced.back();
-    if (image != round.durable && !is_assigned_in(*image, key)) continue;
-    const TopicImage& topic = *image->find(key.first);
-    if (registry_.lane().failed()) return make_error_code(StorageErrc::failed);
-    const LogDirectory& directory = choose_directory(topic, key);
-    HostedStore& store = *directory.store;
-    store.tell_writer_soon();
-    const auto found = ledger_.has_file() ? find_stored(store, key.first, key.second) : std::nullopt;  // a spare copy
-    if (found && started_) TRY_DO(store.log().remove(*found));
-    if (found && !started_ && emptied_.contains(key)) report_partial_copy(store.log().view(*found), directory.path);
-    if (!found || started_) {
-      TRY(const storage::Created created,
-          store.log().create({key.first, topic.name, storage::QueueId{key.second}, first_offset(topic, key.second)}));
-      round.positions.add(store, created.end_position);
-      note_position(store, created.end_position);
-    }
-    if (emptied_.contains(key))
-      TRY_DO(start_epoch_after_loss(store, key, registry_.lane().clock().wall_now(), round.positions));
-    ledger_.place(key, directory.id);
-    round.created.push_back(key);
+  for (; !round.unplaced.empty(); round.unplaced.pop_back())
+    if (Replica& replica = *round.unplaced.back(); replica.topic != nullptr) TRY_DO(create_one(replica, round));
+  return protocol::ok();
+}
+
+Result<void> DirectoryPlacement::create_one(Replica& replica, Round& round) {
+  if (registry_.lane().failed()) return make_error_code(StorageErrc::failed);
+  const Key& key = replica.key;
+  const TopicImage& topic = *replica.topic;
+  const DirectoryChoice choice =
+      choose_directory(registry_.stores(), ledger_, *round.image, topic, key.second, !started_);
+  HostedStore& store = *choice.directory->store;
+  store.tell_writer_soon();
+  std::optional<storage::PartitionId> stored = choice.existing;
+  if (choice.keeps_existing) {
+    if (emptied_.contains(key)) report_partial_copy(store.log().view(*stored), choice.directory->path);
+  } else {
+    if (stored) TRY_DO(store.log().remove(*stored));
+    TRY(const storage::Created created,
+        store.log().create({key.first, topic.name, storage::QueueId{key.second}, first_offset(topic, key.second)}));
+    stored = created.partition;
+    round.positions.add(store, created.end_position);
+    note_position(store, created.end_position);
   }
+  // The epoch tells clients, and later SpareCopies, that this log does not continue the earlier one.
+  if (emptied_.contains(key) || (choice.replaced_epoch && !metadata_.clustered())) {
+    const storage::LeaderEpoch above_replaced{choice.replaced_epoch ? choice.replaced_epoch->value + 1 : 0};
+    const auto epoch = std::max(epoch_after_loss(registry_.lane().clock().wall_now()), above_replaced);
+    TRY_DO(raise_stored_epoch(store, *stored, epoch, round.positions));
+  }
+  if (choice.replaced_epoch) has_spare_copies_ = true;
+  ledger_.place(key, choice.directory->id);
+  replica.place = {choice.directory->id, &store, stored};
+  replica.is_new = true;
+  round.created.push_back(&replica);
   return protocol::ok();
 }
 
@@ -428,12 +432,15 @@ asio::awaitable<Result<void>> DirectoryPlacement::record_created(Round& round) {
   Result<void> saved = co_await round.positions.synced_unless_full(registry_.lane());
   if (saved.has_value()) saved = co_await ledger_.save();
   if (saved.has_value()) {
-    for (const Key& key : round.created) emptied_.erase(key);
+    for (const Replica* const replica : round.created) emptied_.erase(replica->key);
     co_return saved;
   }
   // The record of a deletion can wait for space.
   if (round.created.empty() && !registry_.lane().failed()) co_return protocol::ok();
-  for (const Key& key : round.created) ledger_.erase(key);
+  for (Replica* const replica : round.created) {
+    ledger_.erase(replica->key);
+    replica->place = {};
+  }
   round.unplaced.insert(round.unplaced.end(), round.created.rbegin(), round.created.rend());
   round.created.clear();
   has_spare_copies_ = true;
@@ -442,29 +449,25 @@ asio::awaitable<Result<void>> DirectoryPlacement::record_created(Round& round) {
 
 /// Also opens the partitions that did not have to be created.
 std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
-  const auto image = metadata_.image();
+  // At startup the broker's registration accounts for a crash, and for the damage of its only directory.
+  const bool directories_return = ledger_.has_file();
   std::vector<Partition*> opened;
-  for (const Key& key : round.assigned) {
-    const std::optional<storage::DirectoryId> id = ledger_.find(key);
-    if (!id || find(key) != nullptr) continue;
-    if (image != round.durable && !is_assigned_in(*image, key)) {
-      enqueue(key);  // it was deleted during this round
-      continue;
-    }
-    HostedStore* const store = ledger_.store_of(*id);
-    const auto stored = store == nullptr ? std::nullopt : find_stored(*store, key.first, key.second);
-    if (!stored) {
+  opened.reserve(round.replicas.size());
+  for (const auto& [key, topic, place, is_new] : round.replicas) {
+    if (topic == nullptr || !place.stored) continue;
+    if (place.store->failed()) {
       if (!offline_.contains(key)) offline_.set_away(key);
+      if (!registry_.lane().failed()) enqueue(key);  // its directory may be back already
       continue;
     }
-    // At startup the broker's registration accounts for a crash, and for the damage of its only directory.
-    if (uncreated_.contains(key) || (ledger_.has_file() && !std::ranges::binary_search(round.created, key))) {
-      const bool is_damaged = ledger_.has_file() && store->parts().directory->lost_synced_data;
+    if (uncreated_.contains(key) || (directories_return && !is_new)) {
+      const bool is_damaged = directories_return && place.store->parts().directory->lost_synced_data;
       const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
       if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
     }
-    const TopicImage& topic = *image->find(key.first);
-    opened.push_back(&registry_.open(*store, *stored, topic.name, topic.settings));
+    if (!is_new) producers_.note_opened();
+    if (!is_new && directories_return) has_spare_copies_ = true;  // they wait until their partition is served
+    opened.push_back(&registry_.open(*place.store, *place.stored, topic->name, topic->settings));
   }
   return opened;
 }

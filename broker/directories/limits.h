@@ -21,6 +21,19 @@ inline constexpr int kSymbolicLinksMax = 40;
 /// A move reads and appends so much in one job of the lane.
 inline constexpr std::size_t kMoveStepBytes = std::size_t{1} << 20;
 
+/// The leader epoch of a partition that is created anew is at least this, also with a clock that is not set.
+inline constexpr std::int32_t kEpochAfterLossMin = 1 << 20;
+
+/// A longer copy of a partition is preferred if it has this many of the recorded copy's last offsets. The rest is
+/// compared while the partition is served.
+inline constexpr std::int64_t kContestOffsets = 1000;
+/// Startup waits this long for those comparisons. Afterwards the partitions are offline until theirs has ended.
+inline constexpr std::chrono::seconds kContestStartupWait{10};
+/// A file of set-aside records ends after this size, because Kafka's tools read segments only up to 2 GiB.
+inline constexpr std::uint64_t kSetAsideFileBytes = std::uint64_t{1} << 30;
+/// How often such files are measured for the metrics.
+inline constexpr std::chrono::seconds kSetAsideMeasureInterval{5};
+
 /// How often a long move is logged.
 inline constexpr std::chrono::seconds kMoveProgressInterval{10};
 

@@ -42,6 +42,46 @@ TEST(PlacementRules, ACordonedDirectoryComesAfterAFullOneAndThatAfterABusyOne) {
   EXPECT_TRUE(full < cordoned);
 }
 
+TEST(PlacementRules, ADirectoryWithEarlierRecordsOfThePartitionComesLast) {
+  const DirectoryLoad worst{.is_cordoned = true, .is_full = true, .partition_count = 1000};
+  EXPECT_TRUE(worst < DirectoryLoad{.holds_earlier_records = true});
+}
+
+TEST(PlacementRules, ARecordedReplicaIsCreatedAgainOnlyIfItIsGivenUpOrAnotherBrokerLeads) {
+  using enum ReplicaAction;
+  const struct {
+    const char* name;
+    ReplicaFacts facts;
+    ReplicaAction action;
+  } cases[] = {
+      {"new", {}, kCreate},
+      {"stored", {.is_recorded = true, .directory_is_online = true, .is_stored = true}, kOpen},
+      {"contested",
+       {.is_contested = true, .is_recorded = true, .directory_is_online = true, .is_stored = true},
+       kStayOffline},
+      {"offline", {.is_recorded = true, .has_other_leader = true}, kStayOffline},
+      {"missing", {.is_recorded = true, .directory_is_online = true}, kStayOffline},
+      {"missing follower", {.is_recorded = true, .directory_is_online = true, .has_other_leader = true}, kCreateAgain},
+      {"given up", {.is_recorded = true, .directory_is_lost = true}, kCreateAgain},
+  };
+  for (const auto& each : cases) EXPECT_EQ(plan_replica(each.facts), each.action) << each.name;
+}
+
+TEST(PlacementRules, KeysBecomeSortedAndDistinct) {
+  std::vector<PartitionName> keys{{kTopic, 2}, {kTopic, 0}, {kTopic, 2}};
+  make_distinct(keys);
+  EXPECT_EQ(keys, (std::vector<PartitionName>{{kTopic, 0}, {kTopic, 2}}));
+}
+
+TEST(PlacementRules, TwoStartsFromOneBackupIssueDifferentProducerIds) {
+  constexpr protocol::WallTime kNow{1'800'000'000'000};
+  const std::int64_t first = first_producer_id_of_run(3000, kNow, 7);
+  EXPECT_GT(first_producer_id_of_run(3000, {kNow.milliseconds + 1}, 0), first + 1000);
+  EXPECT_LT(first, std::int64_t{1} << 53);
+  EXPECT_EQ(first_producer_id_of_run(3000, {0}, 7), 3008) << "the clock is not set";
+  EXPECT_GT(first_producer_id_of_run(2 * first, kNow, 0), 2 * first);
+}
+
 TEST(PlacementRules, TheEpochAfterALossCountsSecondsWithinItsBounds) {
   EXPECT_EQ(epoch_after_loss({1'677'836'800'000}).value, 100'000'000);
   EXPECT_EQ(epoch_after_loss({0}).value, 1 << 20);

@@ -9,6 +9,7 @@
 #include "broker/directories/limits.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/stored_partitions.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "storage/errors.h"
@@ -39,16 +40,28 @@ void ReplicaMover::resume() {
 }
 
 void ReplicaMover::start(const Key& key, HostedStore& target) {
+  // A spare copy in the target may hold records that exist nowhere else. The move resumes once SpareCopies removes it.
+  if (const HostedStore* const recorded = ledger_.locate(key).store;
+      recorded != &target && copy_target(key) != &target && find_stored(target, key.first, key.second)) {
+    wanted_.erase(key);
+    return;
+  }
   wanted_[key] = &target;
   if (!std::exchange(running_, true)) spawn(registry_.lane().loop(), run());
 }
 
 std::optional<FutureReplica> ReplicaMover::future_replica(const Partition& partition) const {
-  const auto wanted = wanted_.find({partition.topic().id, partition.place().index});
-  if (wanted == wanted_.end() || wanted->second == &partition.store()) return std::nullopt;
-  if (copy_target(wanted->first) == wanted->second) return copy_->progress();
+  const Key key{partition.topic().id, partition.place().index};
+  const HostedStore* target = nullptr;
+  if (const auto wanted = wanted_.find(key); wanted != wanted_.end()) {
+    target = wanted->second;
+  } else if (const auto waiting = ledger_.record().moves.find(key); waiting != ledger_.record().moves.end()) {
+    target = ledger_.store_of(waiting->second);
+  }
+  if (target == nullptr || target == &partition.store()) return std::nullopt;
+  if (copy_target(key) == target) return copy_->progress();
   const storage::PartitionView view = partition.view();
-  return FutureReplica{wanted->second, 0, view.end.value - view.start.value};
+  return FutureReplica{target, 0, view.end.value - view.start.value};
 }
 
 const HostedStore* ReplicaMover::copy_target(const Key& key) const {

@@ -77,6 +77,10 @@ void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     page.add(each.cleaner != nullptr ? each.cleaner->shortfall_bytes : 0, {{"logdirectory", each.path}});
   page.gauge("braid_directory_size_bytes", "bytes in the retained log files of a directory");
   for (const DirectoryFigures& each : snapshot.directories) page.add(each.size_bytes, {{"logdirectory", each.path}});
+  page.gauge("braid_directory_set_aside_bytes",
+             "bytes of records that are kept but not served, with several directories");
+  for (const DirectoryFigures& each : snapshot.directories)
+    page.add(each.set_aside_bytes, {{"logdirectory", each.path}});
   page.counter("braid_directory_written_position", "position up to which the log of a directory is written");
   for (const DirectoryFigures& each : snapshot.directories)
     if (each.online) page.add(each.written.value, {{"logdirectory", each.path}});

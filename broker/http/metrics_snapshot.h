@@ -90,6 +90,7 @@ struct DirectoryFigures {
   bool online = false;
   DiskState disk = DiskState::kHealthy;
   std::int64_t size_bytes = 0;
+  std::int64_t set_aside_bytes = 0;
   storage::LogPosition written;
   std::shared_ptr<const storage::CleanerStatus> cleaner;  // may be null
 };

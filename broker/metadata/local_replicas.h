@@ -1,9 +1,11 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstdint>
 
 #include "broker/metadata/metadata_change.h"
 #include "protocol/base/result.h"
+#include "protocol/messages/entity.h"
 #include "storage/types.h"
 
 namespace braid::broker {
@@ -19,6 +21,11 @@ class LocalReplicas {
   /// Waits for that background work. The changes so far are durable once the metadata store is fsynced up to the
   /// returned position. Fails with disk_full or failed.
   virtual boost::asio::awaitable<protocol::Result<storage::LogPosition>> reconciled() = 0;
+
+  /// No directory, online or not, knows a producer id from this one on, even if the metadata is from a backup.
+  virtual std::int64_t first_new_producer_id() = 0;
+  /// Whether a directory knows the producer in an epoch above the coordinator's `epoch`, or is offline and might.
+  virtual bool may_know_later_epoch(protocol::ProducerId id, std::int16_t epoch) = 0;
 
  protected:
   ~LocalReplicas() = default;

@@ -109,6 +109,7 @@ PARTS = {
     "directories with Kafka's tools": lambda: script("moving a partition between directories with Kafka's tools", "directories/kafka_tools_test.py"),
     "transaction scale": lambda: benchmark("100,000 transactional ids and a million aborted transactions", "transactions"),
     "directories with hung reads": lambda: script("a directory whose reads hang", "directories/hung_reads_test.py"),
+    "directories from a backup": lambda: script("a restored metadata directory", "directories/restore_test.py"),
     "directories in a cluster": lambda: script("a failed, full or hung directory in a cluster", "directories/cluster_test.py"),
     "full disks": lambda: script("the ways out of a full disk", "directories/full_disk_test.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),

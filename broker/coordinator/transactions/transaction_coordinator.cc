@@ -7,6 +7,8 @@
 
 #include "broker/coordinator/transactions/limits.h"
 #include "broker/coordinator/transactions/transaction_stores.h"
+#include "broker/metadata/applied_metadata.h"
+#include "broker/metadata/local_replicas.h"
 #include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
 #include "storage/layout_kind.h"
@@ -140,7 +142,12 @@ asio::awaitable<TransactionCoordinator::Outcome> TransactionCoordinator::init(
     std::string_view id, std::int32_t timeout_ms, std::optional<ProducerIdentity> expected) {
   if (!id.empty() && (timeout_ms <= 0 || timeout_ms > timeout_ms_max_))
     co_return Outcome{ErrorCode::kInvalidTransactionTimeout};
-  const Rule rule = [&](const TransactionInput& input) { return decide_init(input, timeout_ms, expected); };
+  const Rule rule = [&](const TransactionInput& given) {
+    TransactionInput input = given;
+    input.epoch_may_repeat = input.current != nullptr && shared_.metadata.applied().replicas().may_know_later_epoch(
+                                                             input.current->producer.id, input.current->producer.epoch);
+    return decide_init(input, timeout_ms, expected);
+  };
   co_return co_await decide(id, rule, Wait::kDurable);
 }
 

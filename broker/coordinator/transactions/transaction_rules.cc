@@ -111,7 +111,8 @@ TransactionDecision decide_init(const TransactionInput& input, std::int32_t time
   } else {
     return {.error = ErrorCode::kProducerFenced};
   }
-  if (next.producer.epoch == kFencingEpoch || next.is_copy()) {
+  // A producer that knows its epoch proves that the state is current.
+  if (next.producer.epoch == kFencingEpoch || next.is_copy() || (input.epoch_may_repeat && !expected)) {
     if (!input.unused_id) return {.needs_id = true};
     // A copy's epochs continue, because Flink takes epoch 0 for an id that was never used.
     next.producer = {*input.unused_id, next.producer.epoch == kFencingEpoch ? std::int16_t{0} : next.producer.epoch};

@@ -13,6 +13,7 @@ struct TransactionInput {
   const TransactionMetadata* current = nullptr;  // null: the transactional id is unknown
   std::int64_t now_ms = 0;
   std::optional<protocol::ProducerId> unused_id = {};
+  bool epoch_may_repeat = false;  // this state may be from a backup, and a partition may know later epochs
 };
 
 struct TransactionDecision {

@@ -163,6 +163,16 @@ TEST(TransactionRecord, TheIdentityOnTheSourceFollowsKafkasValue) {
   EXPECT_EQ(reload(metadata), metadata);
 }
 
+TEST(TransactionRules, ANewInstanceGetsANewIdIfAPartitionMayKnowLaterEpochs) {
+  const TransactionMetadata current{.producer = {ProducerId{7}, 3}};
+  TransactionInput input = in(current);
+  input.epoch_may_repeat = true;
+  EXPECT_EQ(decide_init(input, 1, {}).producer, (ProducerIdentity{kRotated.id, 4}));
+  EXPECT_EQ(decide_init(input, 1, current.producer).producer, (ProducerIdentity{ProducerId{7}, 4}));
+  input.unused_id.reset();
+  EXPECT_TRUE(decide_init(input, 1, {}).needs_id);
+}
+
 TEST(TransactionRecord, MatchesTheDocument) {
   const ProducerIdentity producer{ProducerId{7}, 4};
   const TransactionMetadata prepared = *decide_end(in(ongoing(producer)), producer, kV2, true).next;

@@ -148,6 +148,15 @@ TEST_F(ShareStates, AReadFencesEarlierLeadersAndAResetFencesAll) {
   EXPECT_EQ(run(StateOperation::kSummarize, {.leader_epoch = 9}).state.leader_epoch, 9) << "no leader has read it";
 }
 
+TEST_F(ShareStates, OnlyAClusterRefusesAResetFromALowerGroupEpoch) {
+  run(StateOperation::kInitialize, {.state_epoch = 5, .start_offset = 10});
+  EXPECT_EQ(run(StateOperation::kInitialize, {.state_epoch = 2, .start_offset = 0}).error,
+            ErrorCode::kFencedStateEpoch);
+  StateCall reset{StateOperation::kInitialize, {"g", {}, 0}, {.state_epoch = 2, .start_offset = 0}};
+  EXPECT_TRUE(table.decide(reset, {{}, true, false, 500}).has_value());
+  EXPECT_EQ(reset.error, ErrorCode::kNone);
+}
+
 TEST_F(ShareStates, ALateWriteMovesNoRecordBackAndARewriteKeepsTheUpdates) {
   using enum DeliveryState;
   run(StateOperation::kInitialize, {.start_offset = 0});

@@ -1,0 +1,24 @@
+#include "broker/directories/loss_reports.h"
+
+#include "broker/logging/log.h"
+
+namespace braid::broker {
+
+void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory) {
+  if (has_other_replicas(topic, index)) return;
+  log(LogLevel::kError, "storage",
+      "a partition's records are lost, because log.dirs.lost lists the directory of its only replica",
+      {{"topic", topic.name}, {"partition", std::to_string(index)}, {"directory_id", protocol::to_text(directory)}});
+}
+
+void report_partial_copy(const storage::PartitionView& copy, const std::string& directory) {
+  if (copy.start == copy.end) return;
+  log(LogLevel::kError, "storage",
+      "continuing a lost partition from the partial copy of a move; any later records are lost",
+      {{"topic", std::string(copy.name)},
+       {"partition", std::to_string(copy.queue.value)},
+       {"first_lost_offset", std::to_string(copy.end.value)},
+       {"directory", directory}});
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "broker/directories/placement_rules.h"
+#include "storage/log_store.h"
+
+/// The log lines about partitions whose directory is listed in log.dirs.lost.
+namespace braid::broker {
+
+/// Call it before the ledger forgets the lost directory, so that no crash can leave the loss unreported.
+void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory);
+void report_partial_copy(const storage::PartitionView& copy, const std::string& directory);
+
+}  // namespace braid::broker
