@@ -88,6 +88,7 @@ braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups co
 braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(metadata cluster/model cluster/controller metadata directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
@@ -124,6 +125,13 @@ braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 braid_test(broker_test FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
+# The simulation replaces the C library's thread functions, so it is a program of its own. Its threads never run at the same time.
+if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
+  braid_library(braid_directory_simulation FOLDERS directories/testing
+    DEPS braid_broker_testing braid_storage_testing braid_protocol_testing ${CMAKE_DL_LIBS})
+  set_target_properties(braid_directory_simulation PROPERTIES EXCLUDE_FROM_ALL ON)
+  braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
+endif()
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)

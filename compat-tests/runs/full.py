@@ -127,6 +127,7 @@ PARTS = {
     "partition layout ext4": lambda: script("partition layout: power loss on ext4", "crashes/cut_test.py", layout="partition"),
     "partition layout suites": lambda: [step("partition layout: the clients' own suites", "./dev", "compat", "--layout", "partition")],
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
+    "directory simulation": lambda: random_test("simulated data directories", "broker/directory_simulation_test", "*"),
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),
     "mirror check": lambda: script("a check against Apache Kafka, and its commands with Kafka's tools", "mirror/check_test.py"),
     "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),

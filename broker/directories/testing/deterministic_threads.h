@@ -1,0 +1,27 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+
+#include "protocol/base/clock.h"
+
+/// Makes a multi-threaded program deterministic. A program that links this file has its own versions of the C library's
+/// functions for threads, clocks and epoll. Only one of its threads runs at a time, until it blocks, and a seeded
+/// generator chooses the next. Time is virtual, and jumps to the next deadline when all threads are blocked. Test code
+/// in such a program therefore needs no locks.
+namespace braid::broker {
+
+/// Seeds the scheduler and the source of random ids, and starts the virtual clock. The process must have one thread.
+void start_deterministic_threads(std::uint64_t seed);
+
+protocol::Instant virtual_now();
+/// Blocks the calling thread for this much virtual time.
+void pass_time(std::chrono::nanoseconds duration);
+/// Blocks until wake_threads() names `channel`. Returns false if the timeout passed first.
+bool block_on(const void* channel, std::chrono::nanoseconds timeout);
+void wake_threads(const void* channel);
+/// Polls the condition. Returns false if it did not hold within the timeout.
+bool poll_until(const std::function<bool()>& condition, std::chrono::nanoseconds timeout);
+
+}  // namespace braid::broker

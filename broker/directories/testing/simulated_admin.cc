@@ -1,0 +1,94 @@
+#include "broker/directories/testing/simulated_admin.h"
+
+#include <algorithm>
+
+#include "protocol/messages/19_create_topics.h"
+#include "protocol/messages/20_delete_topics.h"
+#include "protocol/messages/21_delete_records.h"
+#include "protocol/messages/34_alter_replica_log_dirs.h"
+#include "protocol/messages/37_create_partitions.h"
+#include "protocol/messages/44_incremental_alter_configs.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr std::int32_t kAdminTimeoutMs = 30'000;
+
+std::string simulated_topic_name(int number) { return std::string("t").append(std::to_string(number)); }
+
+}  // namespace
+
+std::int32_t SimulatedAdmin::wanted_count(const std::string& topic) const {
+  return static_cast<std::int32_t>(std::ranges::count(partitions_, topic, &NamedPartition::topic));
+}
+
+void SimulatedAdmin::add_topic(std::int32_t partition_count) {
+  const std::string topic = simulated_topic_name(topic_count_++);
+  for (std::int32_t index = 0; index < partition_count; ++index) add_partition(topic);
+}
+
+void SimulatedAdmin::add_partition(const std::string& topic) { partitions_.insert({topic, wanted_count(topic)}); }
+
+void SimulatedAdmin::remove_topic(const std::string& topic) {
+  history_.deleted(topic);
+  std::erase_if(partitions_, [&](const NamedPartition& each) { return each.topic == topic; });
+  if (partitions_.empty()) add_topic(2);
+}
+
+bool SimulatedAdmin::apply() {
+  bool is_done = true;
+  for (int number = 0; number < topic_count_; ++number) {
+    if (broker_.node() == nullptr) return false;
+    const std::string name = simulated_topic_name(number);
+    const auto image = broker_.node()->metadata.image();
+    const TopicImage* const existing = image->find(name);
+    const std::int32_t wanted = wanted_count(name);
+    if (wanted == (existing == nullptr ? 0 : existing->partition_count)) continue;
+    is_done = false;
+    if (wanted == 0) {
+      const protocol::DeleteTopicsRequest::DeleteTopicState topic{name};
+      broker_.exchange(frame_of(protocol::DeleteTopicsRequest{{&topic, 1}, {}, kAdminTimeoutMs}, 6));
+    } else if (existing == nullptr) {
+      const protocol::CreateTopicsRequest::CreatableTopic topic{name, wanted, 1};
+      broker_.exchange(frame_of(protocol::CreateTopicsRequest{{&topic, 1}, kAdminTimeoutMs}, 7));
+    } else {
+      const protocol::CreatePartitionsRequest::CreatePartitionsTopic topic{name, wanted, std::nullopt};
+      broker_.exchange(frame_of(protocol::CreatePartitionsRequest{{&topic, 1}, kAdminTimeoutMs}, 3));
+    }
+  }
+  return is_done;
+}
+
+bool SimulatedAdmin::move(const NamedPartition& partition, const std::string& directory) {
+  using protocol::AlterReplicaLogDirsRequest;
+  const AlterReplicaLogDirsRequest::AlterReplicaLogDirTopic topic{partition.topic, {&partition.index, 1}};
+  const AlterReplicaLogDirsRequest::AlterReplicaLogDir target{directory, {&topic, 1}};
+  const auto response =
+      broker_.call<protocol::AlterReplicaLogDirsResponse>(AlterReplicaLogDirsRequest{{&target, 1}}, 2);
+  return response != nullptr && response->message.results[0].partitions[0].error_code == protocol::ErrorCode::kNone;
+}
+
+bool SimulatedAdmin::throttle_moves(bool is_throttled) {
+  using protocol::IncrementalAlterConfigsRequest;
+  constexpr std::int8_t kBrokerResource = 4;
+  constexpr std::int8_t kSet = 0;
+  constexpr std::int8_t kDelete = 1;
+  const IncrementalAlterConfigsRequest::AlterableConfig rate{"replica.alter.log.dirs.io.max.bytes.per.second",
+                                                             is_throttled ? kSet : kDelete, "1"};
+  const IncrementalAlterConfigsRequest::AlterConfigsResource resource{kBrokerResource, "", {&rate, 1}};
+  const auto response =
+      broker_.call<protocol::IncrementalAlterConfigsResponse>(IncrementalAlterConfigsRequest{{&resource, 1}}, 1);
+  return response != nullptr && response->message.responses[0].error_code == protocol::ErrorCode::kNone;
+}
+
+bool SimulatedAdmin::delete_records(const NamedPartition& partition, std::int64_t below) {
+  using protocol::DeleteRecordsRequest;
+  history_.deleted(partition, below);
+  const DeleteRecordsRequest::DeleteRecordsPartition place{partition.index, below};
+  const DeleteRecordsRequest::DeleteRecordsTopic topic{partition.topic, {&place, 1}};
+  const auto response =
+      broker_.call<protocol::DeleteRecordsResponse>(DeleteRecordsRequest{{&topic, 1}, kAdminTimeoutMs}, 2);
+  return response != nullptr && response->message.topics[0].partitions[0].error_code == protocol::ErrorCode::kNone;
+}
+
+}  // namespace braid::broker

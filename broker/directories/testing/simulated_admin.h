@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "broker/directories/testing/history.h"
+#include "broker/directories/testing/simulated_broker.h"
+
+namespace braid::broker {
+
+/// The operator's requests, and the partitions that the operator wants to exist. For deterministic threads only.
+class SimulatedAdmin {
+ public:
+  /// The references must outlive this object.
+  SimulatedAdmin(SimulatedBroker& broker, History& history) : broker_(broker), history_(history) {}
+
+  const std::set<NamedPartition>& partitions() const { return partitions_; }
+
+  // These three take effect by the end of the next successful apply().
+  void add_topic(std::int32_t partition_count);
+  void add_partition(const std::string& topic);
+  void remove_topic(const std::string& topic);
+  /// Creates and deletes until the broker has the wanted partitions. Returns false if it must be called again.
+  bool apply();
+
+  /// Returns whether the move has begun.
+  bool move(const NamedPartition& partition, const std::string& directory);
+  /// A throttled move stops after its first step. Returns whether the setting was altered.
+  bool throttle_moves(bool is_throttled);
+  bool delete_records(const NamedPartition& partition, std::int64_t below);
+
+ private:
+  std::int32_t wanted_count(const std::string& topic) const;
+
+  SimulatedBroker& broker_;
+  History& history_;
+  std::set<NamedPartition> partitions_;
+  int topic_count_ = 0;  // including removed ones, whose names are not used again
+};
+
+}  // namespace braid::broker

@@ -1,0 +1,127 @@
+#include "broker/directories/testing/simulated_consumer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "broker/directories/testing/journal.h"
+#include "protocol/messages/01_fetch.h"
+#include "protocol/messages/02_list_offsets.h"
+#include "protocol/records/control_batch.h"
+
+namespace braid::broker {
+namespace {
+
+using protocol::FetchRequest;
+using protocol::FetchResponse;
+
+constexpr std::int16_t kConsumerFetchVersion = 12;
+constexpr std::size_t kStalledResponsesMax = 12;
+
+/// The batches of a response, up to the first that is not the partition's own.
+std::vector<protocol::RecordBatch> own_batches(const FetchResponse& response, const NamedPartition& partition) {
+  std::vector<protocol::RecordBatch> batches;
+  for (auto rest = response.responses[0].partitions[0].records.value_or(protocol::ByteView()); !rest.empty();) {
+    const std::size_t size =
+        rest.size() < protocol::kBatchHeaderBytes
+            ? 0
+            : protocol::kBatchPrefixBytes + static_cast<std::uint32_t>(protocol::RecordBatch(rest).batch_length());
+    const bool is_whole = size >= protocol::kBatchHeaderBytes && size <= rest.size();
+    if (!is_whole || !(protocol::RecordBatch(rest).control() ? protocol::RecordBatch(rest.first(size)).crc_matches()
+                                                             : serial_in(rest.first(size), partition).has_value())) {
+      report_violation("a response holds only its own partition's bytes", partition.text());
+      break;
+    }
+    batches.emplace_back(rest.first(size));
+    rest = rest.subspan(size);
+  }
+  return batches;
+}
+
+/// Adds the batches of a response as a read_committed consumer sees them. Returns the offset after them.
+std::int64_t add_served(const FetchResponse& response, const NamedPartition& partition, ServedBatches& served) {
+  std::set<std::pair<std::int64_t, std::int64_t>> aborted;  // by producer and first offset
+  if (const auto& listed = response.responses[0].partitions[0].aborted_transactions)
+    for (const auto& each : *listed) aborted.emplace(each.producer_id.value, each.first_offset);
+  std::int64_t next = -1;
+  for (const protocol::RecordBatch& batch : own_batches(response, partition)) {
+    next = batch.next_offset();
+    const auto first = aborted.lower_bound({batch.producer_id(), 0});
+    const bool is_aborted = batch.transactional() && first != aborted.end() && first->first == batch.producer_id() &&
+                            first->second <= batch.base_offset();
+    if (batch.control()) {
+      if (is_aborted) aborted.erase(first);
+    } else if (const std::uint64_t serial = *serial_in(batch.bytes(), partition);
+               !served.emplace(serial, ServedBatch{batch.base_offset(), is_aborted}).second) {
+      report_violation("a record is stored once", batch_label(partition, serial));
+    }
+  }
+  return next;
+}
+
+}  // namespace
+
+std::optional<Reply> SimulatedConsumer::fetch(const NamedPartition& partition, std::int64_t offset,
+                                              bool read_committed) {
+  const FetchRequest::FetchPartition place{
+      .partition = partition.index, .fetch_offset = offset, .partition_max_bytes = 400'000};
+  const FetchRequest::FetchTopic topic{.topic = partition.topic, .partitions = {&place, 1}};
+  const FetchRequest request{.isolation_level = static_cast<std::int8_t>(read_committed), .topics = {&topic, 1}};
+  return broker_.exchange(frame_of(request, kConsumerFetchVersion));
+}
+
+std::optional<PartitionOffsets> SimulatedConsumer::offsets(const NamedPartition& partition) {
+  using protocol::ListOffsetsRequest;
+  const auto list = [&](std::int64_t timestamp, std::int8_t isolation) -> std::optional<std::int64_t> {
+    const ListOffsetsRequest::ListOffsetsPartition place{.partition_index = partition.index, .timestamp = timestamp};
+    const ListOffsetsRequest::ListOffsetsTopic topic{partition.topic, {&place, 1}};
+    const ListOffsetsRequest request{protocol::BrokerId{-1}, isolation, {&topic, 1}};
+    const auto response = broker_.call<protocol::ListOffsetsResponse>(request, 6);
+    if (response == nullptr || response->message.topics[0].partitions[0].error_code != protocol::ErrorCode::kNone)
+      return std::nullopt;
+    return response->message.topics[0].partitions[0].offset;
+  };
+  const auto start = list(-2, 0);
+  const auto stable = start ? list(-1, 1) : std::nullopt;
+  const auto end = stable ? list(-1, 0) : std::nullopt;
+  if (!end) return std::nullopt;
+  return PartitionOffsets{*start, *stable, *end};
+}
+
+std::optional<ServedBatches> SimulatedConsumer::read_all(const NamedPartition& partition) {
+  const std::optional<PartitionOffsets> range = offsets(partition);
+  if (!range) return std::nullopt;
+  ServedBatches served;
+  for (std::int64_t next = range->start; next < range->end;) {
+    const std::optional<Reply> reply = fetch(partition, next, next < range->stable);
+    const auto response = reply ? receive<FetchRequest, FetchResponse>(*reply, kConsumerFetchVersion) : nullptr;
+    next = response == nullptr ? -1 : add_served(response->message, partition, served);
+    if (next < 0) return std::nullopt;
+  }
+  return served;
+}
+
+void SimulatedConsumer::stall(const NamedPartition& partition) {
+  const std::optional<PartitionOffsets> range = offsets(partition);
+  std::optional<Reply> reply = range ? fetch(partition, range->start, false) : std::nullopt;
+  if (!reply || reply->files.empty()) return;  // a copied response cannot change
+  stalled_.push_back({partition, *std::move(reply)});
+  count_event("readers stalled in a zero-copy response", partition.text());
+  if (stalled_.size() > kStalledResponsesMax) stalled_.pop_front();
+}
+
+void SimulatedConsumer::check_stalled() const {
+  for (const Stalled& each : stalled_)
+    if (const auto response = receive<FetchRequest, FetchResponse>(each.reply, kConsumerFetchVersion))
+      own_batches(response->message, each.partition);
+}
+
+void SimulatedConsumer::release_stalled() {
+  check_stalled();
+  stalled_.clear();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <optional>
+
+#include "broker/directories/testing/history.h"
+#include "broker/directories/testing/simulated_broker.h"
+
+namespace braid::broker {
+
+struct PartitionOffsets {
+  std::int64_t start = 0;
+  std::int64_t stable = 0;
+  std::int64_t end = 0;
+};
+
+/// Fetches, and reports every response that holds anything but its partition's batches. For deterministic threads only.
+class SimulatedConsumer {
+ public:
+  /// The broker must outlive this object.
+  explicit SimulatedConsumer(SimulatedBroker& broker) : broker_(broker) {}
+
+  /// Nothing if the partition is not available.
+  std::optional<PartitionOffsets> offsets(const NamedPartition& partition);
+  /// Reads the partition's stable batches, and then the others. Nothing if a fetch fails.
+  std::optional<ServedBatches> read_all(const NamedPartition& partition);
+
+  /// Fetches from the log start, and leaves the response unread, as a consumer whose socket is full does.
+  void stall(const NamedPartition& partition);
+  /// Checks what each stalled consumer would receive if it resumed now.
+  void check_stalled() const;
+  /// They resume. This must precede the end of the broker.
+  void release_stalled();
+
+ private:
+  struct Stalled {
+    NamedPartition partition;
+    Reply reply;
+  };
+
+  std::optional<Reply> fetch(const NamedPartition& partition, std::int64_t offset, bool read_committed);
+
+  SimulatedBroker& broker_;
+  std::list<Stalled> stalled_;  // oldest first
+};
+
+}  // namespace braid::broker

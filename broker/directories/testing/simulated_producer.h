@@ -1,0 +1,63 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "broker/directories/testing/history.h"
+#include "broker/directories/testing/simulated_broker.h"
+#include "storage/env/split_mix.h"
+
+namespace braid::broker {
+
+/// A well-behaved producer, which retries as Kafka's clients do and records what it is told. For deterministic threads
+/// only.
+class SimulatedProducer {
+ public:
+  enum class Kind : std::uint8_t { kIdempotent, kTransactionsV1, kTransactionsV2 };
+  /// All of it must outlive the producer.
+  struct Surroundings {
+    SimulatedBroker& broker;
+    History& history;
+    const std::set<NamedPartition>& partitions;
+    const bool& is_wanted;
+  };
+
+  SimulatedProducer(const Surroundings& surroundings, Kind kind, std::string name, std::uint64_t seed)
+      : with_(surroundings), kind_(kind), name_(std::move(name)), random_(seed) {}
+
+  /// Writes for as long as it is wanted. It may leave a transaction open.
+  void run();
+
+ private:
+  /// Nothing stands for a lost connection.
+  using Attempt = std::function<std::optional<protocol::ErrorCode>()>;
+
+  // These return false if the producer must start again with InitProducerId.
+  bool retry(const char* api, const Attempt& attempt);
+  bool init();
+  bool write(const NamedPartition& partition);
+  bool transact();
+  bool add(const NamedPartition& partition);
+  bool end(bool commit);
+
+  NamedPartition choose_partition();
+  bool is_expected(protocol::ErrorCode error) const;
+
+  const Surroundings with_;
+  const Kind kind_;
+  std::string name_;
+  storage::SplitMix random_;
+  protocol::ProducerId id_{-1};
+  std::int16_t epoch_ = -1;
+  protocol::Instant initialized_at_;
+  std::map<NamedPartition, std::int32_t> sequences_;
+  std::shared_ptr<SeenTransaction> transaction_;
+};
+
+}  // namespace braid::broker
