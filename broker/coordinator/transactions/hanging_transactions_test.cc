@@ -137,6 +137,16 @@ TEST_F(Hanging, OfAnEarlierEpochIsAbortedBeforeAConfirmedWrite) {
   expect_only_aborted(0, 1);
 }
 
+TEST_F(Hanging, IsNotCommittedByTheMarkerOfALaterTransaction) {
+  write(8);
+  write(9);
+  TransactionTarget target{"t", 0};
+  MarkerWriter& markers = node->node().transactions.markers();
+  ASSERT_TRUE(markers.try_append({{protocol::ControlType::kCommit, 8, 1}, TransactionVersion::kV2, {&target, 1}}));
+  ASSERT_TRUE(markers.try_append({{protocol::ControlType::kCommit, 9, 2}, TransactionVersion::kV2, {&target, 1}}));
+  expect_only_aborted(1, 3);
+}
+
 TEST_F(Hanging, IsNotJudgedByABrokerThatLacksAPartitionOfTheState) {
   init();
   add();

@@ -5,8 +5,11 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <optional>
+#include <string>
 #include <vector>
 
+#include "broker/logging/log.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_errc.h"
@@ -40,6 +43,13 @@ Result<MarkerVerdict> judge_marker(const MarkerWrite& markers, const ProducerEnt
   return same_epoch && entry->ends_with_marker() && !fences_coordinator ? MarkerVerdict::kSkip : MarkerVerdict::kAppend;
 }
 
+/// Ending a transaction raises the epoch by at most one. A commit from further on belongs to a later transaction, which
+/// has no records here, so the open one hangs and must not be committed with it.
+bool would_commit_hanging(const protocol::EndTxnMarker& marker, const ProducerEntry* entry) {
+  return marker.type == protocol::ControlType::kCommit && entry != nullptr && entry->transaction_first &&
+         marker.producer_epoch > entry->epoch + 1;
+}
+
 ErrorCode marker_error(const boost::system::error_code& error) {
   using enum PartitionErrc;
   static constexpr std::array kCodes = {
@@ -68,14 +78,31 @@ Result<MarkerWriter::Pending> MarkerWriter::append(const MarkerWrite& markers, p
   // No local transaction has records there, and a marker would take an offset that belongs to the source.
   if (is_read_only_mirror(*topic)) return Pending{&target, topic->id, partition->leader_epoch(), {}};
   const protocol::ProducerId producer{markers.marker.producer_id};
-  TRY(const MarkerVerdict verdict, judge_marker(markers, partition->producers().find(producer)));
+  const ProducerEntry* const entry = partition->producers().find(producer);
+  TRY(const MarkerVerdict verdict, judge_marker(markers, entry));
   if (verdict == MarkerVerdict::kSkip) {
     skipped_.add(*partition, producer);
     return Pending{&target, topic->id, partition->leader_epoch(), partition->view().end};
   }
+  protocol::EndTxnMarker marker = markers.marker;
+  protocol::Bytes abort_batch;
+  std::optional<storage::Offset> hanging_first;
+  if (would_commit_hanging(marker, entry)) {
+    marker.type = protocol::ControlType::kAbort;
+    abort_batch = protocol::build_end_txn_batch(marker, lane_.clock().wall_now());
+    batch = abort_batch;
+    hanging_first = entry->transaction_first;
+  }
   TRY(const storage::Appended appended,
       partition->store().append_internal(*partition, batch, lane_.clock().wall_now(), storage::Purpose::kEssential));
-  observer_(*partition, markers.marker);
+  if (hanging_first)
+    log(LogLevel::kWarning, "transactions",
+        "aborted a hanging transaction instead of committing it with a later one of its producer",
+        {{"topic", topic->name},
+         {"partition", std::to_string(target.index)},
+         {"first_offset", std::to_string(hanging_first->value)},
+         {"producer_id", std::to_string(producer.value)}});
+  observer_(*partition, marker);
   return Pending{&target, topic->id, partition->leader_epoch(), appended.end};
 }
 
