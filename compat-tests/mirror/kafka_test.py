@@ -289,7 +289,7 @@ class FromOldestKafka(KafkaCase):
         self.assertEqual(ours.committed("lagging", "ledger"), 5)
 
 
-if __name__ == "__main__":
+def run_if_kafka_is_available():
     try:
         for tool, package in (("java", "openjdk-17-jdk-headless"), ("mvn", "maven"), ("kcat", "kcat")):
             fetched.needs(tool, package)
@@ -301,3 +301,7 @@ if __name__ == "__main__":
         print(f"not run: {why}")
         sys.exit(77)
     unittest.main()
+
+
+if __name__ == "__main__":
+    run_if_kafka_is_available()

@@ -13,11 +13,14 @@ import org.apache.flink.connector.kafka.sink.KafkaRecordSerializationSchema;
 import org.apache.flink.connector.kafka.sink.KafkaSink;
 import org.apache.flink.connector.kafka.source.KafkaSource;
 import org.apache.flink.connector.kafka.source.enumerator.initializer.OffsetsInitializer;
+import org.apache.flink.core.execution.JobClient;
+import org.apache.flink.core.execution.SavepointFormatType;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 
 /**
  * Emits the running count of its input through an exactly-once sink, on an embedded MiniCluster. It restores the newest checkpoint of an
- * earlier process; otherwise it would count from 1 again. Arguments: broker, input, output, working directory.
+ * earlier process; otherwise it would count from 1 again. When the file "stop" appears in the working directory, it stops with a savepoint,
+ * which the next process restores instead. Arguments: broker, input, output, working directory.
  */
 public class FlinkCount {
     public static void main(String[] arguments) throws Exception {
@@ -44,7 +47,11 @@ public class FlinkCount {
             .reduce((count, one) -> count + one).uid("count")
             .map(count -> Long.toString(count))
             .sinkTo(sink).uid("output");
-        job.execute();
+        JobClient running = job.executeAsync();
+        var result = running.getJobExecutionResult();
+        while (!result.isDone() && !Files.exists(Path.of(arguments[3], "stop"))) Thread.sleep(200);
+        if (!result.isDone()) running.stopWithSavepoint(false, Path.of(arguments[3], "savepoints").toUri().toString(), SavepointFormatType.CANONICAL).get();
+        result.get();
     }
 
     private static Configuration settings(Path directory) throws IOException {
@@ -57,11 +64,18 @@ public class FlinkCount {
         settings.setString("execution.checkpointing.dir", checkpoints.toUri().toString());
         settings.setString("execution.checkpointing.interval", "3 s");  // a kill is likely to interrupt a transaction
         settings.setString("execution.checkpointing.externalized-checkpoint-retention", "RETAIN_ON_CANCELLATION");
-        newestCheckpoint(checkpoints).ifPresent(checkpoint -> {
+        Optional<Path> newest = newestCheckpoint(checkpoints);
+        savepoint(directory).or(() -> newest).ifPresent(checkpoint -> {
             System.out.println("restoring " + checkpoint);
             settings.setString("execution.state-recovery.path", checkpoint.toUri().toString());
         });
         return settings;
+    }
+
+    private static Optional<Path> savepoint(Path directory) throws IOException {
+        try (Stream<Path> savepoints = Files.list(Files.createDirectories(directory.resolve("savepoints")))) {
+            return savepoints.findAny();
+        }
     }
 
     /** A complete checkpoint has the file JOB/chk-NUMBER/_metadata. The numbers continue after a restore. */
