@@ -101,7 +101,8 @@ bool PassFilter::run(DirectoryView& view, const InspectionPass& pass, bool is_la
 
 InspectSummary PassFilter::finish() {
   if (first_suspect_) {
-    first_suspect_->what = "the directory kept changing, so this could not be confirmed: " + first_suspect_->what;
+    first_suspect_->what = "the directory kept changing, so this could not be confirmed: " + first_suspect_->what +
+                           "; run the command again, or on a stopped broker";
     report(*first_suspect_);
   } else if (unexplained_gaps_ > 0) {
     report({.what = "the broker changed files while they were listed, so rows may be missing; run the command again"});

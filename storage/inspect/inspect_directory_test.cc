@@ -98,7 +98,8 @@ TEST_F(InspectDirectory, PassesAreBoundedAndAnOpenQuestionIsNoSuccess) {
     out.finding({.what = "race " + std::to_string(passes_)});
   });
   EXPECT_EQ(lines_.findings, (Lines{"! damage", "! the directory kept changing, so this could not be confirmed: race " +
-                                                    std::to_string(kInspectionPassesMax)}));
+                                                    std::to_string(kInspectionPassesMax) +
+                                                    "; run the command again, or on a stopped broker"}));
 }
 
 TEST_F(InspectDirectory, AListingThatARaceCutShortSaysSo) {
