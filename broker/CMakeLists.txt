@@ -123,7 +123,7 @@ target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
 
 braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
-braid_test(broker_test FOLDERS ${foundation_folders} ${folders}
+braid_test(broker_test MERGED FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)
 # The simulation replaces the C library's thread functions, so it is a program of its own. Its threads never run at the same time.
 if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
