@@ -107,8 +107,6 @@ class ReplyPromise {
   bool is_pointless() const { return address_.sink.expired(); }
   /// The loop of the connection.
   boost::asio::io_context* loop() const { return address_.loop; }
-  /// For a request that holds back those behind it.
-  EffectNotice effect_notice() const { return {address_, slot_}; }
 
  private:
   ReplyAddress address_;

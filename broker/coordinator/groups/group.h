@@ -39,8 +39,6 @@ class Group final : public LiveGroup {
   /// The state before this one.
   GroupState previous_state() const { return previous_state_; }
   void enter(GroupState state, protocol::WallTime now);
-  /// When it got into its state; -1: long ago.
-  std::int64_t state_since() const { return state_since_; }
 
   std::int32_t generation() const { return generation_; }
   const std::optional<std::string>& protocol_type() const { return protocol_type_; }
@@ -137,7 +135,7 @@ class Group final : public LiveGroup {
   const std::string id_;
   GroupState state_ = GroupState::kEmpty;
   GroupState previous_state_ = GroupState::kEmpty;
-  std::int64_t state_since_ = -1;
+  std::int64_t state_since_ = -1;  // when it entered its state; -1: long ago
   std::int32_t generation_ = 0;
   std::optional<std::string> protocol_type_;
   std::optional<std::string> protocol_name_;

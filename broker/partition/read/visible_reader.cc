@@ -17,13 +17,16 @@
 namespace braid::broker {
 namespace {
 
-/// Estimates the size of a read from the partition's average record size.
 std::size_t estimate_bytes(const storage::PartitionView& view, const storage::ReadRequest& request) {
-  const std::int64_t record_bytes = 1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value);
-  return std::min(request.bytes_max, static_cast<std::size_t>(record_bytes * (request.end.value - request.from.value)));
+  return std::min(request.bytes_max,
+                  average_record_bytes(view) * static_cast<std::size_t>(request.end.value - request.from.value));
 }
 
 }  // namespace
+
+std::size_t average_record_bytes(const storage::PartitionView& view) {
+  return static_cast<std::size_t>(1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value));
+}
 
 /// Packing can move all bytes of a read, so it is done by the thread that has read them.
 struct VisibleReader::Packed {

@@ -19,6 +19,9 @@ namespace braid::broker {
 
 class MappedReads;
 
+/// The stored size of a partition's average record, at least 1, for estimating the size of a read.
+std::size_t average_record_bytes(const storage::PartitionView& view);
+
 /// Reads what a client may see: the batches below visible_end(), of a topic or a view, with their aborted transactions.
 /// Partitions go to the store together, so that it can merge their I/O.
 ///

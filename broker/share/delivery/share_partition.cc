@@ -66,13 +66,8 @@ void SharePartition::offer() {
   }
 }
 
-std::size_t SharePartition::average_record_bytes() const {
-  const storage::PartitionView view = source_->view();
-  return static_cast<std::size_t>(1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value));
-}
-
 std::size_t SharePartition::acquirable_bytes() {
-  return average_record_bytes() * static_cast<std::size_t>(readable_end() - records_->next_offset());
+  return average_record_bytes(source_->view()) * static_cast<std::size_t>(readable_end() - records_->next_offset());
 }
 
 /// Reads little more than can be acquired, because the rest would be read again for the next member.
@@ -80,7 +75,7 @@ SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, 
   const std::int64_t wanted = std::min(records_max, records_->room());
   storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{readable_end()},
                                kShareReadBytesMax};
-  const std::size_t expected_bytes = average_record_bytes() * static_cast<std::size_t>(wanted);
+  const std::size_t expected_bytes = average_record_bytes(source_->view()) * static_cast<std::size_t>(wanted);
   if (is_view || request.from < source_->view().compacted_end) {
     request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
   } else {

@@ -110,7 +110,6 @@ class SharePartition final
   LaneServices& lane() const { return context_.registry.lane(); }
   Isolation isolation();
   std::int64_t readable_end() { return visible_end(*source_, isolation()).value; }
-  std::size_t average_record_bytes() const;
   /// Follows every change of the records.
   void records_changed();
   void arm_lock_timer(protocol::Instant due);
