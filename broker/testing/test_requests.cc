@@ -82,7 +82,30 @@ auto with_produce(const std::optional<protocol::ByteView>& records, const Produc
   return use(request);
 }
 
+Produced produced_in(const ProduceResponse& response) {
+  protocol::check(response.responses.size() == 1 && response.responses[0].partition_responses.size() == 1,
+                  "each partition is answered");
+  const auto& told = response.responses[0].partition_responses[0];
+  Produced produced{told.error_code,
+                    told.base_offset,
+                    told.log_append_time_ms,
+                    told.log_start_offset,
+                    std::string(told.error_message.value_or("")),
+                    {}};
+  for (const auto& error : told.record_errors)
+    produced.record_errors.emplace_back(error.batch_index, std::string(error.batch_index_error_message.value_or("")));
+  return produced;
+}
+
 }  // namespace
+
+Produced decode_produced(protocol::ByteView body, std::int16_t version) {
+  protocol::Reader in(body);
+  protocol::Arena arena;
+  ProduceResponse response;
+  protocol::check(protocol::decode(in, version, arena, response).has_value(), "a response decodes");
+  return produced_in(response);
+}
 
 protocol::Bytes produce_frame(const std::optional<protocol::ByteView>& records, const ProduceTo& to) {
   return with_produce(records, to, [&](const ProduceRequest& request) { return frame_of(request, to.version); });
@@ -90,19 +113,7 @@ protocol::Bytes produce_frame(const std::optional<protocol::ByteView>& records, 
 
 Produced produce(TestNode& node, const std::optional<protocol::ByteView>& records, const ProduceTo& to) {
   return with_produce(records, to, [&](const ProduceRequest& request) {
-    const auto response = node.ask<ProduceResponse>(request, to.version);
-    protocol::check(response.responses.size() == 1 && response.responses[0].partition_responses.size() == 1,
-                    "each partition is answered");
-    const auto& told = response.responses[0].partition_responses[0];
-    Produced produced{told.error_code,
-                      told.base_offset,
-                      told.log_append_time_ms,
-                      told.log_start_offset,
-                      std::string(told.error_message.value_or("")),
-                      {}};
-    for (const auto& error : told.record_errors)
-      produced.record_errors.emplace_back(error.batch_index, std::string(error.batch_index_error_message.value_or("")));
-    return produced;
+    return produced_in(node.ask<ProduceResponse>(request, to.version));
   });
 }
 

@@ -47,6 +47,8 @@ struct Produced {
 };
 
 protocol::Bytes produce_frame(const std::optional<protocol::ByteView>& records, const ProduceTo& to = {});
+/// The only partition of a Produce response without its header.
+Produced decode_produced(protocol::ByteView body, std::int16_t version);
 /// Null records: none.
 Produced produce(TestNode& node, const std::optional<protocol::ByteView>& records, const ProduceTo& to = {});
 

@@ -10,11 +10,11 @@
 #include "broker/directories/testing/deterministic_threads.h"
 #include "broker/directories/testing/journal.h"
 #include "broker/testing/test_requests.h"
-#include "protocol/messages/00_produce.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/22_init_producer_id.h"
 #include "protocol/messages/24_add_partitions_to_txn.h"
 #include "protocol/messages/26_end_txn.h"
+#include "protocol/messages/api_key.h"
 
 namespace braid::broker {
 namespace {
@@ -106,11 +106,14 @@ bool SimulatedProducer::write(const NamedPartition& partition) {
     const protocol::Instant sent_at = virtual_now();
     const std::optional<Reply> reply = with_.broker.exchange(produce_frame(batch, to));
     if (!reply) return std::nullopt;
-    const auto response = receive<protocol::ProduceRequest, protocol::ProduceResponse>(*reply, to.version);
-    const auto& result = response->message.responses[0].partition_responses[0];
-    if (result.error_code == ErrorCode::kNone)
+    const std::optional<protocol::Bytes> bytes = transmit(*reply);
+    protocol::check(bytes.has_value(), "a Produce response needs no file");
+    const std::size_t header_bytes =
+        reply_header_bytes({protocol::find_api(static_cast<std::int16_t>(protocol::ApiKey::kProduce)), to.version, 0});
+    const Produced result = decode_produced(protocol::ByteView(*bytes).subspan(header_bytes), to.version);
+    if (result.error == ErrorCode::kNone)
       with_.history.acknowledged(partition, serial, {result.base_offset, sent_at, virtual_now(), transaction_});
-    return result.error_code;
+    return result.error;
   });
 }
 
