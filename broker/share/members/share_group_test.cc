@@ -148,11 +148,14 @@ TEST_F(ShareStates, AReadFencesEarlierLeadersAndAResetFencesAll) {
   EXPECT_EQ(run(StateOperation::kSummarize, {.leader_epoch = 9}).state.leader_epoch, 9) << "no leader has read it";
 }
 
-TEST_F(ShareStates, OnlyAClusterRefusesAResetFromALowerGroupEpoch) {
+TEST_F(ShareStates, OnlyASingleBrokersOwnResetMayHaveALowerGroupEpoch) {
   run(StateOperation::kInitialize, {.state_epoch = 5, .start_offset = 10});
   EXPECT_EQ(run(StateOperation::kInitialize, {.state_epoch = 2, .start_offset = 0}).error,
             ErrorCode::kFencedStateEpoch);
   StateCall reset{StateOperation::kInitialize, {"g", {}, 0}, {.state_epoch = 2, .start_offset = 0}};
+  StateCall requested = reset;
+  EXPECT_FALSE(table.decide(requested, {{}, true, false, 500}).has_value());
+  reset.is_local = true;
   EXPECT_TRUE(table.decide(reset, {{}, true, false, 500}).has_value());
   EXPECT_EQ(reset.error, ErrorCode::kNone);
 }

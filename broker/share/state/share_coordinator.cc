@@ -92,6 +92,7 @@ boost::asio::awaitable<void> ShareCoordinator::attempt(StateCall& call, protocol
   if (address) {
     co_await remote_.call(*address, call);
   } else {
+    call.is_local = true;
     co_await serve(call, until);
   }
 }

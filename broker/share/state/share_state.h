@@ -99,6 +99,7 @@ struct StateCall {
   ShareKey key = {};
   ShareState state = {};
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
+  bool is_local = false;  // it comes from this broker and not from a request
 };
 
 }  // namespace braid::broker

@@ -57,8 +57,8 @@ MaybeRecord initialize(StateCall& call, const Entry* entry, const Circumstances&
   const bool has_start = call.state.start_offset >= 0;
   if (entry != nullptr && entry->state.start_offset >= 0) {
     if (!has_start) return std::nullopt;  // a repeated or late request must not undo deliveries
-    // On a single broker no request is late, and a lower epoch comes from a group that was restored from a backup.
-    if (given.fences_leaders && call.state.state_epoch < entry->state.state_epoch)
+    // A single broker's own call is never late, so its lower epoch comes from a group that was restored from a backup.
+    if ((given.fences_leaders || !call.is_local) && call.state.state_epoch < entry->state.state_epoch)
       return refuse(call, ErrorCode::kFencedStateEpoch);
   }
   const ShareState state{call.state.state_epoch, kNeverRead, std::max(call.state.start_offset, kNoStartOffset),
