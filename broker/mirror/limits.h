@@ -89,7 +89,7 @@ inline constexpr std::size_t kMirrorMessageBytesMax = 1000;
 inline constexpr std::size_t kMirrorNoticesPerKindMax = 1000;
 /// Before a promotion, the source's end offsets must stand still for this long after the mirror has caught up.
 inline constexpr double kMirrorQuietSeconds = 1;
-/// A forced promotion waits this long for a last copy of the transactional ids from a source that may be lost.
+/// A forced promotion waits this long for a last copy of the groups and transactional ids. The source may be lost.
 inline constexpr double kMirrorForcedWaitSeconds = 10;
 
 }  // namespace braid::broker

@@ -12,6 +12,7 @@ namespace braid::broker {
 namespace {
 
 constexpr std::string_view kForcedNotice = "forced";
+constexpr std::string_view kForcedTopicNotice = "forced_topic";
 constexpr std::string_view kNoLocalCopyNotice = "no_local_copy";
 constexpr std::string_view kGroupNotice = "group";
 
@@ -114,14 +115,24 @@ Outcome<> Promotion::check(const MirrorReport& report, double asked_at, double n
     if (ready.has_error()) return Failure{"refused: " + ready.error().message + " (--force overrides this)"};
     return *ready && has_notices ? accept(report) : Outcome<>();
   }
-  waiting_for_ = "trying to copy the transactional ids a last time";
+  waiting_for_ = "trying to copy the groups and the transactional ids a last time";
   const bool has_tried = happened_since(report.transactions_attempt_age_ms, asked_at, began_at_);
-  if (!has_tried && now - began_at_ < std::min(kMirrorForcedWaitSeconds, options_.timeout_seconds)) return {};
+  const bool lacks_groups = report.error.cause != MirrorCause::kSourceUnavailable &&
+                            !happened_since(report.groups.refresh_age_ms, asked_at, began_at_);
+  const bool may_wait = now - began_at_ < std::min(kMirrorForcedWaitSeconds, options_.timeout_seconds);
+  if (may_wait && (!has_tried || lacks_groups)) return {};
   MirrorReport forced = report;
   if (!has_tried)
     forced.notices.add(kForcedNotice, "",
                        "the last copy of the transactional ids did not finish in time, so recent ones may be missing");
+  if (lacks_groups)
+    forced.notices.add(kForcedNotice, MirrorCause::kOffsetsPending,
+                       "the last copy of the groups did not finish in time, so recent offsets may be missing");
   if (!report.error.empty()) forced.notices.add(kForcedNotice, report.error.cause, report.error.message);
+  for (const auto& [name, topic] : report.topics)
+    if (topic.phase == MirrorPhase::kMirroring && topic.partition_count > 0 && !topic.error.empty() &&
+        topic.error.cause != report.error.cause)
+      forced.notices.add(kForcedTopicNotice, name, cause_and_message(topic.error));
   return accept(std::move(forced));
 }
 

@@ -77,7 +77,7 @@ struct Site {
     MirrorReport report{error, age_ms(refreshed_at)};
     report.transactions_attempt_age_ms = age_ms(attempted_at);
     report.groups = groups;
-    report.groups.refresh_age_ms = report.refresh_age_ms;
+    report.groups.refresh_age_ms = now < groups_copied_from ? kNeverMs : report.refresh_age_ms;
     if (request.refresh && phase == MirrorPhase::kMirroring) report.notices = notices;
     MirrorTopicReport& topic = report.topics["orders"] = {phase, false, 2, topic_error};
     for (std::int32_t index = 0; index < 2; ++index)
@@ -111,6 +111,7 @@ struct Site {
   std::int32_t open_transactions = 0;
   std::int64_t offsets_per_tick = 10;
   double refresh_seconds = 0.25;
+  double groups_copied_from = 0;
   bool fetches = true;
   bool completes = true;
   bool is_down = false;
@@ -239,6 +240,36 @@ TEST(Promotion, ForceWaitsForOneAttemptToCopyButNotForASilentSource) {
     ASSERT_EQ(notices.size(), is_silent ? 2U : 1U);
     EXPECT_EQ(notices.back(), (MirrorNotice{"forced", "source_unavailable", "connection refused"}));
   }
+}
+
+TEST(Promotion, ForceWaitsForTheGroupsOfASourceThatRespondsOrSaysThatItDidNot) {
+  Site slow;
+  slow.groups_copied_from = 3;
+  EXPECT_EQ(slow.promote({.force = true}), "promoted");
+  EXPECT_NEAR(slow.now, 3, 0.5);
+  EXPECT_TRUE(slow.accepted.notices.empty());
+  Site stuck;
+  stuck.groups_copied_from = 500;
+  EXPECT_EQ(stuck.promote({.force = true}), "promoted");
+  EXPECT_NEAR(stuck.now, kMirrorForcedWaitSeconds, 0.5);
+  const std::vector<MirrorNotice> notices = stuck.accepted.notices.list();
+  ASSERT_EQ(notices.size(), 1U);
+  EXPECT_TRUE(says(notices.front().text(), "forced 'offsets_pending'", "the last copy of the groups"));
+}
+
+TEST(Promotion, ForceNamesTheErrorOfATopicUnlessAllTopicsHaveIt) {
+  const auto forced_with = [](const MirrorError& of_topic, const MirrorError& of_all) {
+    Site site;
+    site.topic_error = of_topic;
+    site.error = of_all;
+    EXPECT_EQ(site.promote({.force = true}), "promoted");
+    std::string texts;
+    for (const MirrorNotice& notice : site.accepted.notices.list()) texts += notice.text();
+    return texts;
+  };
+  const MirrorError too_few = mirror_error(MirrorCause::kLocalUnavailable, "partitions are missing");
+  EXPECT_EQ(forced_with(too_few, MirrorError()), "forced_topic 'orders': local_unavailable: partitions are missing");
+  EXPECT_EQ(forced_with(source_is_lost(), source_is_lost()), "forced 'source_unavailable': connection refused");
 }
 
 void inject_fault(Site& site, std::mt19937_64& random, bool source_moves) {
