@@ -92,6 +92,10 @@ MirrorReport Mirror::local_report(const MirrorRequest& request) {
     const TopicImage* const local = image->find(name);
     if (local != nullptr && local->settings->mirror != nullptr) {
       if (!report.topics.contains(name)) report.topics[name] = report_of(*local, request);
+      if (request.topics && promoter_.has_unfenced_aborts(local->id))
+        report.notices.add(TransactionNotice::kNotFenced, "",
+                           "a transaction coordinator was unavailable, so it may accept a repeated commit of a "
+                           "transaction whose records the promotion has aborted");
     } else if (follower_ != nullptr && follower_->topics().source().selected.contains(name) &&
                (local == nullptr || !local->settings->view)) {
       report.topics[name].error = follower_->topics().error_of(name, local);

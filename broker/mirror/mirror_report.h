@@ -77,6 +77,7 @@ struct MirrorReport {
   std::int64_t refresh_age_ms = kNeverMs;
   std::map<std::string, MirrorTopicReport> topics = {};
   /// What a promotion would leave behind. Only a refresh or a check gets them, which need Alter on the cluster.
+  /// A request that names topics also gets what their promotion has left behind, without an item.
   MirrorNotices notices = {};
   /// Like `refresh_age_ms` for the transactional ids alone, but a failed attempt counts too. 0 if none is to be made.
   std::int64_t transactions_attempt_age_ms = 0;

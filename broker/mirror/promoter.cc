@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/config/excerpt.h"
+#include "broker/coordinator/transactions/transaction_metadata.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/features.h"
 #include "broker/mirror/limits.h"
@@ -30,6 +31,14 @@ protocol::Result<void> abort_open_transactions(Partition& partition, protocol::W
          {"first_offset", std::to_string(open.transaction_first->value)}});
   }
   return protocol::ok();
+}
+
+/// Only live brokers are asked, so a coordinator without a leader causes no error.
+bool has_all_transaction_coordinators(const MetadataImage& image) {
+  const TopicImage* const topic = image.find(kTransactionStateTopic);
+  for (std::int32_t index = 0; topic != nullptr && index < topic->partition_count; ++index)
+    if (image.leader(*topic, index) < 0) return false;
+  return true;
 }
 
 }  // namespace
@@ -101,21 +110,27 @@ void Promoter::for_each_unsealed(const std::vector<MetadataImage::TopicPointer>&
 // coordinator must not keep the topics read-only, so this gives up after a while.
 asio::awaitable<void> Promoter::abort_copies(const std::vector<MetadataImage::TopicPointer>& topics) {
   std::set<std::int64_t> producers;
-  for_each_unsealed(topics, [&producers](Partition& partition) {
-    for (const ProducerTable::Listed& open : partition.producers().list())
-      if (open.transaction_first) producers.insert(open.producer.value);
+  std::set<protocol::Uuid> affected;
+  for_each_unsealed(topics, [&producers, &affected](Partition& partition) {
+    for (const ProducerTable::Listed& open : partition.producers().list()) {
+      if (!open.transaction_first) continue;
+      producers.insert(open.producer.value);
+      affected.insert(partition.topic().id);
+    }
   });
   if (producers.empty() || !all_brokers_support(*context_.metadata.image(), FeatureLevel::kMigration)) co_return;
   MirrorRequest request{MirrorRequest::Action::kAbortCopies};
   request.producer_ids.assign(producers.begin(), producers.end());
   const protocol::Instant deadline = context_.now() + kMirrorPeerTimeout;
   while (context_.now() < deadline) {
+    const bool has_coordinators = has_all_transaction_coordinators(*context_.metadata.image());
     const protocol::ErrorCode error = co_await abort_transaction_copies(context_, request.producer_ids);
     auto asking = ask_other_brokers(context_, request, ClusterReport());
     const ClusterReport others = co_await std::move(asking);
-    if (error == protocol::ErrorCode::kNone && others.is_complete) co_return;
+    if (has_coordinators && error == protocol::ErrorCode::kNone && others.is_complete) co_return;
     co_await delay(kMirrorRetryPause);
   }
+  unfenced_.merge(affected);
   log(LogLevel::kWarning, "mirror",
       "a transaction coordinator is unavailable, so it may accept a repeated commit of an aborted transaction",
       {{"producers", std::to_string(producers.size())}});

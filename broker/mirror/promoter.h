@@ -22,6 +22,8 @@ class Promoter {
   boost::asio::awaitable<MirrorResponse> begin(std::vector<std::string> names);
   /// Does this broker's part, in the background, until no topic is being promoted.
   void proceed();
+  /// Whether this broker, since it started, has aborted transactions of the topic without telling every coordinator.
+  bool has_unfenced_aborts(const protocol::Uuid& topic) const { return unfenced_.contains(topic); }
 
  private:
   struct Seal {
@@ -43,6 +45,7 @@ class Promoter {
 
   const MirrorContext& context_;
   bool running_ = false;
+  std::set<protocol::Uuid> unfenced_;
 };
 
 /// Whether the end of the mirrored records is recorded for each partition.

@@ -95,9 +95,12 @@ Outcome<bool> Promotion::step(const Outcome<MirrorReport>& response, double aske
   const std::vector<std::string> names = request().topics.value_or(std::vector<std::string>());
   for (const std::string& name : names)
     if (!response->topics.contains(name)) return Failure{"topic " + name + " is not mirrored"};
-  if (stage_ == Stage::kCompleting)
-    return std::ranges::all_of(response->topics,
-                               [](const auto& entry) { return entry.second.phase == MirrorPhase::kPromoted; });
+  if (stage_ == Stage::kCompleting) {
+    const bool is_done = std::ranges::all_of(
+        response->topics, [](const auto& entry) { return entry.second.phase == MirrorPhase::kPromoted; });
+    if (is_done) accepted_.notices.merge(response->notices);
+    return is_done;
+  }
   TRY_DO(check(*response, asked_at, now));
   return false;
 }

@@ -33,6 +33,7 @@ class Promotion {
   /// For a progress message.
   const std::string& waiting_for() const { return waiting_for_; }
   /// The topics to promote as they were before, and the notices. It is set once request() asks for the promotion.
+  /// The last step may add notices.
   const MirrorReport& accepted() const { return accepted_; }
 
  private:

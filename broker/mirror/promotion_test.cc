@@ -79,6 +79,7 @@ struct Site {
     report.groups = groups;
     report.groups.refresh_age_ms = now < groups_copied_from ? kNeverMs : report.refresh_age_ms;
     if (request.refresh && phase == MirrorPhase::kMirroring) report.notices = notices;
+    if (phase != MirrorPhase::kMirroring) report.notices = late_notices;
     MirrorTopicReport& topic = report.topics["orders"] = {phase, false, 2, topic_error};
     for (std::int32_t index = 0; index < 2; ++index)
       if (const Part& part = parts.at(static_cast<std::size_t>(index)); part.has_leader)
@@ -107,6 +108,7 @@ struct Site {
   MirrorError error = {};
   MirrorError topic_error = {};
   MirrorNotices notices = {};
+  MirrorNotices late_notices = {};
   MirrorGroupsReport groups = {};
   std::int32_t open_transactions = 0;
   std::int64_t offsets_per_tick = 10;
@@ -218,6 +220,15 @@ TEST(Promotion, ALostResponseKeepsTheNotices) {
   site.loses_promote_response = true;
   EXPECT_EQ(site.promote({}), "promoted");
   EXPECT_EQ(site.accepted.notices.list(), (std::vector<MirrorNotice>{{"kind", "item", "message"}}));
+}
+
+TEST(Promotion, NoticesThatAriseAfterTheCommitAreAdded) {
+  Site site;
+  site.notices.add("early", "item", "message");
+  site.late_notices.add("late", "", "message");
+  EXPECT_EQ(site.promote({.force = true}), "promoted");
+  EXPECT_EQ(site.accepted.notices.list(),
+            (std::vector<MirrorNotice>{{"early", "item", "message"}, {"late", "", "message"}}));
 }
 
 TEST(Promotion, ATimeoutAfterTheCommitSaysThatTheBrokersGoOn) {

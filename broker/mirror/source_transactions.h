@@ -23,6 +23,7 @@ struct TransactionNotice {
   static constexpr std::string_view kNotCopied = "transactional_id_not_copied";
   static constexpr std::string_view kHidden = "transactional_id_hidden";
   static constexpr std::string_view kOutdated = "transactional_ids_outdated";
+  static constexpr std::string_view kNotFenced = "transaction_not_fenced";
 };
 
 struct SourceTransactionalId {

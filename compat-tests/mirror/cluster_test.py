@@ -119,6 +119,29 @@ class InACluster(MirrorCase):
             self.assert_same(ours, standby, "orders", PARTITIONS)
             self.assertEqual(standby.values("orders"), ["first", "theirs", "second", "ours"])
 
+    @unittest.skipUnless(os.environ.get("BRAID_FULL"), "it waits for a failover and two timeouts")
+    def test_force_says_that_a_coordinator_without_a_leader_was_not_told(self):
+        source = self.broker()
+        theirs = self.session(source.port)
+        settings = {**SMALL, **QUICK, "mirror.bootstrap.servers": source.address, "default.replication.factor": 3, "broker.session.timeout.ms": 3000,
+                    "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+        with Cluster(3, settings, LAYOUTS) as self.cluster:
+            ours = self.ours = self.session(*(broker.port for broker in self.cluster.brokers.values()))
+            theirs.create("orders")
+            Producer(theirs, "hanging", version=1).send("orders", "undecided")
+            self.address = self.cluster.bootstrap
+            self.await_status("orders", lambda row: row["open_transactions"] == 1)
+            wait_until(lambda: len(ours.call(None, "metadata", 9, topics=None)["topics"]) == 2, "the coordinator's topic")
+            port = ours.port_of(("__transaction_state", 0))
+            next(broker for broker in self.cluster.brokers.values() if broker.port == port).kill()
+            survivor = next(broker for broker in self.cluster.brokers.values() if broker.port != port)
+            wait_until(lambda: len(Admin(survivor.port).metadata(None)["brokers"]) == 2, "the failover")
+            self.address = survivor.address
+            self.await_status("orders", lambda row: row["open_transactions"] == 1)
+            done = self.attempt("promote", "--all", "--force")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn("warning: transaction_not_fenced: ", done.stderr)
+
     @unittest.skipUnless(os.environ.get("BRAID_FULL"), "it waits for two failovers")
     def test_a_first_copy_skips_deleted_records_under_every_leader(self):
         # The script has one batch, at its log start, and stays ahead of the mirror until `end` is lowered.

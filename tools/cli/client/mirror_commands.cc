@@ -66,15 +66,20 @@ std::string mirror_groups_text(const MirrorGroupsReport& groups) {
 Outcome<> drive_promotion(ClientSession& session, Promotion& promotion) {
   double noted_at = client::seconds_now();
   std::set<std::string> printed;
+  const auto print_new_notices = [&] {
+    for (const MirrorNotice& notice : promotion.accepted().notices.list())
+      if (printed.insert(notice.text()).second) session.note("warning: " + notice.text());
+  };
   while (true) {
     const MirrorRequest request = promotion.request();
-    if (request.action == MirrorRequest::Action::kPromote)
-      for (const MirrorNotice& notice : promotion.accepted().notices.list())
-        if (printed.insert(notice.text()).second) session.note("warning: " + notice.text());
+    if (request.action == MirrorRequest::Action::kPromote) print_new_notices();
     const double asked_at = client::seconds_now();
     const Outcome<MirrorReport> response = call_mirror(session, request);
     TRY(const bool is_done, promotion.advance(response, asked_at, client::seconds_now()));
-    if (is_done) return {};
+    if (is_done) {
+      print_new_notices();
+      return {};
+    }
     if (promotion.request().action != request.action && response.has_value()) continue;
     if (asked_at - noted_at >= kMirrorProgressSeconds) {
       noted_at = asked_at;
