@@ -6,6 +6,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "protocol/base/utf8.h"
 
 namespace braid::broker {
 namespace {
@@ -46,6 +47,11 @@ std::vector<std::string_view> split_patterns(std::string_view list) {
   }
   if (begin != end) patterns.push_back(list.substr(begin, end - begin));
   return patterns;
+}
+
+// Java's dot matches no line break, but the default must also select a group id that was read from a file with one.
+bool NameFilter::Rule::matches(std::string_view name) const {
+  return pattern.text == ".*" ? protocol::is_utf8(name) : regex.matches(name).value_or(false);
 }
 
 Outcome<std::vector<NameFilter::Rule>> NameFilter::load_rules(const Config& config, const std::string& key) {

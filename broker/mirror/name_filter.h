@@ -42,7 +42,7 @@ class NameFilter {
     NamePattern pattern;
     JavaRegex regex;
 
-    bool matches(std::string_view name) const { return regex.matches(name).value_or(false); }
+    bool matches(std::string_view name) const;
   };
 
   static Outcome<std::vector<Rule>> load_rules(const Config& config, const std::string& key);

@@ -52,6 +52,12 @@ TEST(NameFilter, TheDefaultsSelectEverythingAndAnEmptyListNothing) {
   EXPECT_FALSE(filter_of("")->selects("orders"));
 }
 
+TEST(NameFilter, TheDefaultSelectsNamesWithLineBreaks) {
+  const auto filter = NameFilter::load(Config(), "mirror.groups");
+  ASSERT_TRUE(filter.has_value());
+  for (const char* name : {"billing\n", "billing\r", "a\nb", ""}) EXPECT_TRUE(filter->selects(name)) << name;
+}
+
 TEST(NameFilter, AnUnusablePatternIsNamedWithItsKey) {
   EXPECT_TRUE(filter_of("a,*").error().message.starts_with("mirror.groups=* "));
   EXPECT_TRUE(filter_of("a", "b,(c,d").error().message.starts_with("mirror.groups.exclude=(c,d "));
