@@ -66,6 +66,19 @@ bool add_topic_problem(const std::string& name, const MirrorTopicReport& topic, 
   return true;
 }
 
+/// The topic that the source's topic is a view of. Empty if it is none, or if its configuration was not read.
+std::string viewed_on_source(const InventoryTopic& topic) {
+  if (topic.configs.has_error()) return {};
+  const auto found = topic.configs->find("view.source");
+  return found == topic.configs->end() ? std::string() : found->second.value.value_or("");
+}
+
+/// Whether the local topic is the view of a mirror, and the source's topic may be the same view.
+bool is_copied_view(const InventoryTopic& theirs, const TopicImage& ours, const MetadataImage& image) {
+  return ours.settings->view.has_value() && image.stored_topic(ours).settings->mirror != nullptr &&
+         (theirs.configs.has_error() || viewed_on_source(theirs) == ours.settings->view->source);
+}
+
 void add_topics(const SourceInventory& source, const LocalInventory& local, std::vector<Finding>& findings) {
   FindingList list(FindingKind::kTopic, findings);
   const std::span<const InventoryTopic> topics = listed_items(source.topics, "Describe on the topics", list);
@@ -77,14 +90,18 @@ void add_topics(const SourceInventory& source, const LocalInventory& local, std:
   for (const InventoryTopic& topic : topics) {
     names.emplace_back(topic.name);
     if (reported.contains(topic.name)) continue;
-    const TopicImage* const ours = local.image.find_stored(topic.name);
-    const bool is_mirror = ours != nullptr && ours->settings->mirror != nullptr;
+    const TopicImage* const ours = local.image.find(topic.name);
+    const bool is_mirror =
+        ours != nullptr && (ours->settings->mirror != nullptr || is_copied_view(topic, *ours, local.image));
+    const std::string viewed = viewed_on_source(topic);
     if (!is_topic_name(topic.name)) {
       list.add(Status::kNotCopied, topic.name, "Braid does not accept the name.");
     } else if (!is_mirror && !local.settings.topics.selects(topic.name)) {
       list.add(Status::kExcluded, topic.name, "mirror.topics or mirror.topics.exclude leaves it out.");
     } else if (!is_mirror && ours != nullptr) {
       add_stopped_topic(topic.name, {std::string(MirrorCause::kNameConflict), "a local topic has this name"}, list);
+    } else if (!is_mirror && !viewed.empty() && !local.settings.topics.selects(viewed)) {
+      list.add(Status::kNotCopied, topic.name, fmt::format("It is a view of {}, which is not mirrored.", viewed));
     } else {
       list.add(Status::kCopied, topic.name);
     }

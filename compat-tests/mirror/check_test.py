@@ -95,6 +95,20 @@ class Check(CheckCase):
         self.assertEqual(len({each["kind"] for each in findings if each["status"] == "unknown"}), 9)
         self.assertEqual([each for each in findings if each["status"] == "copied"], [])
 
+    def test_a_view_counts_as_copied_only_if_both_clusters_have_the_same(self):
+        source = self.broker()
+        theirs = self.session(source.port)
+        for topic in ("orders", "logs"):
+            theirs.create(topic, 1, {"tag.header": "tag"})
+            theirs.create(f"{topic}-new", 1, {"view.source": topic, "view.tags": "new"})
+        ours = self.session(self.mirror_of(source.address, {"mirror.topics.exclude": "logs"}).port)
+        self.await_status("orders", lambda row: row["lag"] == 0)
+        wait_until(lambda: "orders-new" in run("topic", "list", "-b", self.address).stdout, "the view")
+        ours.create("orders-paid", 1, {"view.source": "orders", "view.tags": "paid"})
+        theirs.create("orders-paid")
+        statuses = {each["item"]: each["status"] for each in self.check(NEEDS_ACTION) if each["kind"] == "topic"}
+        self.assertEqual([statuses[name] for name in ("orders-new", "orders-paid", "logs-new")], ["copied", "not_copied", "not_copied"])
+
     def test_missing_rights_are_unknown_on_either_side(self):
         source = self.broker(secured(["mirror"]))
         admin = self.client(source, "admin")
