@@ -93,7 +93,23 @@ AccessCopier::Listing AccessCopier::read_source() {
   if (copies_quotas_)
     listing.quotas =
         take_access_list(client::describe_quotas_on(**broker, link_.deadline()), "mirror.quotas.enable", listing.error);
+  if (!listing.acls) return listing;
+  Outcome<std::set<std::string>> names = read_topic_names();
+  if (names.has_value()) {
+    listing.topics = *std::move(names);
+  } else {
+    listing.acls.reset();
+    keep_worse(listing.error, source_error(names.error()));
+  }
   return listing;
+}
+
+Outcome<std::set<std::string>> AccessCopier::read_topic_names() {
+  TRY(client::Cluster* const cluster, link_.cluster());
+  TRY(const std::vector<client::TopicMetadata> listed, cluster->all_topics(link_.deadline()));
+  std::set<std::string> names;
+  for (const client::TopicMetadata& topic : listed) names.insert(topic.name);
+  return names;
 }
 
 AccessCopier::Step AccessCopier::plan(const Listing& listing, const MetadataImage& image) {
@@ -114,7 +130,7 @@ AccessCopier::Step AccessCopier::plan(const Listing& listing, const MetadataImag
     }
   };
   if (listing.acls)
-    for (const AclDifference& each : compare_acls(*listing.acls, image))
+    for (const AclDifference& each : compare_acls(*listing.acls, image, listing.topics))
       take(each, each.is_removal ? "the mirror deleted an ACL" : "the mirror copied an ACL", acl_text(each.acl));
   if (listing.quotas)
     for (const QuotaDifference& each : compare_quotas(*listing.quotas, image))

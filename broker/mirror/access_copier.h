@@ -40,6 +40,7 @@ class AccessCopier {
   struct Listing {
     std::optional<std::vector<client::AclBinding>> acls = {};
     std::optional<std::vector<client::ClientQuota>> quotas = {};
+    std::set<std::string> topics = {};  // read with the ACLs
     MirrorError error = {};
   };
   /// As many changes as fit into one commit.
@@ -52,6 +53,7 @@ class AccessCopier {
   boost::asio::awaitable<MirrorError> copy();
   // These run on the link's thread.
   Listing read_source();
+  Outcome<std::set<std::string>> read_topic_names();
   Step plan(const Listing& listing, const MetadataImage& image);
 
   const MirrorContext& context_;

@@ -82,7 +82,10 @@ void add_acls(const SourceInventory& source, const MetadataImage& image, std::ve
   const std::string not_followed = why_not_followed("mirror.acls.enable", theirs.size(), image);
   const AclSet& ours = *image.security->acls;
   std::set<Acl> listed;
-  for (const AclDifference& each : compare_acls(*source.acls, image)) {
+  std::set<std::string> source_topics;
+  if (source.topics.listed.has_value())
+    for (const InventoryTopic& topic : *source.topics.listed) source_topics.insert(topic.name);
+  for (const AclDifference& each : compare_acls(*source.acls, image, source_topics)) {
     const std::string_view reason = each.obstacle.empty() ? not_followed : each.obstacle;
     if (reason.empty() || (each.is_removal && !ours.contains(each.acl))) continue;
     listed.insert(each.acl);

@@ -54,13 +54,14 @@ bool restricts(const AclDifference& difference) {
 /// What decides whether one change of an ACL is safe.
 class AclRules {
  public:
-  explicit AclRules(const MetadataImage& image)
+  AclRules(const MetadataImage& image, const std::set<std::string>& source_topics)
       : security_(*image.security),
         progress_(move_progress(image)),
         is_open_(image.broker->boolean("allow.everyone.if.no.acl.found")),
         has_cluster_acl_(security_.acls->evaluate("", "", kClusterResource).has_value()) {
     for (const auto& topic : image.by_name) {
       const MirrorState* const state = image.stored_topic(*topic).settings->mirror.get();
+      if (topic->settings->view && !source_topics.contains(topic->name)) own_views_.emplace_back(topic->name);
       if (state == nullptr && !is_internal_topic(topic->name)) own_topics_.emplace_back(topic->name);
       if (state != nullptr && state->phase != MirrorPhase::kMirroring) promoted_topics_.emplace_back(topic->name);
     }
@@ -77,6 +78,9 @@ class AclRules {
               "With allow.everyone.if.no.acl.found, the first ACL on the cluster could lock out Braid's administrators "
               "or brokers. Give them an ACL first."};
     if (covers_any(acl, own_topics_)) return {acl, false, "It would also apply to a topic on Braid that is no mirror."};
+    // A view has its own ACLs, so it would expose a mirror's records under another name.
+    if (acl.permission == AclPermission::kAllow && covers_any(acl, own_views_))
+      return {acl, false, "It would also apply to a view that only Braid has."};
     return {acl, false, progress_obstacle(acl, acl.permission == AclPermission::kDeny || is_open_)};
   }
 
@@ -104,6 +108,7 @@ class AclRules {
   const bool is_open_;
   const bool has_cluster_acl_;
   std::vector<std::string_view> own_topics_;
+  std::vector<std::string_view> own_views_;
   std::vector<std::string_view> promoted_topics_;
 };
 
@@ -173,13 +178,14 @@ std::string acl_text(const Acl& acl) {
                      acl.pattern_type == PatternType::kPrefixed ? " prefix" : "", acl.resource_name);
 }
 
-std::vector<AclDifference> compare_acls(std::span<const client::AclBinding> source, const MetadataImage& local) {
+std::vector<AclDifference> compare_acls(std::span<const client::AclBinding> source, const MetadataImage& local,
+                                        const std::set<std::string>& source_topics) {
   std::vector<Acl> theirs;
   theirs.reserve(source.size());
   for (const client::AclBinding& binding : source) theirs.push_back(acl_of(binding));
   std::ranges::sort(theirs);
   theirs.erase(std::unique(theirs.begin(), theirs.end()), theirs.end());
-  const access_plan::AclRules rules(local);
+  const access_plan::AclRules rules(local, source_topics);
   std::vector<AclDifference> differences;
   for (const Acl& acl : theirs)
     if (!local.security->acls->contains(acl)) differences.push_back(rules.addition(acl));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,7 +39,9 @@ Acl acl_of(const client::AclBinding& binding);
 std::string acl_text(const Acl& acl);
 
 /// The differences that restrict access come first, so applying any prefix of them grants no more than applying all.
-std::vector<AclDifference> compare_acls(std::span<const client::AclBinding> source, const MetadataImage& local);
+/// A local view counts as mirrored only if it is among `source_topics`.
+std::vector<AclDifference> compare_acls(std::span<const client::AclBinding> source, const MetadataImage& local,
+                                        const std::set<std::string>& source_topics = {});
 
 struct QuotaDifference {
   EntityQuotas owner = {};  // without limits; an address is in its canonical spelling

@@ -226,6 +226,21 @@ class Copy(CheckCase):
         self.assertEqual(sum("--remove" in (each["command"] or "") for each in self.check(NEEDS_ACTION)), 2)
         self.assertEqual((acls_of(ours), quotas_of(ours)), moved)
 
+    def test_an_acl_that_covers_a_view_of_braids_own_is_held_back(self):
+        source = self.broker(OPEN)
+        theirs = self.session(source.port)
+        theirs.create("payments", 1, {"tag.header": "tag"})
+        theirs.create("shared", 1, {"view.source": "payments", "view.tags": "small"})
+        mirror = self.mirror_of(source.address, OPEN | COPIES)
+        self.await_status("payments", lambda row: row["lag"] == 0)
+        wait_until(lambda: "shared" in run("topic", "list", "-b", self.address).stdout, "the view")
+        self.session(mirror.port).create("public-large", 1, {"view.source": "payments", "view.tags": "large"})
+        grants = [acl("guest", "Read Topic", "public-", resource_pattern_type=PREFIXED), acl("guest", "Read Topic", "shared")]
+        require(self.client(source), "create_acls", 3, creations=grants)
+        ours = self.client(mirror)
+        self.assertEqual(wait_until(lambda: acls_of(ours), "the copy"), {("shared", "User:guest", ALLOW)})
+        self.assertIn(("acl", "not_copied", "Allow User:guest from * to Read Topic prefix public-"), self.open_items(self.check(NEEDS_ACTION)))
+
     @unittest.skipUnless(FULL, "it starts a cluster")
     def test_another_controller_goes_on_copying_and_watching(self):
         source = self.broker(OPEN)
