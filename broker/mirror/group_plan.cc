@@ -135,7 +135,7 @@ class GroupPlanner {
 
   /// Whether `offset`, which stands for the source's, should replace the local one.
   bool replaces(const LocalOffset* ours, std::int64_t offset, const client::GroupCommit& theirs,
-                const GroupMemory::Key& key) const {
+                const GroupMemory::Key& key, const FollowedTopic& topic) const {
     if (ours == nullptr || ours->offset < 0) return true;
     if (theirs.error != protocol::ErrorCode::kNone) return false;
     const bool differs = ours->offset != offset || ours->metadata != theirs.metadata;
@@ -144,7 +144,9 @@ class GroupPlanner {
     const auto seen = before_.seen.find(key);
     if (theirs.offset < 0 || (seen != before_.seen.end() && seen->second == theirs.offset)) return false;
     const bool was_reset = seen != before_.seen.end() && theirs.offset < seen->second;
-    const bool may_be_copy = !rules_.marks_copies && !local_.had_members && ours->leader_epoch < 0;
+    // A topic that was created below the feature level may still have copies without a mark.
+    const bool lacks_marks = !rules_.marks_copies || (!facts_.is_share && !topic.mirror->tracks_catch_up);
+    const bool may_be_copy = lacks_marks && !local_.had_members && ours->leader_epoch < 0;
     return offset > ours->offset || (differs && (was_reset || may_be_copy));
   }
 
@@ -158,7 +160,7 @@ class GroupPlanner {
     // Without a stored start offset, the source may still have delivered records that nobody has acknowledged.
     const bool has_offset = !has_error && theirs.offset >= 0;
     const std::int64_t wanted = has_offset ? theirs.offset : topic.mirror->partition(place.second).source_start;
-    if (!replaces(ours, wanted, theirs, key)) {
+    if (!replaces(ours, wanted, theirs, key, topic)) {
       if (has_offset && !local_.has_members) plan_.memory.seen[key] = wanted;
       if (has_offset) renew(place, topic, *ours, theirs);
       return;
@@ -172,7 +174,7 @@ class GroupPlanner {
     if (!end) return;
     const std::int64_t offset = std::min(wanted, *end);
     if (has_offset && offset == wanted) plan_.memory.seen[key] = wanted;
-    if (replaces(ours, offset, theirs, key))
+    if (replaces(ours, offset, theirs, key, topic))
       plan_.writes.push_back({place.first, topic.id, place.second, offset, theirs.metadata, -1, rules_.marks_copies});
   }
 

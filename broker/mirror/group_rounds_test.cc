@@ -151,6 +151,19 @@ TEST_F(GroupCopy, CopiesOfAnEarlierReleaseAgeFromThePromotionButAreNeverDeleted)
   EXPECT_EQ(offset("g"), 5);
 }
 
+TEST_F(GroupCopy, CopiesOfAnEarlierReleaseFollowAResetDuringTheUpgrade) {
+  topics["t"].mirror->tracks_catch_up = false;
+  rules.marks_copies = false;
+  theirs("g") = 10;
+  round();
+  restart();
+  rules.marks_copies = true;
+  theirs("g") = 2;
+  round();
+  EXPECT_EQ(offset("g"), 2);
+  EXPECT_TRUE(group("g").offsets.begin()->second.is_copy);
+}
+
 TEST_F(GroupCopy, DeletionsAreFollowedAcrossARestartButNotForLocalCommits) {
   for (const char* id : {"g", "whole", "part"}) theirs(id) = theirs(id, "u") = 5;
   round();

@@ -47,6 +47,7 @@ class GroupCopyWorld {
     local.environment().set_topic(name, partitions);
     local.environment().set_mirrored(name, true);
     topics[name].stored_name = viewed.empty() ? name : viewed;
+    topics[name].mirror->tracks_catch_up = true;
   }
   void promote(const std::string& name) {
     for (const auto& [each, topic] : topics)
