@@ -10,6 +10,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/metadata/features.h"
 #include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
 #include "broker/mirror/source_transactions.h"
@@ -129,6 +130,8 @@ void add_group(const InventoryGroup& group, const MirrorGroupReport* copy, const
   } else if (group.topics.has_error()) {
     Finding& added = list.add_failure(id, group.topics.error(), "Describe on the group");
     if (group.topics.error().code == protocol::ErrorCode::kGroupAuthorizationFailed) added.status = Status::kNotCopied;
+  } else if (group.summary.type == "share" && !all_brokers_support(local.image, FeatureLevel::kMigration)) {
+    list.add(Status::kNotCopied, id, "Share groups are copied only once all brokers have been upgraded.");
   } else if (copy != nullptr && copy->state() == MirrorGroupState::kFailed) {
     list.add(Status::kNotCopied, id, fmt::format("{}: {}.", copy->error.cause, copy->error.message));
   } else {

@@ -77,6 +77,11 @@ asio::awaitable<void> GroupCopier::copy_round() {
     link_.disconnect();
     co_return;
   }
+  // A coordinator of an earlier release leaves share groups out without an error, so every other broker reports them.
+  const auto is_share = [](const auto& entry) { return entry.second.type == "share"; };
+  if (!all_brokers_support(*context_.metadata.image(), FeatureLevel::kMigration) &&
+      std::ranges::any_of(listing->groups, is_share))
+    keep_worse(listing->error, waits_for_upgrade("share groups"));
   const bool has_groups = !listing->groups.empty() || (listing->configured && !listing->configured->empty());
   if (has_groups) static_cast<void>(co_await context_.groups.runtime().prepare());  // keep_own() finds no coordinator
   const std::string& offsets_topic = context_.groups.runtime().topic_name();

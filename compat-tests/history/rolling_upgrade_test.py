@@ -5,6 +5,7 @@ BRAID_PREVIOUS_PROGRAM names that release's broker. Without it, the test builds 
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import random
@@ -15,6 +16,7 @@ import unittest
 
 from fault_run import MODES, SETTINGS, WRITER, FaultRun
 from harness.broker import PROGRAM
+from harness.broker import run as run_command
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr
@@ -22,6 +24,7 @@ from harness.cluster_faults import FAULTS, Fault
 from harness.odd_batches import batch, record
 from harness.schema_client import call
 from harness.server_process import wait_until
+from harness.share_calls import progress, set_start_offsets
 from harness.transaction_calls import Session, sized
 from rules import findings
 
@@ -124,6 +127,37 @@ class RollingUpgrade(unittest.TestCase):
             self.assertEqual({send.type for send in history.sends.values() if send.proc == WRITER}, {"ok"}, f"{mode}: the producer must deliver everything")
             print(f"counted: {mode}: {sum(send.type == 'ok' for send in history.sends.values())} records")
         shutil.rmtree(directory)
+
+
+class MirrorInAMixedCluster(unittest.TestCase):
+    def test_a_promotion_waits_for_share_groups_that_the_previous_release_coordinates(self):
+        small = {"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1}
+        with Cluster(1, small) as source, contextlib.closing(Session(source.brokers[1].port)) as theirs:
+            theirs.create("jobs")
+            set_start_offsets(theirs, "workers", "jobs", [0])
+            with Cluster(0, small | {"mirror.bootstrap.servers": source.bootstrap, "mirror.refresh.interval.ms": 100}) as cluster:
+                old, new = cluster.add_broker(start=False), cluster.add_broker(start=False)
+                old.program = new.program = previous_program()
+                cluster.start_brokers()
+
+                def upgrade(broker):
+                    self.assertEqual(broker.stop(), 0)
+                    broker.program = PROGRAM
+                    broker.start()
+
+                def mirror(*words):
+                    return run_command("mirror", *words, "--bootstrap-server", new.address, "--format", "json")
+
+                with contextlib.closing(Session(old.port, new.port)) as ours:
+                    ours.committed("other", "jobs")  # creates the coordinator, which moves to the old broker for the upgrade
+                    upgrade(new)
+                    wait_until(lambda: '"lag":0' in mirror("status").stdout, "the copy")
+                    self.assertEqual(mirror("promote", "--all", "--timeout", "5").returncode, 1)
+                    wait_until(lambda: "share groups waits" in mirror("status").stdout, "the cause")
+                    self.assertEqual([each["status"] for each in json.loads(mirror("check").stdout)["findings"] if each["kind"] == "group"], ["not_copied"])
+                    upgrade(old)
+                    self.assertEqual(mirror("promote", "--all").returncode, 0)
+                    self.assertEqual(progress(ours, "workers")["jobs", 0][0], 0)
 
 
 if __name__ == "__main__":
