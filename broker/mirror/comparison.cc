@@ -136,14 +136,19 @@ void add_group(const InventoryGroup& group, const MirrorGroupReport* copy, const
     list.add(Status::kNotCopied, id, fmt::format("{}: {}.", copy->error.cause, copy->error.message));
   } else {
     std::vector<std::string_view> left_out;
+    bool has_promoted = false;
     for (const std::string& name : *group.topics) {
       const TopicImage* const ours = local.image.find_stored(name);
       const bool is_copied = ours != nullptr ? ours->settings->mirror != nullptr : local.settings.topics.selects(name);
       if (!is_copied) left_out.emplace_back(name);
+      if (is_copied && ours != nullptr && ours->settings->mirror->phase != MirrorPhase::kMirroring) has_promoted = true;
     }
     if (!left_out.empty()) {
       list.add(Status::kExcluded, id,
                fmt::format("Its offsets in topics that are not mirrored stay behind: {}.", fmt::join(left_out, ", ")));
+    } else if (has_promoted) {
+      list.add(Status::kUnknown, id, "Its offsets in promoted topics are no longer copied or compared.").needs_action =
+          false;
     } else if (!is_active && !state.empty()) {
       list.add(Status::kCopied, id);
     }

@@ -103,6 +103,15 @@ TEST(Comparison, GroupsOfEveryKindAreActiveUntilTheyAreEmpty) {
   EXPECT_TRUE(both.compare("group")[0].message.starts_with("The Connect cluster"));
 }
 
+TEST(Comparison, AGroupIsNotCalledCopiedOnceOneOfItsTopicsIsPromoted) {
+  Clusters both;
+  for (const char* const name : {"orders", "moved"}) both.local.add_mirror(name);
+  both.local.promote("moved");
+  both.source.groups.listed = std::vector<InventoryGroup>{{{"followed", "classic", "", "Empty"}, Names{"orders"}},
+                                                          {{"late", "share", "share", "Empty"}, Names{"moved"}}};
+  EXPECT_EQ(both.found("group"), (Texts{"copied followed", "unknown late"}));
+}
+
 TEST(Comparison, TransactionalIdsAreCopiedUnlessTheyAreOpenOrInUseHere) {
   Clusters both;
   both.source.transactions.listed = std::vector<InventoryTransaction>{{"ended"}, {"open", true}, {"taken"}};
