@@ -195,6 +195,22 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.start()
         self.assertEqual((self.session.values("t"), self.inspect()), (["old", "a", "b"], []))
 
+    def test_a_copy_that_cannot_be_saved_is_still_listed_while_a_move_waits_for_it(self):
+        self.write_to_both_copies(["a"], ["x", "y"])
+        (self.root / "away/shard-0/discarded").mkdir()
+        (self.root / "away/shard-0/discarded/t").touch()  # no folder can be created for the topic
+        self.mount()
+        self.broker.logged("cannot set aside the records")
+        self.assertEqual(log_dirs.begin_move(self.port, ("t", 0), self.second), 0)
+        self.session.create("later")  # the move is recorded by the time that this topic is
+        self.stop()
+        [entry] = self.inspect()
+        self.assertEqual((entry["kind"], self.exported(entry)), ("spare", [(0, "old"), (1, "a")]))
+        self.inspect("--delete", entry["id"])
+        self.start()
+        eventually(lambda: log_dirs.replicas(self.port).get(("t", 0)) == self.second, "the move to end")
+        self.assertEqual(self.session.values("t"), ["old", "x", "y"])
+
     def test_a_directory_that_was_added_after_the_backup_is_used(self):
         three = (self.first, self.second, self.root / "third")
         self.start_with_records()

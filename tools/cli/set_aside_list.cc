@@ -88,11 +88,10 @@ Result<void> add_unplaced_partitions(storage::FileSystem& shard, const storage::
     const storage::PartitionView view = snapshot->store().view(stored);
     const storage::DirectoryRecord::PartitionName key{view.topic, view.queue.value};
     const auto place = ledger.partitions.find(key);
-    const auto move = ledger.moves.find(key);
     const bool is_known = place != ledger.partitions.end();
     // The ledger does not list the metadata's own partition.
     if (view.start == view.end || (is_known ? place->second == own : own == ledger.self)) continue;
-    if (move != ledger.moves.end() && move->second == own) continue;
+    // The target of a move is listed too, because the move may be waiting for this copy to be saved.
     found.push_back({.kind = is_known ? SetAsideRecords::Kind::kSpare : SetAsideRecords::Kind::kUnknown,
                      .topic = std::string(view.name),
                      .topic_id = protocol::to_text(view.topic),
