@@ -70,7 +70,7 @@ struct TransactionMetadata {
   std::int64_t started_at_ms = -1;
   std::int64_t updated_at_ms = 0;
   std::vector<TransactionPartition> partitions = {};  // sorted
-  ProducerIdentity source = {};                       // what the id last had on the source, if a mirror has copied it
+  ProducerIdentity source = {};                       // the id's last identity on a mirror's source, or a replaced one
 
   /// Whether it still has the source's producer id. Braid may have issued that too, so no producer may write with it.
   bool is_copy() const { return source.id.value >= 0 && producer.id == source.id; }

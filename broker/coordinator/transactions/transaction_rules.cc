@@ -41,7 +41,7 @@ bool was_rotated(const TransactionMetadata& current, ProducerIdentity producer) 
   return producer.id == current.previous_producer_id || (current.is_copy() && current.producer.epoch == 0);
 }
 
-/// Whether the producer has its id from a mirror's source, and a local producer has replaced it.
+/// Whether a later instance has replaced the producer's id, which was a mirror source's or may have repeated epochs.
 bool was_taken_over(const TransactionMetadata& current, ProducerIdentity producer) {
   return producer.id.value >= 0 && producer.id == current.source.id && !current.is_copy();
 }
@@ -114,6 +114,8 @@ TransactionDecision decide_init(const TransactionInput& input, std::int32_t time
   // A producer that knows its epoch proves that the state is current.
   if (next.producer.epoch == kFencingEpoch || next.is_copy() || (input.epoch_may_repeat && !expected)) {
     if (!input.unused_id) return {.needs_id = true};
+    // The previous instance must be fenced, as it would be by a new epoch.
+    if (input.epoch_may_repeat && !expected && !next.is_copy()) next.source = current.producer;
     // A copy's epochs continue, because Flink takes epoch 0 for an id that was never used.
     next.producer = {*input.unused_id, next.producer.epoch == kFencingEpoch ? std::int16_t{0} : next.producer.epoch};
   }

@@ -173,6 +173,20 @@ TEST(TransactionRules, ANewInstanceGetsANewIdIfAPartitionMayKnowLaterEpochs) {
   EXPECT_TRUE(decide_init(input, 1, {}).needs_id);
 }
 
+TEST(TransactionRules, AnInstanceWhoseIdWasReplacedIsFenced) {
+  const ProducerIdentity replaced{ProducerId{7}, 3};
+  const TransactionMetadata before{.producer = replaced};
+  TransactionInput input = in(before);
+  input.epoch_may_repeat = true;
+  const TransactionMetadata renewed = *decide_init(input, 1, {}).next;
+  EXPECT_EQ(decide_init(in(renewed), 1, replaced).error, ErrorCode::kProducerFenced);
+  const TransactionDecision added = decide_add(in(renewed), renewed.producer, kV1, {});
+  ASSERT_TRUE(added.next.has_value());
+  const TransactionMetadata reloaded = *decode_transaction_value(*transaction_record("id", &*added.next).value);
+  EXPECT_EQ(decide_end(in(reloaded), replaced, kV1, true).error, ErrorCode::kProducerFenced);
+  EXPECT_EQ(decide_add(in(reloaded), replaced, kV1, {}).error, ErrorCode::kProducerFenced);
+}
+
 TEST(TransactionRecord, MatchesTheDocument) {
   const ProducerIdentity producer{ProducerId{7}, 4};
   const TransactionMetadata prepared = *decide_end(in(ongoing(producer)), producer, kV2, true).next;
