@@ -1,5 +1,6 @@
 #include "broker/broker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/cluster_member.h"
@@ -13,6 +14,7 @@
 #include "broker/monitoring.h"
 #include "broker/net/network.h"
 #include "broker/node_parts.h"
+#include "broker/partition/hosted_store.h"
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
@@ -69,6 +71,7 @@ class Broker::Wiring {
 
   std::string open();
   int run();
+  bool may_have_hung_threads() const;
 
  private:
   /// These run the first loop until the step has ended, or until a signal asks for a stop.
@@ -248,6 +251,16 @@ int Broker::Wiring::run() {
   return exit_code;
 }
 
+bool Broker::Wiring::may_have_hung_threads() const {
+  if (parts_ == nullptr) return false;
+  const auto is_offline = [](const LogDirectory& directory) { return directory.store == nullptr; };
+  const auto has_failed = [this](const HostedStore* store) {
+    return store->failed() && store != &parts_->stores.metadata_store();
+  };
+  return std::ranges::any_of(parts_->stores.directories(), is_offline) ||
+         std::ranges::any_of(parts_->stores.all(), has_failed);
+}
+
 Broker::Broker(BrokerSettings settings, const Config& config, Authentication& authentication,
                const protocol::Clock& clock)
     : wiring_(std::make_unique<Wiring>(std::move(settings), config, authentication, clock)) {}
@@ -255,5 +268,6 @@ Broker::~Broker() = default;
 
 std::string Broker::open() { return wiring_->open(); }
 int Broker::run() { return wiring_->run(); }
+bool Broker::may_have_hung_threads() const { return wiring_->may_have_hung_threads(); }
 
 }  // namespace braid::broker

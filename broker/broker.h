@@ -28,6 +28,9 @@ class Broker {
   /// clean stop, 1 when replies had to be given up, because a second signal came or stop.drain.max.ms had passed, or
   /// when the disk failed.
   int run();
+  /// After run(). Whether a secondary directory is or was offline. A thread may still hang on its disk, and the
+  /// destructor would wait for it.
+  bool may_have_hung_threads() const;
 
  private:
   class Wiring;

@@ -52,6 +52,12 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.faults.end("reads-wait")
         self.assertEqual(self.session.values("t", 1), ["old"])
 
+    def test_the_broker_exits_while_reads_of_an_offline_directory_still_hang(self):
+        self.start_cold(self.second, 500)
+        self.send_fetches(1)
+        self.broker.logged("a data directory is offline: the disk is hung")
+        self.stop()
+
     def test_the_broker_is_not_ready_while_reads_of_the_metadata_directory_hang(self):
         self.start_cold(self.first, 500)
         self.send_fetches(0)

@@ -150,7 +150,12 @@ int run_broker(BrokerSettings settings, const Config& config, Authentication& au
   try {  // the machine may have no descriptor or entropy left, which libraries say by throwing
     Broker broker(std::move(settings), config, authentication, clock);
     problem = broker.open();
-    if (problem.empty()) return broker.run();
+    if (problem.empty()) {
+      const int exit_code = broker.run();
+      if (!broker.may_have_hung_threads()) return exit_code;
+      finish_logging();
+      std::_Exit(exit_code);
+    }
   } catch (const std::exception& failure) {
     problem = failure.what();
   }
