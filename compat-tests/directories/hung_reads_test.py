@@ -62,6 +62,7 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.start_cold(self.first, 500)
         self.send_fetches(0)
         eventually(lambda: "the disk is hung" in get(self.broker, "/readyz")[1], "the broker to be unready")
+        self.assertEqual([each["total_bytes"] > 0 for each in map(log_dirs.describe(self.port).get, (self.first, self.second))], [False, True])
         self.assertEqual(scrape(self.broker).value("kafka_log_logmanager_offlinelogdirectorycount"), 1)
         self.faults.end("reads-wait")
         eventually(lambda: get(self.broker, "/readyz")[0] == 200, "the broker to be ready")

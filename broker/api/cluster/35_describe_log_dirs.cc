@@ -8,6 +8,7 @@
 // cordoned.
 #include "broker/api/handlers.h"
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <optional>
@@ -97,6 +98,9 @@ void list_requested(const MetadataImage& image, const DescribeLogDirsRequest& re
   }
 }
 
+/// A volume is not measured while a read of it has been stalled for this long.
+constexpr std::chrono::seconds kMeasuredVolumeStallMax{1};
+
 using Spaces = std::map<const HostedStore*, VolumeSpace>;
 
 /// Asks each volume on its own reader threads, because statvfs can hang with the disk.
@@ -104,7 +108,9 @@ boost::asio::awaitable<Spaces> measure_volumes(Node& node) {
   Spaces spaces;
   for (const LogDirectory& directory : node.stores.directories()) {
     HostedStore* const store = directory.store;
-    if (store == nullptr) continue;
+    // The metadata directory never goes offline, so nothing would end the wait behind its hung reads.
+    if (store == nullptr || store->disk().sample_stall(DiskQueue::Duration::zero()) >= kMeasuredVolumeStallMax)
+      continue;
     const auto space = std::make_shared<std::optional<VolumeSpace>>();
     Job measure = [space, path = directory.path] { *space = volume_space(path); };
     auto running = store->disk().run(DiskQueue::Kind::kOwning, std::move(measure));
