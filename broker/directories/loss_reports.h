@@ -6,11 +6,12 @@
 #include "broker/directories/placement_rules.h"
 #include "storage/log_store.h"
 
-/// The log lines about partitions whose directory is listed in log.dirs.lost.
+/// The log lines about partitions whose directory is listed in log.dirs.lost, or lacks them.
 namespace braid::broker {
 
 /// Call it before the ledger forgets the lost directory, so that no crash can leave the loss unreported.
 void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory);
 void report_partial_copy(const storage::PartitionView& copy, const std::string& directory);
+void report_missing_partition(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory);
 
 }  // namespace braid::broker

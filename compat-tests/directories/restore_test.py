@@ -211,6 +211,19 @@ class OnCommitLog(two_directories.TwoDirectories):
         eventually(lambda: log_dirs.replicas(self.port).get(("t", 0)) == self.second, "the move to end")
         self.assertEqual(self.session.values("t"), ["old", "x", "y"])
 
+    def test_the_start_reports_exactly_the_partitions_that_have_no_copy(self):
+        self.start_with_records()
+        self.back_up()
+        log_dirs.move(self.port, ("t", 0), self.second)
+        log_dirs.move(self.port, ("t", 1), self.first)
+        self.assertEqual(self.write("new"), {0, 1})
+        eventually(lambda: self.broker.log().count("deleting a partition that the metadata does not place") == 2, "the old copies to go")
+        self.restore()
+        self.start()
+        self.assertIn("partitions=1", self.broker.logged("partitions are offline")[0])
+        self.assertIn("topic=t partition=1", self.broker.logged("its directory is online but lacks it")[0])
+        self.assertEqual(self.session.values("t"), ["old", "new"])
+
     def test_a_directory_that_was_added_after_the_backup_is_used(self):
         three = (self.first, self.second, self.root / "third")
         self.start_with_records()
