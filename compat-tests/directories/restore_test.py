@@ -8,6 +8,7 @@ import unittest
 import two_directories
 from harness import log_dirs
 from harness.broker import eventually, run
+from harness.disks import fill, small_disk
 from harness.http_pages import scrape
 from harness.records_on_the_wire import record_batch
 from harness.transaction_calls import Producer, parse_batches
@@ -223,6 +224,14 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.assertIn("partitions=1", self.broker.logged("partitions are offline")[0])
         self.assertIn("topic=t partition=1", self.broker.logged("its directory is online but lacks it")[0])
         self.assertEqual(self.session.values("t"), ["old", "new"])
+
+    def test_an_export_that_does_not_fit_leaves_no_file(self):
+        disk = self.enterContext(small_disk(1))
+        fill(disk / "other")
+        self.write_to_both_copies(["a"], ["x", "y"])
+        self.mount()
+        self.inspect("--export", self.saved_file()["id"], "--output", disk / "export.log", status=1)
+        self.assertFalse((disk / "export.log").exists())
 
     def test_a_directory_that_was_added_after_the_backup_is_used(self):
         three = (self.first, self.second, self.root / "third")

@@ -96,8 +96,11 @@ Result<void> write_set_aside_segment(const SetAsideRecords& records, const std::
     position += batch.bytes().size();
     return protocol::ok();
   });
-  TRY_DO(written);
-  TRY_DO(file->sync());
+  if (written.has_value()) written = file->sync();
+  if (written.has_error()) {
+    static_cast<void>(folder->remove_file(path.filename().string()));  // the first error is the one to report
+    return written;
+  }
   return folder->sync_directory("");
 }
 
