@@ -102,7 +102,7 @@ TEST(AccessPlan, ADenyStaysWhileItsReplacementCannotBeCopied) {
 }
 
 TEST(AccessPlan, OpenAccessIsNeitherClosedForTheClusterNorRestoredByADeletion) {
-  MirrorMetadata local({{"allow.everyone.if.no.acl.found", "true"}});
+  MirrorMetadata local(OwnConfigs{{"allow.everyone.if.no.acl.found", "true"}});
   const auto admin = allow("admin", kAll, kClusterResource);
   const auto first = allow("ann", kRead, topic_resource("orders"));
   const auto second = allow("bob", kRead, topic_resource("orders"));

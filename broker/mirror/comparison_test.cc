@@ -68,7 +68,7 @@ TEST(Comparison, AMissingAuthorizerMattersIfTheOtherClusterHasOne) {
 }
 
 TEST(Comparison, EachTopicHasItsStatusAndCommand) {
-  Clusters both({{"mirror.topics.exclude", "logs,typo"}});
+  Clusters both(OwnConfigs{{"mirror.topics.exclude", "logs,typo"}});
   for (const char* const name : {"orders", "moved", "expired", "deleted"}) both.local.add_mirror(name);
   both.local.add_topic("-taken");
   both.local.promote("moved");
@@ -84,7 +84,7 @@ TEST(Comparison, EachTopicHasItsStatusAndCommand) {
 }
 
 TEST(Comparison, GroupsOfEveryKindAreActiveUntilTheyAreEmpty) {
-  Clusters both({{"mirror.groups.exclude", "skipped"}, {"mirror.topics.exclude", "logs"}});
+  Clusters both(OwnConfigs{{"mirror.groups.exclude", "skipped"}, {"mirror.topics.exclude", "logs"}});
   const Failure denied{"denied", false, ErrorCode::kGroupAuthorizationFailed};
   both.source.groups.listed = std::vector<InventoryGroup>{{{"connect", "classic", "connect", "Stable"}},
                                                           {{"consumer", "consumer", "consumer", "Reconciling"}},
