@@ -134,9 +134,8 @@ asio::awaitable<Result<void>> DirectoryPlacement::open() {
   Result<storage::LogPosition> done = co_await reconciled();
   LaneServices& lane = registry_.lane();
   const protocol::Instant deadline = lane.clock().now() + kContestStartupWait;
-  // A copy that the last sweep has adopted is opened only by the next round.
-  while (done.has_value() && (spare_copies_.has_contested() || has_spare_copies_) && lane.clock().now() < deadline &&
-         !lane.failed()) {
+  const auto needs_round = [this] { return spare_copies_.has_contested() || has_spare_copies_; };
+  while (done.has_value() && needs_round() && lane.clock().now() < deadline && !lane.failed()) {
     if (!has_spare_copies_) static_cast<void>(co_await lane.moved_by(deadline));
     done = co_await reconciled();
   }
@@ -357,8 +356,7 @@ bool DirectoryPlacement::must_create(Replica& replica, const MetadataImage& imag
       replica.place = place;
       return false;
     case ReplicaAction::kStayOffline:
-      if (is_missing && place.store != nullptr && !offline_.contains(key))
-        report_missing_partition(*replica.topic, key.second, *place.id);
+      if (is_missing && !offline_.contains(key)) report_missing_partition(*replica.topic, key.second, place);
       offline_.set_away(key);
       return false;
     case ReplicaAction::kCreateAgain:

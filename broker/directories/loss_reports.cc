@@ -21,11 +21,11 @@ void report_partial_copy(const storage::PartitionView& copy, const std::string& 
        {"directory", directory}});
 }
 
-void report_missing_partition(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory) {
-  if (has_other_replicas(topic, index)) return;
+void report_missing_partition(const TopicImage& topic, std::int32_t index, const DirectoryLedger::Location& place) {
+  if (place.store == nullptr || has_other_replicas(topic, index)) return;
   log(LogLevel::kError, "storage",
       "a partition is offline, because its directory is online but lacks it; a directory may be from a backup",
-      {{"topic", topic.name}, {"partition", std::to_string(index)}, {"directory_id", protocol::to_text(directory)}});
+      {{"topic", topic.name}, {"partition", std::to_string(index)}, {"directory_id", protocol::to_text(*place.id)}});
 }
 
 }  // namespace braid::broker

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "broker/directories/directory_ledger.h"
 #include "broker/directories/placement_rules.h"
 #include "storage/log_store.h"
 
@@ -12,6 +13,7 @@ namespace braid::broker {
 /// Call it before the ledger forgets the lost directory, so that no crash can leave the loss unreported.
 void report_lost_records(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory);
 void report_partial_copy(const storage::PartitionView& copy, const std::string& directory);
-void report_missing_partition(const TopicImage& topic, std::int32_t index, const storage::DirectoryId& directory);
+/// For a recorded partition that is not stored. It logs nothing if the whole directory is offline.
+void report_missing_partition(const TopicImage& topic, std::int32_t index, const DirectoryLedger::Location& place);
 
 }  // namespace braid::broker
