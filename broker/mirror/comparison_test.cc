@@ -145,8 +145,8 @@ TEST(Comparison, ConfigurationIsComparedByItsEffect) {
   EXPECT_EQ(both.found("topic_config"), (Texts{"not_copied! orders", "not_copied orders", "copied plain"}));
   EXPECT_EQ(both.found("broker_config"),
             (Texts{"not_copied! transaction.max.timeout.ms",
-                   "not_copied! log.cleanup.policy | kafka-configs.sh --alter --entity-type brokers --entity-default "
-                   "--add-config 'log.cleanup.policy=[compact,delete]'",
+                   ("not_copied! log.cleanup.policy | kafka-configs.sh --alter --entity-type brokers --entity-default "
+                    "--add-config 'log.cleanup.policy=[compact,delete]'"),
                    "not_copied min.insync.replicas", "copied log.retention.ms",
                    "not_copied! allow.everyone.if.no.acl.found"}));
 }

@@ -162,7 +162,7 @@ class GroupPlanner {
     const std::int64_t wanted = has_offset ? theirs.offset : topic.mirror->partition(place.second).source_start;
     if (!replaces(ours, wanted, theirs, key, topic)) {
       if (has_offset && !local_.has_members) plan_.memory.seen[key] = wanted;
-      if (has_offset) renew(place, topic, *ours, theirs);
+      if (has_offset && ours != nullptr) renew(place, topic, *ours, theirs);
       return;
     }
     if (local_.has_members || (ours != nullptr && ours->is_pending)) {

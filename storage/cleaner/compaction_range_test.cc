@@ -96,6 +96,7 @@ TEST_P(CompactionRanges, NeedSpareSpaceThatDoesNotGrowWithThePartition) {
 
 TEST_P(CompactionRanges, APowerLossAtEveryCallLeavesEachKeyWithItsLatestValue) {
   world.cleaner_settings.range_bytes_max = 1200;
+  world.clean(1000);  // the first tick saves that no topic needs a grace period
   world.create(1, kEager);
   std::size_t cuts = 0;
   std::set<Offset> clean_ends;

@@ -38,6 +38,7 @@ class CleanerFaults : public CleanedStoreTest {
   std::size_t run_with_power_losses(int phases, const std::function<bool()>& has_failed) {
     const std::size_t variants = std::getenv("BRAID_FULL") != nullptr ? kCutVariants.size() : 1;
     std::size_t cuts = 0;
+    world.clean(1000);  // the first tick saves that no topic needs a grace period
     world.between_jobs = [this] { run_readers(); };
     for (int phase = 0; phase < phases; ++phase) {
       load(phase);

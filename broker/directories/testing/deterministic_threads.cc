@@ -15,6 +15,7 @@
 #include <cstdarg>
 #include <ctime>
 #include <limits>
+#include <new>
 #include <utility>
 #include <vector>
 
@@ -187,7 +188,8 @@ int pthread_create(pthread_t* handle, const pthread_attr_t* attributes, void* (*
   static auto* const real =
       scheduled::from_c_library<int(pthread_t*, const pthread_attr_t*, void* (*)(void*), void*)>("pthread_create");
   braid::protocol::check(scheduled::own_thread != nullptr, "only a scheduled thread starts another");
-  auto* const thread = scheduled::schedule->threads.emplace_back(new scheduled::ScheduledThread);
+  auto* const thread = scheduled::schedule->threads.emplace_back(new (std::nothrow) scheduled::ScheduledThread);
+  braid::protocol::check(thread != nullptr, "there is memory for a thread");
   thread->function = function;
   thread->argument = argument;
   braid::protocol::check(real(handle, attributes, scheduled::run_scheduled, thread) == 0, "a thread starts");

@@ -56,7 +56,7 @@ std::string mirror_groups_text(const MirrorGroupsReport& groups) {
           .append(std::to_string(groups.counts[i]))
           .append(" ")
           .append(kMirrorGroupStateNames[i]);
-    text += "\n";
+    text += '\n';
   }
   if (!groups.notice.empty()) text += "\n" + protocol::printable(groups.notice) + "\n";
   return text;
