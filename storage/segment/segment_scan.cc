@@ -1,4 +1,5 @@
 // The operations that scan a Segment: recovery, reindexing, verification, and preparing a truncation.
+#include <algorithm>
 #include <string>
 
 #include "storage/errors.h"
@@ -9,6 +10,20 @@
 
 namespace braid::storage {
 namespace {
+
+/// After a failed fsync the page cache can show bytes that the disk lacks, and a later fsync skips them unless they are
+/// written again. Only a copy-on-write file system needs space for that, and a full one must not prevent the start.
+Result<void> rewrite_in_place(File& file, std::int64_t begin, std::int64_t end) {
+  protocol::Bytes buffer;
+  for (std::int64_t at = begin; at < end; at += std::ssize(buffer)) {
+    buffer.resize(std::min(kSegmentScanWindowBytes, static_cast<std::size_t>(end - at)));
+    TRY(const std::size_t count, file.read(static_cast<std::uint64_t>(at), buffer));
+    if (count != buffer.size()) return make_error_code(StorageErrc::corrupt);
+    const Result<void> written = file.write(static_cast<std::uint64_t>(at), ByteView(buffer));
+    if (!is_disk_full(written)) TRY_DO(written);
+  }
+  return protocol::ok();
+}
 
 /// Matches the entries of an index, in order, with those that the batches of the log allow.
 class IndexCheck {
@@ -113,6 +128,7 @@ Result<SegmentRecovery> Segment::recover(const std::function<void(const BatchSum
     index_batch(state, *batch, kIndexIntervalBytes);
     adopted(*batch);
   }
+  TRY_DO(rewrite_in_place(*file, info().bytes, state.bytes));
   result.truncated_bytes = file_bytes - state.bytes;
   bool has_whole_batch = !adopted;
   if (trailing == TrailingBatches::kSave) {

@@ -141,6 +141,22 @@ TEST_F(SegmentTest, AnAppendCanBeRetriedButAFailedSyncCannot) {
   EXPECT_TRUE(segment_->sync().has_error());
 }
 
+TEST_F(SegmentTest, BatchesThatAreAdoptedAfterAFailedFsyncSurviveAPowerLoss) {
+  fill(100, 102);
+  expect_ok(segment_->sync());
+  for (std::int64_t base = 102; base < 300; base += 20) {
+    const SegmentInfo synced = segment_->info();
+    fill(base, base + 20);
+    files_.plan({.operation = Operation::kSync});
+    EXPECT_TRUE(segment_->sync().has_error());
+    reattach(synced);
+    ASSERT_TRUE(segment_->recover([](const BatchSummary& /*batch*/) {}).has_value());
+    expect_ok(segment_->sync());
+    const std::string path = segment_->log_path();
+    ASSERT_TRUE(text_of(*files_.after_cut({CutVariant::kDropUnsynced, 0}), path) == text_of(files_, path)) << base;
+  }
+}
+
 TEST_F(SegmentTest, AReaderOfARemovedSegmentDoesNotSeeItsSuccessor) {
   fill(100, 104);
   expect_ok(segment_->remove());
