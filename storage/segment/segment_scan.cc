@@ -14,6 +14,10 @@ namespace {
 /// After a failed fsync the page cache can show bytes that the disk lacks, and a later fsync skips them unless they are
 /// written again. Only a copy-on-write file system needs space for that, and a full one must not prevent the start.
 Result<void> rewrite_in_place(File& file, std::int64_t begin, std::int64_t end) {
+  if (begin == end) return protocol::ok();
+  TRY(const std::uint64_t size, file.size());
+  const Result<void> resized = file.truncate(size);  // the size may be missing from the disk too
+  if (!is_disk_full(resized)) TRY_DO(resized);
   protocol::Bytes buffer;
   for (std::int64_t at = begin; at < end; at += std::ssize(buffer)) {
     buffer.resize(std::min(kSegmentScanWindowBytes, static_cast<std::size_t>(end - at)));
