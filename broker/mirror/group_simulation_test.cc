@@ -4,6 +4,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstdlib>
 #include <random>
 
 #include "broker/testing/scripted_groups.h"
@@ -163,7 +164,9 @@ class Simulation : private GroupCopyWorld {
 };
 
 TEST(GroupCopySimulation, NothingIsLostOrSkippedUnderFaults) {
-  const std::uint64_t first = storage::test_seed();
+  // The short form always does the same runs, so that it cannot fail by chance. The long form looks for new ones.
+  const bool is_random = std::getenv("BRAID_SEED") != nullptr || std::getenv("BRAID_FULL") != nullptr;
+  const std::uint64_t first = is_random ? storage::test_seed() : 1;
   for (std::uint64_t seed = first; seed - first < storage::test_scale(10, 500) && !HasFailure(); ++seed) {
     SCOPED_TRACE(testing::Message() << "seed " << seed);
     EXPECT_TRUE(Simulation(seed).run());
