@@ -95,8 +95,8 @@ class GroupCopyWorld {
           ->begin_reset(partitions, out, is_copy);
     });
     if (is_interrupted) return;
+    finish_calls(id);  // as in StateLifecycle, a pending deletion goes first
     for (const auto& [place, start] : starts) starts_[{id, place}] = start;
-    finish_calls(id);
   }
   MirrorGroupReport status(const std::string& id) const {
     const auto found = std::ranges::find(rounds.report().listed, id, &MirrorGroupReport::id);
