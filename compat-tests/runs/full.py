@@ -37,7 +37,7 @@ def random_test(name, program, tests):
 def script(name, path, loops="3", layout="commitlog"):
     """The long version of a test that starts processes. What it keeps of a failure stays in build/logs."""
     return [step(name, SYSTEM_PYTHON, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
-                 summary=lambda text: "; ".join(filter(None, [last_line(text), seed_and_counts(text)])),
+                 summary=lambda text: "; ".join(filter(None, [last_line(re.sub(r"(?m)^sys:1: ResourceWarning.*\n", "", text)), seed_and_counts(text)])),
                  BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_LAYOUT=layout, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
                  BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/harness/libfaulty_machine.so"),
                  BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"))]
