@@ -14,8 +14,9 @@ enum class FeatureLevel : std::int16_t {
   kInitial = 0,        // of a broker that announces no level
   kFaultRecovery = 1,  // safety rules 11 to 13 of docs/decisions/replication.md
   kMigration = 2,      // what docs/upgrading.md lists for level 2
+  kScheduling = 3,     // what docs/upgrading.md lists for level 3
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kMigration;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kScheduling;
 
 }  // namespace braid::broker
