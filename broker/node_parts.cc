@@ -80,7 +80,12 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .share_sessions = share_sessions,
            .mirror = mirror,
            .request_bytes = of.request_bytes,
-           .fetch_bytes = of.fetch_bytes} {}
+           .fetch_bytes = of.fetch_bytes} {
+  metadata.listen([this](const MetadataChange& change) {
+    // Iterators of two indexes are equal only while they share their root, which any change copies.
+    if (change.before.resources.begin() != change.after.resources.begin()) share_sessions.settings_changed();
+  });
+}
 
 void NodeParts::renew_in_each_file(HostedStore& store) {
   store.watch_growth(next_renewal(store), [this, &store] {

@@ -112,16 +112,17 @@ std::span<const ConfigKey> config_keys() {{ return kKeys; }}
 RESOURCES = ("topic", "group", "client_metrics")
 OWN_TOPIC_KEYS = ("commitlog.relocate.after.ms", "consumequeue.format", "flush.mode", "index.enable", "replication.mode", "tag.header",
                   "view.index", "view.source", "view.tags")
+OWN_GROUP_KEYS = {"share.redelivery.backoff.max.ms", "share.redelivery.backoff.ms", "share.redelivery.backoff.multiplier"}
 # Group and topic keys that act without overriding a broker key and without being part of a topic's settings.
 SHARE_GROUP_KEYS = {"errors.deadletterqueue.copy.record.enable", "errors.deadletterqueue.group.enable", "errors.deadletterqueue.topic.name",
                     "share.auto.offset.reset", "share.isolation.level", "share.renew.acknowledge.enable"}
 
 
 def resource_row(row, acting):
-    effect = "kActs" if row["key"] in acting | SHARE_GROUP_KEYS else "kNone"
+    effect = "kActs" if row["key"] in acting | SHARE_GROUP_KEYS | OWN_GROUP_KEYS else "kNone"
     synonyms = "" if row["server_synonyms"] == "-" else row["server_synonyms"]
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
-    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["key"] in OWN_TOPIC_KEYS))
+    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["key"] in {*OWN_TOPIC_KEYS, *OWN_GROUP_KEYS}))
     return (f"    {{{{{cpp_string(row['key'])}, ConfigType::{enumerator(row['type'])}, {cpp_default(row['default'])}, {cpp_string(rule)}, "
             f"Importance::{enumerator(row['importance'])}, UpdateMode::kClusterWide, Effect::{effect}, {flags},\n"
             f"      {cpp_string(row['about'])}}},\n     {cpp_string(synonyms)}}},")

@@ -15,7 +15,9 @@ ShareFigures share_figures(const Node& node, const HighWatermarks* watermarks) {
                        delivery.counters.expired_locks,
                        delivery.counters.state_writes,
                        delivery.dead_letters.written_count(),
-                       delivery.dead_letters.dropped_count()};
+                       delivery.dead_letters.dropped_count(),
+                       node.share_sessions.waiting_count(),
+                       delivery.counters.deleted_while_waiting};
   if (watermarks == nullptr) return figures;
   const auto image = node.metadata.image();
   for (const auto& state_log : node.share_coordinator.runtime().logs()) {
@@ -34,7 +36,11 @@ ShareFigures share_figures(const Node& node, const HighWatermarks* watermarks) {
 void add_share_metrics(const ShareFigures& figures, MetricFamilies& page) {
   constexpr std::array kTypeNames = {"gap", "accept", "release", "reject", "renew"};
   page.gauge("braid_share_sessions", "share sessions").add(figures.sessions);
-  page.gauge("braid_share_partitions", "share partitions that sessions use").add(figures.partitions);
+  page.gauge("braid_share_partitions", "share partitions that are loaded").add(figures.partitions);
+  page.gauge("braid_share_waiting_records", "released records that wait out a back-off").add(figures.waiting);
+  page.counter("braid_share_deleted_waiting_records_total",
+               "records that retention or DeleteRecords removed during their back-off")
+      .add(figures.deleted_while_waiting);
   page.counter("braid_share_acquired_records_total", "records delivered to share consumers").add(figures.acquired);
   page.counter("braid_share_acknowledged_records_total", "records that share consumers acknowledged, by type");
   for (std::size_t type = 0; type < kTypeNames.size(); ++type)

@@ -23,6 +23,8 @@ struct ShareFigures {
   std::uint64_t state_writes = 0;
   std::uint64_t dead_letters = 0;
   std::uint64_t dropped_dead_letters = 0;
+  std::int64_t waiting = 0;
+  std::uint64_t deleted_while_waiting = 0;
   std::map<std::pair<std::string, std::string>, std::int64_t> lags = {};  // by group and topic
 };
 

@@ -11,6 +11,7 @@
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
 #include "broker/logging/warn_once.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/image.h"
 
 namespace braid::broker {
@@ -134,7 +135,12 @@ Reason group_reason(const OwnConfigs& own, const Config& broker) {
     const auto time = [&](const std::string& key) { return number_in_force(ConfigResource::kGroup, key, own, broker); };
     if (time(session) <= time(heartbeat)) return must_be_greater(session, heartbeat);
   }
-  return std::nullopt;
+  const std::int64_t first_ms = number_in_force(ConfigResource::kGroup, "share.redelivery.backoff.ms", own, broker);
+  const std::int64_t longest_ms =
+      number_in_force(ConfigResource::kGroup, "share.redelivery.backoff.max.ms", own, broker);
+  if (first_ms <= longest_ms) return std::nullopt;
+  return "share.redelivery.backoff.ms (" + std::to_string(first_ms) +
+         ") must not be greater than share.redelivery.backoff.max.ms (" + std::to_string(longest_ms) + ")";
 }
 
 /// Each item is KEY=PATTERN, with one of these keys. No pattern is ever evaluated, so any that Java takes will do.
@@ -202,6 +208,16 @@ std::optional<ApiError> configs_objection(ConfigResource type, std::string_view 
     return ApiError{ErrorCode::kInvalidConfig, "The replication.mode of an internal topic must be sync or majority."};
   if (auto why = reason(type, own, broker))
     return ApiError{of_broker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig, *std::move(why)};
+  return std::nullopt;
+}
+
+std::optional<ApiError> group_level_objection(const MetadataImage& image, const OwnConfigs& own) {
+  if (all_brokers_support(image, FeatureLevel::kScheduling)) return std::nullopt;
+  for (const auto& [key, value] : own) {
+    if (key.starts_with("share.redelivery.backoff."))
+      return ApiError{ErrorCode::kInvalidConfig,
+                      key + " needs feature level 3, which the cluster reaches once every broker has been upgraded."};
+  }
   return std::nullopt;
 }
 

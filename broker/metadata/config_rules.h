@@ -14,6 +14,11 @@ namespace braid::broker {
 std::optional<ApiError> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
                                           const Config& broker);
 
+struct MetadataImage;
+
+/// Why a group may not have this configuration yet: it has a key that some broker of the cluster would ignore.
+std::optional<ApiError> group_level_objection(const MetadataImage& image, const OwnConfigs& own);
+
 /// Logs a warning, once per key, if a client has set a key that this broker stores but does not act on.
 void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key);
 

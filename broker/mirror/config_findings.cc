@@ -76,7 +76,8 @@ void add_topics(const SourceInventory& source, const LocalInventory& local, std:
 
 void add_group(const std::string& id, const OwnConfigs& theirs, const MetadataImage& image, FindingList& list) {
   const GroupConfigObjection refusal = [&](const OwnConfigs& configs) -> std::optional<std::string> {
-    const auto refused = configs_objection(ConfigResource::kGroup, id, configs, *image.broker);
+    auto refused = configs_objection(ConfigResource::kGroup, id, configs, *image.broker);
+    if (!refused) refused = group_level_objection(image, configs);
     return refused ? std::optional(refused->message) : std::nullopt;
   };
   const LocalGroupConfig ours{

@@ -139,7 +139,8 @@ MirrorError decide_config(const MirrorContext& context, const MetadataImage& ima
   if (!all_brokers_support(image, FeatureLevel::kMigration))
     return source == local.configs ? MirrorError() : waits_for_upgrade("the configuration of groups");
   const auto objection = [&](const OwnConfigs& configs) -> std::optional<std::string> {
-    const auto no = configs_objection(ConfigResource::kGroup, id, configs, *image.broker);
+    auto no = configs_objection(ConfigResource::kGroup, id, configs, *image.broker);
+    if (!no) no = group_level_objection(image, configs);
     if (!no) return std::nullopt;
     return no->message;
   };

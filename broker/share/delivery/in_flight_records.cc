@@ -1,6 +1,7 @@
 #include "broker/share/delivery/in_flight_records.h"
 
 #include <algorithm>
+#include <cmath>
 #include <iterator>
 #include <limits>
 #include <utility>
@@ -10,6 +11,13 @@
 namespace braid::broker {
 
 using protocol::ErrorCode;
+
+std::chrono::milliseconds RedeliveryBackoff::after(std::int16_t delivery_count) const {
+  if (!is_enabled()) return {};
+  const double grown_ms = static_cast<double>(first.count()) * std::pow(multiplier, delivery_count - 1);
+  if (grown_ms >= static_cast<double>(longest.count())) return longest;
+  return std::chrono::milliseconds(std::llround(grown_ms));
+}
 
 struct InFlightRecords::Acquisition {
   const AcquireRequest& request;
@@ -33,7 +41,7 @@ struct InFlightRecords::Acquisition {
   }
 };
 
-InFlightRecords::InFlightRecords(const ShareState& stored, const DeliveryRules& rules)
+InFlightRecords::InFlightRecords(const ShareState& stored, const DeliveryRules& rules, protocol::Instant now)
     : rules_(rules), start_(stored.start_offset), end_(stored.start_offset) {
   for (const StateBatch& batch : stored.batches) {
     if (batch.last < end_) continue;
@@ -42,6 +50,7 @@ InFlightRecords::InFlightRecords(const ShareState& stored, const DeliveryRules& 
     // The cause is not stored.
     Span span{batch.last + 1, state, batch.delivery_count, batch.delivery_count < rules.delivery_limit};
     span.range_size = span.end - batch.first;
+    if (span.can_be_acquired() && span.delivery_count > 0 && rules.backoff.is_enabled()) span.waiting_since = now;
     count(*spans_.emplace_hint(spans_.end(), end_, span), 1);
     end_ = span.end;
   }
@@ -67,7 +76,9 @@ InFlightRecords::Spans::iterator InFlightRecords::split_at(std::int64_t offset) 
 
 void InFlightRecords::count(const Spans::value_type& span, std::int64_t sign) {
   const std::int64_t change = sign * (span.second.end - span.first);
-  if (span.second.state == DeliveryState::kAvailable) available_count_ += change;
+  if (span.second.can_be_acquired()) available_count_ += change;
+  if (span.second.waiting_since) waiting_count_ += change;
+  if (span.second.state == DeliveryState::kAvailable && span.second.delivery_count > 0) retry_count_ += change;
   if (span.second.state == DeliveryState::kAcquired) locked_count_ += change;
   if (span.second.state == DeliveryState::kArchiving) archiving_count_ += change;
 }
@@ -77,9 +88,16 @@ void InFlightRecords::set_state(Spans::value_type& span, DeliveryState state) {
   span.second.state = state;
   span.second.holder = 0;
   span.second.lock_due = {};
+  span.second.waiting_since.reset();
   count(span, 1);
   // Locks are not stored, and a later leader finds the offsets without records by itself.
   if (state != DeliveryState::kAcquired && span.second.delivery_count > 0) span.second.changed = has_changes_ = true;
+}
+
+void InFlightRecords::set_waiting(Spans::value_type& span, std::optional<protocol::Instant> since) {
+  count(span, -1);
+  span.second.waiting_since = since;
+  count(span, 1);
 }
 
 void InFlightRecords::tidy(std::int64_t begin, std::int64_t end) {
@@ -91,13 +109,17 @@ void InFlightRecords::tidy(std::int64_t begin, std::int64_t end) {
     const bool are_complete = is_complete(first.state) && is_complete(second.state);
     const bool are_alike = first.state == second.state && first.delivery_count == second.delivery_count &&
                            first.holder == second.holder && first.lock_due == second.lock_due &&
+                           first.waiting_since == second.waiting_since &&
                            (first.state != DeliveryState::kArchiving || first.was_rejected == second.was_rejected);
-    if (!are_alike && !(are_complete && std::min(first.delivery_count, second.delivery_count) == 0)) {
+    // A record may wait for hours. The outcomes of the records that pass it are not kept apart, or they would fill the
+    // bound on spans and stop the delivery.
+    const bool may_differ = rules_.backoff.is_enabled() || std::min(first.delivery_count, second.delivery_count) == 0;
+    if (!are_alike && !(are_complete && may_differ)) {
       ++left;
       continue;
     }
     const bool changed = first.changed || second.changed;
-    if (first.delivery_count == 0) first = second;
+    if (first.delivery_count == 0 || first.delivery_count < second.delivery_count) first = second;
     first.end = second.end;
     first.range_size = std::max(first.range_size, second.range_size);
     first.changed = changed;
@@ -112,12 +134,15 @@ void InFlightRecords::tidy(std::int64_t begin, std::int64_t end) {
 
 std::int64_t InFlightRecords::next_offset() const {
   if (available_count_ == 0) return end_;
-  const auto is_available = [](const auto& span) { return span.second.state == DeliveryState::kAvailable; };
+  const auto is_available = [](const auto& span) { return span.second.can_be_acquired(); };
   return std::ranges::find_if(spans_, is_available)->first;
 }
 
 std::int64_t InFlightRecords::room() const {
-  const bool is_crowded = spans_.size() >= kSpansPerLockMax * static_cast<std::size_t>(rules_.locks_max);
+  const auto locks_max = static_cast<std::size_t>(rules_.locks_max);
+  // Each waiting or locked span may be followed by a complete one.
+  const std::size_t with_backoff = rules_.backoff.is_enabled() ? 2 * (kWaitingRangesMax + locks_max) : 0;
+  const bool is_crowded = spans_.size() >= std::max(kSpansPerLockMax * locks_max, with_backoff);
   const std::int64_t free_locks = std::max<std::int64_t>(0, rules_.locks_max - locked_count_ - archiving_count_);
   return is_crowded ? std::min(free_locks, available_count_) : free_locks;
 }
@@ -179,7 +204,7 @@ bool InFlightRecords::acquire_run(const RecordRun& run, std::int64_t from, Acqui
     const auto covering = at < end_ ? std::prev(spans_.upper_bound(at)) : spans_.end();
     const Span found = covering == spans_.end() ? Span{run.end} : covering->second;
     std::int64_t end = std::min(found.end, run.end);
-    if (found.state != DeliveryState::kAvailable) {
+    if (!found.can_be_acquired()) {
       at = end;
       continue;
     }
@@ -219,7 +244,7 @@ ErrorCode InFlightRecords::check_held(LockHolder holder, std::int64_t first, std
 }
 
 ErrorCode InFlightRecords::acknowledge(LockHolder holder, std::span<const Acknowledgement> verdicts,
-                                       protocol::Instant renewed_due) {
+                                       protocol::Instant now, protocol::Instant renewed_due) {
   const std::int64_t floor = std::max(start_, log_start_);
   std::int64_t previous_last = floor - 1;
   for (const Acknowledgement& verdict : verdicts) {
@@ -243,7 +268,7 @@ ErrorCode InFlightRecords::acknowledge(LockHolder holder, std::span<const Acknow
           set_state(*span, DeliveryState::kAcknowledged);
           break;
         case AcknowledgeType::kRelease:
-          release(*span);
+          release(*span, now);
           break;
         case AcknowledgeType::kReject:
           give_up(*span, true);
@@ -258,9 +283,10 @@ ErrorCode InFlightRecords::acknowledge(LockHolder holder, std::span<const Acknow
   return ErrorCode::kNone;
 }
 
-void InFlightRecords::release(Spans::value_type& span) {
+void InFlightRecords::release(Spans::value_type& span, protocol::Instant now) {
   if (span.second.delivery_count >= rules_.delivery_limit) return give_up(span, false);
   set_state(span, DeliveryState::kAvailable);
+  if (rules_.backoff.is_enabled()) set_waiting(span, now);
 }
 
 void InFlightRecords::give_up(Spans::value_type& span, bool was_rejected) {
@@ -268,24 +294,37 @@ void InFlightRecords::give_up(Spans::value_type& span, bool was_rejected) {
   set_state(span, rules_.has_dead_letter_queue ? DeliveryState::kArchiving : DeliveryState::kArchived);
 }
 
-void InFlightRecords::release_all(LockHolder holder) {
+void InFlightRecords::release_all(LockHolder holder, protocol::Instant now) {
   for (auto& span : spans_)
-    if (span.second.holder == holder) release(span);
+    if (span.second.holder == holder) release(span, now);
   tidy(start_, end_);
 }
 
-std::int64_t InFlightRecords::expire_locks(protocol::Instant now) {
+std::optional<protocol::Instant> InFlightRecords::due_time(const Span& span) const {
+  if (span.state == DeliveryState::kAcquired) return span.lock_due;
+  if (span.waiting_since) return *span.waiting_since + rules_.backoff.after(span.delivery_count);
+  return std::nullopt;
+}
+
+std::int64_t InFlightRecords::expire(protocol::Instant now) {
   const std::int64_t locked_before = locked_count_;
-  for (auto& span : spans_)
-    if (span.second.state == DeliveryState::kAcquired && span.second.lock_due <= now) release(span);
+  for (auto& span : spans_) {
+    const std::optional<protocol::Instant> due = due_time(span.second);
+    if (!due || *due > now) continue;
+    if (span.second.waiting_since) {
+      set_waiting(span, std::nullopt);
+    } else {
+      release(span, now);
+    }
+  }
   tidy(start_, end_);
   return locked_before - locked_count_;
 }
 
-std::optional<protocol::Instant> InFlightRecords::next_lock_due() const {
+std::optional<protocol::Instant> InFlightRecords::next_due() const {
   std::optional<protocol::Instant> due;
   for (const auto& [begin, span] : spans_)
-    if (span.state == DeliveryState::kAcquired) due = std::min(span.lock_due, due.value_or(span.lock_due));
+    if (const auto own = due_time(span)) due = std::min(*own, due.value_or(*own));
   return due;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -26,11 +27,23 @@ struct Acknowledgement {
 /// Identifies the share session that holds a lock.
 using LockHolder = std::uint64_t;
 
+/// How long a released record waits before it can be acquired again.
+struct RedeliveryBackoff {
+  std::chrono::milliseconds first{};  // 0 turns the back-off off
+  double multiplier = 1;
+  std::chrono::milliseconds longest{};
+
+  bool is_enabled() const { return first.count() > 0; }
+  /// The wait of a record that has been delivered `delivery_count` times.
+  std::chrono::milliseconds after(std::int16_t delivery_count) const;
+};
+
 /// The part of a group's configuration that decides what happens to a record.
 struct DeliveryRules {
   std::int16_t delivery_limit = 5;
   std::int64_t locks_max = 2'000;
   bool has_dead_letter_queue = false;
+  RedeliveryBackoff backoff = {};
 };
 
 /// Consecutive offsets of one batch, all of which have a record to deliver.
@@ -77,9 +90,11 @@ struct DeadRange {
 /// owner stores them before it confirms them. There is no clock, disk or socket. One thread.
 class InFlightRecords {
  public:
-  /// The state must have a start offset and well-formed batches.
-  InFlightRecords(const ShareState& stored, const DeliveryRules& rules);
+  /// The state must have a start offset and well-formed batches. Waits are not stored, so each record that has been
+  /// delivered before starts its back-off again at `now`.
+  InFlightRecords(const ShareState& stored, const DeliveryRules& rules, protocol::Instant now);
 
+  /// A new back-off also applies to the records that are waiting, from the next call of expire().
   void set_rules(const DeliveryRules& rules) { rules_ = rules; }
   std::int64_t start_offset() const { return start_; }
   std::int64_t end_offset() const { return end_; }
@@ -88,17 +103,22 @@ class InFlightRecords {
   /// How many more records may be locked now.
   std::int64_t room() const;
   bool holds_any(LockHolder holder) const;
+  /// The records that wait out a back-off. They hold no lock and cannot be acquired.
+  std::int64_t waiting_count() const { return waiting_count_; }
+  /// Whether loading the state again would make any record wait, including one whose wait is over.
+  bool has_retries() const { return retry_count_ > 0 && rules_.backoff.is_enabled(); }
 
   /// Locks available records of a read, and completes the offsets in it that have no record.
   std::vector<AcquiredRange> acquire(const ReadOffsets& read, const AcquireRequest& request);
   /// Applies all verdicts or none. Offsets below the start are ignored. Fails with INVALID_RECORD_STATE if the holder
   /// lacks a lock, and with INVALID_REQUEST for an offset that was never delivered.
-  protocol::ErrorCode acknowledge(LockHolder holder, std::span<const Acknowledgement> verdicts,
+  protocol::ErrorCode acknowledge(LockHolder holder, std::span<const Acknowledgement> verdicts, protocol::Instant now,
                                   protocol::Instant renewed_due);
-  void release_all(LockHolder holder);
-  /// Releases the locks that are due, and returns their number.
-  std::int64_t expire_locks(protocol::Instant now);
-  std::optional<protocol::Instant> next_lock_due() const;
+  void release_all(LockHolder holder, protocol::Instant now);
+  /// Ends the locks and the waits that are due. Returns the number of records whose locks it released.
+  std::int64_t expire(protocol::Instant now);
+  /// When the next lock or wait ends.
+  std::optional<protocol::Instant> next_due() const;
   /// Completes the records below the log start, locked or not.
   void skip_deleted(std::int64_t log_start);
 
@@ -124,7 +144,10 @@ class InFlightRecords {
     bool changed = false;
     LockHolder holder = 0;
     protocol::Instant lock_due{};
-    std::int64_t range_size = 0;  // of the range in which it was first acquired, or stored
+    std::int64_t range_size = 0;                          // of the range in which it was first acquired, or stored
+    std::optional<protocol::Instant> waiting_since = {};  // only in an available span
+
+    bool can_be_acquired() const { return state == DeliveryState::kAvailable && !waiting_since; }
   };
   using Spans = std::map<std::int64_t, Span>;  // by first offset; they cover [start_, end_)
   struct Acquisition;
@@ -134,7 +157,10 @@ class InFlightRecords {
   Spans::iterator split_at(std::int64_t offset);
   void count(const Spans::value_type& span, std::int64_t sign);
   void set_state(Spans::value_type& span, DeliveryState state);
-  void release(Spans::value_type& span);
+  void set_waiting(Spans::value_type& span, std::optional<protocol::Instant> since);
+  void release(Spans::value_type& span, protocol::Instant now);
+  /// When the span's lock or wait ends.
+  std::optional<protocol::Instant> due_time(const Span& span) const;
   void give_up(Spans::value_type& span, bool was_rejected);
   void skip_gap(std::int64_t begin, std::int64_t end);
   /// Returns false if the acquisition must end.
@@ -150,7 +176,9 @@ class InFlightRecords {
   std::int64_t start_;
   std::int64_t end_;
   std::int64_t log_start_ = 0;
-  std::int64_t available_count_ = 0;
+  std::int64_t available_count_ = 0;  // without the waiting ones
+  std::int64_t waiting_count_ = 0;
+  std::int64_t retry_count_ = 0;  // available or waiting, and delivered before
   std::int64_t locked_count_ = 0;
   std::int64_t archiving_count_ = 0;
   bool has_changes_ = false;

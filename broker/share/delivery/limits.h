@@ -10,6 +10,13 @@ namespace braid::broker {
 /// Ranges of offsets that a share partition tracks per record lock. Complete ranges pile up above a record that stays
 /// locked; at this bound no new records are delivered until it is complete.
 inline constexpr std::size_t kSpansPerLockMax = 4;
+/// Ranges of records that can wait out a back-off in one share partition while new records are still delivered. With
+/// the complete ranges between them, a snapshot of the state takes about 500 KB.
+inline constexpr std::size_t kWaitingRangesMax = 10'000;
+/// Ending locks and waits visits every range, so the timer that does it pauses at least this long.
+inline constexpr std::chrono::milliseconds kDeliveryTimerPauseMin{10};
+/// How often a share partition that is loaded only for its retries checks that its group still has this state.
+inline constexpr std::chrono::seconds kIdleRevalidationInterval{60};
 
 /// Partitions of one share session, including unknown ones. Each takes about 150 bytes.
 inline constexpr std::size_t kShareSessionPartitionsMax = 100'000;

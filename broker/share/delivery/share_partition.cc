@@ -2,9 +2,13 @@
 #include "broker/share/delivery/share_partition.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
+#include "broker/config/excerpt.h"
+#include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
 
 namespace braid::broker {
@@ -17,15 +21,31 @@ SharePartition::SharePartition(DeliveryContext& context, ShareKey key, Partition
       source_(&source),
       leader_epoch_(source.leader_epoch()),
       settings_(context.environment, key_.group),
-      lock_timer_(context.registry.lane().loop()) {
+      timer_(context.registry.lane().loop()),
+      idle_timer_(context.registry.lane().loop()) {
   source.follow(*this);
 }
 
 void SharePartition::partition_changed(std::size_t /*bytes*/) {
   if (!source_->is_leader() || source_->leader_epoch() != leader_epoch_) return end(ErrorCode::kNotLeaderOrFollower);
   if (!records_) return;
-  records_->skip_deleted(source_->view().start.value);
+  skip_deleted();
   records_changed();
+}
+
+void SharePartition::skip_deleted() {
+  const std::int64_t waiting_before = records_->waiting_count();
+  records_->skip_deleted(source_->view().start.value);
+  const std::int64_t lost = waiting_before - records_->waiting_count();
+  if (lost == 0) return;
+  context_.counters.deleted_while_waiting += static_cast<std::uint64_t>(lost);
+  if (const auto suppressed = context_.log_rate.admit(lane().clock().now()))
+    log(LogLevel::kWarning, "share", "retention or DeleteRecords removed records that were waiting for redelivery",
+        {{"group", excerpt(key_.group)},
+         {"topic", source_->topic().name},
+         {"partition", std::to_string(key_.partition)},
+         {"records", std::to_string(lost)},
+         {"suppressed", std::to_string(*suppressed)}});
 }
 
 void SharePartition::end(ErrorCode reason) {
@@ -34,7 +54,8 @@ void SharePartition::end(ErrorCode reason) {
   end_reason_ = reason;
   Follower::unlink();
   set_base_hook::unlink();
-  lock_timer_.cancel();
+  timer_.cancel();
+  idle_timer_.cancel();
   for (const ShareWatcher& watcher : watchers_) watcher.signal->wake();
   release_write_waiters();
 }
@@ -42,6 +63,9 @@ void SharePartition::end(ErrorCode reason) {
 void SharePartition::records_changed() {
   is_dry_ = false;
   if (records_->has_changes()) request_write();
+  if (records_->has_retries() && !std::exchange(stays_loaded_, true))
+    spawn(lane().loop(), stay_loaded(shared_from_this()));
+  if (stays_loaded_ && !records_->has_retries()) idle_timer_.cancel();
   offer();
 }
 
@@ -52,7 +76,7 @@ Isolation SharePartition::isolation() {
 }
 
 bool SharePartition::can_acquire() {
-  if (!is_ready() || is_reading_ || is_dry_ || is_stalled_) return false;
+  if (!is_ready() || is_reading_ || is_dry_ || is_stalled_ || committed_write_ < validating_write_) return false;
   records_->set_rules(settings_.get().rules);
   return records_->room() > 0 && records_->next_offset() < readable_end();
 }
@@ -107,7 +131,7 @@ SharePartition::Delivery SharePartition::acquire(ShareRead& read, AcquireRequest
   }
   if (!delivery.ranges.empty()) {
     delivery.batches = read.take_batches(delivery.ranges);
-    arm_lock_timer(request.lock_due);
+    arm_timer(request.lock_due);
   }
   for (const AcquiredRange& range : delivery.ranges)
     context_.counters.acquired += static_cast<std::uint64_t>(range.last - range.first + 1);
@@ -123,10 +147,12 @@ ErrorCode SharePartition::acknowledge(LockHolder holder, std::span<const Acknowl
   if (renews && !settings.allows_renewal) return ErrorCode::kInvalidRecordState;
   records_->set_rules(settings.rules);
   const std::int64_t start = records_->start_offset();
-  const protocol::Instant renewed_due = lane().clock().now() + settings.lock_duration;
-  const ErrorCode error = records_->acknowledge(holder, verdicts, renewed_due);
+  const protocol::Instant now = lane().clock().now();
+  const protocol::Instant renewed_due = now + settings.lock_duration;
+  const ErrorCode error = records_->acknowledge(holder, verdicts, now, renewed_due);
   if (error != ErrorCode::kNone) return error;
-  if (renews) arm_lock_timer(renewed_due);
+  if (renews) arm_timer(renewed_due);
+  if (std::ranges::count(verdicts, AcknowledgeType::kRelease, &Acknowledgement::type) > 0) arm_timer_for_backoff(now);
   for (const Acknowledgement& verdict : verdicts) {
     if (verdict.last >= start)
       context_.counters.acknowledged[static_cast<std::size_t>(verdict.type)] +=
@@ -138,27 +164,40 @@ ErrorCode SharePartition::acknowledge(LockHolder holder, std::span<const Acknowl
 
 void SharePartition::release_all(LockHolder holder) {
   records_->set_rules(settings_.get().rules);
-  records_->release_all(holder);
+  const protocol::Instant now = lane().clock().now();
+  records_->release_all(holder, now);
+  arm_timer_for_backoff(now);
   records_changed();
 }
 
-/// One timer runs until the earliest lock is due. It is not moved when that lock ends early.
-void SharePartition::arm_lock_timer(protocol::Instant due) {
-  if (lock_timer_due_ && *lock_timer_due_ <= due) return;
-  lock_timer_due_ = due;
-  lock_timer_.expires_after(due - lane().clock().now());
-  lock_timer_.on_expiry([weak = weak_from_this()] {
+// -- ending locks and waits
+
+/// One timer runs until the earliest lock or wait is due. It is not moved when a lock ends early.
+void SharePartition::arm_timer(protocol::Instant due) {
+  if (timer_due_ && *timer_due_ <= due) return;
+  timer_due_ = due;
+  timer_.expires_after(std::max<Timer::Duration>(due - lane().clock().now(), kDeliveryTimerPauseMin));
+  timer_.on_expiry([weak = weak_from_this()] {
     const Self self = weak.lock();
-    if (self && self->is_ready()) self->expire_locks();
+    if (self && self->is_ready()) self->expire();
   });
 }
 
-void SharePartition::expire_locks() {
-  lock_timer_due_.reset();
+/// No wait is shorter than the first one, and expire() finds the exact time.
+void SharePartition::arm_timer_for_backoff(protocol::Instant now) {
+  if (records_->waiting_count() > 0) arm_timer(now + settings_.get().rules.backoff.after(1));
+}
+
+void SharePartition::expire() {
+  timer_due_.reset();
   records_->set_rules(settings_.get().rules);
-  context_.counters.expired_locks += static_cast<std::uint64_t>(records_->expire_locks(lane().clock().now()));
-  if (const auto due = records_->next_lock_due()) arm_lock_timer(*due);
+  context_.counters.expired_locks += static_cast<std::uint64_t>(records_->expire(lane().clock().now()));
+  if (const auto due = records_->next_due()) arm_timer(*due);
   records_changed();
+}
+
+void SharePartition::settings_changed() {
+  if (is_ready() && (stays_loaded_ || records_->waiting_count() > 0)) arm_timer(lane().clock().now());
 }
 
 }  // namespace braid::broker

@@ -26,6 +26,7 @@ struct DeliveryCounters {
   std::uint64_t acquired = 0;
   std::array<std::uint64_t, 5> acknowledged = {};  // by AcknowledgeType
   std::uint64_t expired_locks = 0;
+  std::uint64_t deleted_while_waiting = 0;
   std::uint64_t state_writes = 0;  // requests
 };
 
@@ -42,7 +43,8 @@ struct DeliveryContext {
 
 /// One partition as one share group consumes it, during one leader epoch on this broker. It loads its state from the
 /// share coordinator, which fences earlier leaders, and writes changes back: one write at a time, with all that changed
-/// meanwhile. Sessions own it, so it ends with the last of them, once its changes are written. Lane only.
+/// meanwhile. Sessions own it, so it ends with the last of them, once its changes are written and no record has a
+/// back-off to lose. Lane only.
 class SharePartition final
     : public std::enable_shared_from_this<SharePartition>,
       public boost::intrusive::set_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>>,
@@ -72,8 +74,12 @@ class SharePartition final
   bool has_ended() const { return source_ == nullptr; }
   /// Why it has ended. FENCED_STATE_EPOCH: the offsets were reset, and a new object would work.
   protocol::ErrorCode end_reason() const { return end_reason_; }
-  /// Has the coordinator confirm that the offsets were not reset since the load.
+  /// Has the coordinator confirm that the offsets were not reset since the load. If no session was fetching, a reset
+  /// is likely enough that nothing is delivered until then.
   void revalidate();
+  /// Applies the group's current back-off to the records that are waiting.
+  void settings_changed();
+  std::int64_t waiting_count() const { return records_ ? records_->waiting_count() : 0; }
 
   // -- fetching
 
@@ -110,10 +116,14 @@ class SharePartition final
   LaneServices& lane() const { return context_.registry.lane(); }
   Isolation isolation();
   std::int64_t readable_end() { return visible_end(*source_, isolation()).value; }
+  /// Completes the records below the log start, and reports those that were waiting for another delivery.
+  void skip_deleted();
   /// Follows every change of the records.
   void records_changed();
-  void arm_lock_timer(protocol::Instant due);
-  void expire_locks();
+  void arm_timer(protocol::Instant due);
+  /// Follows a call that may have released records at `now`.
+  void arm_timer_for_backoff(protocol::Instant now);
+  void expire();
 
   // -- share_partition_state.cc
 
@@ -125,6 +135,7 @@ class SharePartition final
   void request_write();
   static boost::asio::awaitable<void> write_changes(Self self);
   static boost::asio::awaitable<void> write_dead_letters(Self self);
+  static boost::asio::awaitable<void> stay_loaded(Self self);
   void release_write_waiters();
   /// Ends this object, unless the call should be repeated.
   void call_failed(const StateCall& call);
@@ -142,11 +153,14 @@ class SharePartition final
   boost::intrusive::list<ShareWatcher, boost::intrusive::constant_time_size<false>> watchers_;
   bool is_reading_ = false;
   bool is_dry_ = false;  // the last read found nothing, and nothing has changed since
-  Timer lock_timer_;
-  std::optional<protocol::Instant> lock_timer_due_;
+  Timer timer_;          // ends locks and waits
+  std::optional<protocol::Instant> timer_due_;
+  Timer idle_timer_;  // of stay_loaded()
+  bool stays_loaded_ = false;
 
   std::uint64_t requested_write_ = 0;
   std::uint64_t committed_write_ = 0;
+  std::uint64_t validating_write_ = 0;  // nothing is delivered before it is committed
   bool is_writing_ = false;
   bool is_stalled_ = false;  // the state cannot be stored at present, so nothing is delivered
   bool is_dead_lettering_ = false;

@@ -69,9 +69,11 @@ boost::asio::awaitable<void> SharePartition::load(Self self) {
       self->state_epoch_ = call.state.state_epoch;
       const bool restores = !kept.batches.empty() && kept.state_epoch == call.state.state_epoch;
       if (restores) call.state.merge(kept);
-      self->records_.emplace(call.state, self->settings_.get().rules);
+      const protocol::Instant now = self->lane().clock().now();
+      self->records_.emplace(call.state, self->settings_.get().rules, now);
+      self->arm_timer_for_backoff(now);
       if (restores) self->records_->mark_all_changed();
-      self->records_->skip_deleted(self->source_->view().start.value);
+      self->skip_deleted();
       // The next leader must not choose a later start than the one from which records were delivered.
       self->is_stalled_ = is_new;
       if (is_new || self->records_->has_dead_ranges()) self->request_write();
@@ -145,7 +147,21 @@ boost::asio::awaitable<std::optional<std::int64_t>> SharePartition::choose_start
 // -- writing
 
 void SharePartition::revalidate() {
-  if (is_ready()) request_write();
+  if (!is_ready()) return;
+  request_write();
+  if (watchers_.empty()) validating_write_ = requested_write_;
+}
+
+/// Keeps the partition alive without sessions. Each load starts the waits again, so a member that connects only briefly
+/// would otherwise never get these records. If the group is deleted or reset meanwhile, revalidating ends the
+/// partition.
+boost::asio::awaitable<void> SharePartition::stay_loaded(Self self) {
+  while (!self->has_ended() && self->records_->has_retries()) {
+    self->idle_timer_.expires_after(kIdleRevalidationInterval);
+    const bool expired = co_await self->idle_timer_.wait();
+    if (expired && self.use_count() == 1) self->revalidate();
+  }
+  self->stays_loaded_ = false;
 }
 
 void SharePartition::request_write() {
@@ -171,9 +187,9 @@ boost::asio::awaitable<void> SharePartition::write_changes(Self self) {
       if (self.use_count() == 1) break;
       continue;
     }
-    self->committed_write_ = write;
+    const bool was_validating = std::exchange(self->committed_write_, write) < self->validating_write_;
     self->release_write_waiters();
-    if (std::exchange(self->is_stalled_, false)) self->offer();
+    if (std::exchange(self->is_stalled_, false) || was_validating) self->offer();
     if (self->records_->has_dead_ranges() && !std::exchange(self->is_dead_lettering_, true))
       spawn(self->lane().loop(), write_dead_letters(self));
   }

@@ -94,6 +94,16 @@ void ShareSessions::attach(ShareSession& session, const ConsumedPartition& id, S
   entry.partition->watch(entry.watcher);
 }
 
+void ShareSessions::settings_changed() {
+  for (SharePartition& partition : partitions_) partition.settings_changed();
+}
+
+std::int64_t ShareSessions::waiting_count() const {
+  std::int64_t count = 0;
+  for (const SharePartition& partition : partitions_) count += partition.waiting_count();
+  return count;
+}
+
 void ShareSessions::end_waiting() {
   may_wait_ = false;
   for (const auto& [key, session] : sessions_) session->signal.wake();

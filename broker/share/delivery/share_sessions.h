@@ -63,10 +63,13 @@ class ShareSessions {
   /// Releases the session's records, and returns the partitions that had any.
   std::vector<std::shared_ptr<SharePartition>> close(std::string_view group_id, std::string_view member_id);
 
-  /// Null if no session uses it.
+  /// Null if it is not loaded.
   std::shared_ptr<SharePartition> find_partition(const ShareKey& key);
   /// Points the entry at its share partition, which is loaded if necessary. This broker must lead `source`.
   void attach(ShareSession& session, const ConsumedPartition& id, ShareSession::Entry& entry, Partition& source);
+
+  /// Call it when the configuration of any group has changed.
+  void settings_changed();
 
   /// From here on no fetch waits. For shutdown.
   void end_waiting();
@@ -75,6 +78,8 @@ class ShareSessions {
   const DeliveryContext& context() const { return context_; }
   std::size_t size() const { return sessions_.size(); }
   std::size_t partition_count() const { return partitions_.size(); }
+  /// The records that wait out a back-off, in all share partitions.
+  std::int64_t waiting_count() const;
 
  private:
   struct KeyOf {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <cmath>
 
+#include "broker/config/resource_key.h"
 #include "broker/config/value.h"
 #include "broker/coordinator/groups/metadata_environment.h"
 #include "broker/metadata/features.h"
@@ -22,6 +24,14 @@ const ShareSettings& CachedShareSettings::get() {
     const auto number = [&](std::string_view key) { return environment_.setting(group_id_, key); };
     settings_.rules.delivery_limit = static_cast<std::int16_t>(number("share.delivery.count.limit"));
     settings_.rules.locks_max = number("share.partition.max.record.locks");
+    const auto own_number = [&](std::string_view key) {  // for keys that have no broker default
+      const std::string_view given = text(std::string(key));
+      return parse_number(given.empty() ? *find_resource_key(ConfigResource::kGroup, key)->key.default_value : given)
+          .value_or(0);
+    };
+    settings_.rules.backoff = {std::chrono::milliseconds(std::llround(own_number("share.redelivery.backoff.ms"))),
+                               own_number("share.redelivery.backoff.multiplier"),
+                               std::chrono::milliseconds(std::llround(own_number("share.redelivery.backoff.max.ms")))};
     settings_.lock_duration = std::chrono::milliseconds(number("share.record.lock.duration.ms"));
     settings_.reads_committed = text("share.isolation.level") == "read_committed";
     settings_.allows_renewal = parse_boolean(text("share.renew.acknowledge.enable")).value_or(true);
