@@ -122,7 +122,8 @@ def resource_row(row, acting):
     effect = "kActs" if row["key"] in acting | SHARE_GROUP_KEYS | OWN_GROUP_KEYS else "kNone"
     synonyms = "" if row["server_synonyms"] == "-" else row["server_synonyms"]
     rule = "" if row["valid_values"] == "-" else row["valid_values"]
-    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", row["key"] in {*OWN_TOPIC_KEYS, *OWN_GROUP_KEYS}))
+    is_own = row["key"] in OWN_TOPIC_KEYS or row["key"] in OWN_GROUP_KEYS
+    flags = ", ".join("true" if flag else "false" for flag in (row["sensitive"] == "y", row["internal"] == "y", is_own))
     return (f"    {{{{{cpp_string(row['key'])}, ConfigType::{enumerator(row['type'])}, {cpp_default(row['default'])}, {cpp_string(rule)}, "
             f"Importance::{enumerator(row['importance'])}, UpdateMode::kClusterWide, Effect::{effect}, {flags},\n"
             f"      {cpp_string(row['about'])}}},\n     {cpp_string(synonyms)}}},")
