@@ -195,8 +195,11 @@ class KafkaApplications(Suite):
     def prepare(self) -> None:
         fetched.needs("kcat", "kcat")
         kafka.jars()
+
+    def prepare_tests(self, tests: list[str]) -> None:
         for jars in POMS:
-            java(jars)
+            if any(test.startswith(jars) or (jars, test) == ("connect", "mirror-maker-2") for test in tests):
+                java(jars)
 
     def tests(self) -> list[str]:
         return list(TESTS)

@@ -138,6 +138,11 @@ TESTS = {
                                                "total of 20 messages"),
                              Step("GroupsCommand", "--bootstrap-server B --list", r"G\s+Consumer\s+consumer"),
                              groups("--describe --group G --state", r"uniform\s+Empty")],
+    "topics-compaction": [
+        topics("--create --topic T --partitions 1 --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0",
+               "Created topic T"),
+        produced(KEYS, "a:old\nb:kept\na:new\n"), produced(KEYS, "c:last\n"),  # the second write closes the first segment
+        dataclasses.replace(consumed("--topic T --partition 0 --offset earliest --max-messages 3", "^kept\nnew\nlast$"), attempts=10)],
     "console-codecs": [CREATED, *(produced(f"--compression-codec {codec}", f"{codec} 1\n{codec} 2\n") for codec in CODECS),
                        consumed("--topic T --from-beginning --max-messages 8",
                                 "(?s)" + "".join(f"(?=.*{codec} 1\n.*{codec} 2\n)" for codec in CODECS))],
@@ -307,6 +312,9 @@ class KafkaTools(Suite):
 
     def tests(self):
         return list(TESTS)
+
+    def profile(self, test: str) -> dict[str, str]:
+        return {"log.cleaner.backoff.ms": "100", "log.initial.task.delay.ms": "0"} if test == "topics-compaction" else {}
 
     def brokers(self, test: str) -> int:
         return 3 if test in CLUSTER_TESTS else 1

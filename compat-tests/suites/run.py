@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
-"""The clients' own suites against Braid, or against Apache Kafka itself: `run.py [--on braid|kafka] [--layout L] [--tests PATTERN] [--everyday] [SUITE…]`.
+"""Runs the clients' own suites against Braid, or against Apache Kafka itself, and writes build/compat/report.html and results.json.
 
-A run on Braid updates the rows of its tests in braid.tsv and docs/compatibility.md. A suite that ran whole also leaves build/compat/BROKER/SUITE.json. On Kafka,
-kafka_4_4.tsv takes what each test came to. Ends with 1 if Braid does worse than Kafka in a test that is not listed, or if a listed one passes; with 77
-if no suite could be run on this machine."""
+A suite that ran whole also leaves build/compat/BROKER/SUITE.json. Only --publish and --page change tracked files. Ends with 1 if Braid does worse than Kafka
+in a test that is not listed, or if a listed one passes; with 77 if no test could be run on this machine."""
 
 import argparse
 import concurrent.futures
+import dataclasses
 import fnmatch
 import functools
+import json
 import os
 import pathlib
 import re
+import shlex
 import sys
 import time
 
@@ -27,11 +29,13 @@ import librdkafka
 import node_rdkafka
 import page
 import recorded
+import report
 import rust_rdkafka
 import scope
 import whole_run
 from harness import braid, fetched, kafka, servers
-from suite import FAIL, PASS, Result
+from progress import Progress, say
+from suite import FAIL, PASS, Result, Suite
 
 SUITES = {suite.name: suite for suite in (librdkafka.Librdkafka, go.FranzGo, go.KafkaGo, node_rdkafka.NodeRdkafka, rust_rdkafka.RustRdkafka,
                                           kafka_tools.KafkaTools, librdkafka.ConsumerProtocol, kafka_applications.KafkaApplications)}
@@ -63,10 +67,6 @@ CLUSTER_SETTINGS = {
 AUTHORIZER_SETTINGS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
 
 
-def say(text):
-    print(f"compat: {text}", file=sys.stderr, flush=True)
-
-
 def run_suite(suite, kind, tests, brokers_min=1):
     """Yields a Result per test, as they end. Tests that need the same broker share one."""
     profiles = {}
@@ -95,7 +95,8 @@ def run_tests(suite, tests, broker, logs):
     suite.furnish(broker)
     logs.mkdir(exist_ok=True)
     failed = []
-    with concurrent.futures.ThreadPoolExecutor(suite.streams) as pool:
+    pool = concurrent.futures.ThreadPoolExecutor(suite.streams)
+    try:
         for ended in concurrent.futures.as_completed([pool.submit(one, suite, test, broker, logs) for test in tests]):
             result = ended.result()
             judged, = judging.judge([result])
@@ -104,6 +105,8 @@ def run_tests(suite, tests, broker, logs):
                 failed.append(result)
             else:
                 yield result
+    finally:
+        pool.shutdown(cancel_futures=True)  # Ctrl-C waits only for the running tests
     for first in failed:
         result = one(suite, first.test, broker, logs, ".again")
         result.repeated = True
@@ -118,69 +121,112 @@ def one(suite, test, broker, logs, suffix=""):
     return suite.result(test, broker, log)
 
 
-def is_published(asked: argparse.Namespace) -> bool:
-    """docs/compatibility.md shows the default layout. The everyday selection is part of `./dev test`, which changes no file."""
-    return bool(not asked.everyday and not asked.cluster and asked.layout == "commitlog")
+@dataclasses.dataclass
+class Plan:
+    """A built suite and the tests to run."""
+
+    suite: Suite
+    tests: list[str]
+    reasons: dict[str, str]  # for every test of the suite, why it is out of scope, or an empty string
 
 
-def run(name, asked):
-    """Results of one suite. Raises fetched.NotRun."""
+def selection(asked: argparse.Namespace) -> list[scope.Rule] | None:
+    """The rules of which a test must match one, or None for all tests."""
+    if not asked.quick and not asked.everyday:
+        return None
+    return [*scope.rules("everyday.tsv"), *(scope.rules("quick.tsv") if asked.quick else [])]
+
+
+def plan(name: str, asked: argparse.Namespace) -> Plan:
+    """Raises fetched.NotRun."""
     suite = SUITES[name]()
-    say(f"{name}: fetching and building")
+    say(f"{name}: fetching and building (minutes the first time)")
     suite.prepare()
-    rules, chosen = scope.rules("out_of_scope.tsv"), scope.rules("everyday.tsv")
+    rules, chosen = scope.rules("out_of_scope.tsv"), selection(asked)
     reasons = {test: rule.reason if (rule := scope.first(rules, name, test)) else "" for test in suite.tests()}
     tests = [test for test, reason in reasons.items()
-             if not reason and fnmatch.fnmatchcase(test, asked.tests) and (not asked.everyday or scope.first(chosen, name, test))]
-    revision = recorded.revision() if asked.on == "braid" else ""
-    say(f"{name}: {len(tests)} tests on {asked.on}")
-    results = []
-    for result in run_suite(suite, BROKERS[asked.on], tests, 3 if asked.cluster else 1):
+             if not reason and fnmatch.fnmatchcase(test, asked.tests) and (chosen is None or scope.first(chosen, name, test))]
+    suite.prepare_tests(tests)
+    return Plan(suite, tests, reasons)
+
+
+def is_standard(asked: argparse.Namespace) -> bool:
+    """The recorded results are those of the default layout and of the number of brokers that each test needs."""
+    return bool(not asked.cluster and asked.layout == "commitlog")
+
+
+def run(planned: Plan, asked: argparse.Namespace, revision: str, progress: Progress) -> list[Result]:
+    suite, results = planned.suite, []
+    for result in run_suite(suite, BROKERS[asked.on], planned.tests, 3 if asked.cluster else 1):
         results.append(result)
-        say(f"{name}: {len(results)} {result.test} {result.outcome} {result.seconds} s {result.detail}")
-    if is_published(asked) and asked.tests == "*":
-        outside = {test: reason for test, reason in reasons.items() if reason}
-        whole_run.save(asked.on, whole_run.WholeRun(name, suite.version, revision, int(time.time()), results, outside))
-    if is_published(asked) and asked.on == "braid":
-        recorded.update(name, suite.version, reasons, results, revision)
+        progress.note(result)
+    if is_standard(asked) and asked.tests == "*" and selection(asked) is None:
+        outside = {test: reason for test, reason in planned.reasons.items() if reason}
+        whole_run.save(asked.on, whole_run.WholeRun(suite.name, suite.version, revision, int(time.time()), results, outside))
+    if asked.publish:
+        if asked.on == "braid":
+            recorded.update(suite.name, suite.version, planned.reasons, results, revision)
+        else:
+            scope.keep_of_kafka(results)
         page.write()
     return results
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def parse(arguments: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="./dev compat", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("suites", nargs="*", metavar="SUITE", help=f"of {', '.join(SUITES)} (default: all)")
+    parser.add_argument("--quick", action="store_true", help="about five minutes: the everyday selection, and some tests of every other feature")
     parser.add_argument("--on", choices=BROKERS, default="braid")
     parser.add_argument("--layout", choices=("commitlog", "partition"), default="commitlog", help="Braid's storage.layout")
     parser.add_argument("--cluster", action="store_true", help="three brokers for every test; those that assume one will fail")
     parser.add_argument("--tests", default="*", help="a pattern of names, as in a shell")
     parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test` runs")
+    parser.add_argument("--format", choices=("text", "json"), default="text", help="of the summary on standard output")
+    parser.add_argument("--publish", action="store_true", help="record the results in braid.tsv or kafka_4_4.tsv, and in docs/compatibility.md")
     parser.add_argument("--page", action="store_true", help="run nothing; only write docs/compatibility.md from the tables")
-    asked = parser.parse_args()
+    asked = parser.parse_intermixed_args(arguments)
+    if unknown := set(asked.suites) - set(SUITES):
+        parser.error(f"no such suite: {', '.join(sorted(unknown))}")
+    if asked.publish and not is_standard(asked):
+        parser.error("--publish records only runs without --cluster and --layout partition")
+    return asked
+
+
+def main(arguments: list[str]) -> int:
+    asked = parse(arguments)
     if asked.page:
         page.write()
         return 0
     os.environ["BRAID_LAYOUT"] = asked.layout
-    unknown = set(asked.suites) - set(SUITES)
-    if unknown:
-        parser.error(f"no such suite: {', '.join(sorted(unknown))}")
-    results, not_run = [], {}
-    for name in asked.suites or SUITES:
+    plans, not_run, chosen = [], {}, selection(asked)
+    for name in dict.fromkeys(asked.suites or SUITES):
+        if chosen is not None and not any(rule.suite == name for rule in chosen):
+            continue
         try:
-            results += run(name, asked)
+            plans.append(plan(name, asked))
         except fetched.NotRun as reason:
             not_run[name] = str(reason)
             say(f"{name}: not run: {reason}")
-    if asked.on == "kafka" and not asked.cluster:
-        scope.keep_of_kafka(results)
-        page.write()
+    plans = [each for each in plans if each.tests]
+    revision = recorded.revision() if asked.on == "braid" else ""
+    progress = Progress(sum(len(each.tests) for each in plans))
+    say(f"{progress.total} tests on {asked.on}")
+    results: list[Result] = []
+    for each in plans:
+        try:
+            results += run(each, asked, revision, progress)
+        except fetched.NotRun as reason:  # Kafka itself is fetched when it is first started
+            not_run[each.suite.name] = str(reason)
+    whole = report.Run(asked.on, revision, shlex.join(["./dev", "compat", *arguments]), progress.seconds(),
+                       {each.suite.name: each.suite.version for each in plans}, not_run, results)
+    path = report.write(whole, whole_run.WORK)
     judged = judging.judge(results)
-    for line in page.summary(judged, not_run):
-        print(line)
+    say(f"the report is {path}")
+    print(json.dumps(report.as_json(whole)) if asked.format == "json" else "\n".join([*page.summary(judged, not_run), report.headline(whole)]))
     if not results:
         return NOT_RUN
     return 1 if asked.on == "braid" and any(each.wrong for each in judged) else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

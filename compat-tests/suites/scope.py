@@ -3,11 +3,13 @@ differ knowingly."""
 
 import dataclasses
 import fnmatch
+import functools
 import pathlib
 
 from suite import PASS
 
 HERE = pathlib.Path(__file__).resolve().parent
+UNKNOWN = "?"  # the outcome on Kafka of a test that never ran there
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +35,7 @@ def first(table, suite, test):
     return next((rule for rule in table if rule.holds(suite, test)), None)
 
 
+@functools.cache
 def without_broker() -> set[tuple[str, str]]:
     """(suite, test) of the tests that never connect to the broker."""
     lines = [line for line in (HERE / "without_broker.tsv").read_text().splitlines() if not line.startswith("#")]
@@ -53,7 +56,7 @@ def outcome_of_kafka(known, suite, test):
     if (suite, test) in known:
         return known[suite, test]
     whole = test.rpartition("/")[0]
-    return PASS if whole and outcome_of_kafka(known, suite, whole) == PASS else "?"
+    return PASS if whole and outcome_of_kafka(known, suite, whole) == PASS else UNKNOWN
 
 
 def keep_of_kafka(results):

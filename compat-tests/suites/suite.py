@@ -41,6 +41,9 @@ class Suite:
         """Fetches and builds. Raises fetched.NotRun."""
         raise NotImplementedError
 
+    def prepare_tests(self, tests: list[str]) -> None:
+        """Fetches what only these tests need. Raises fetched.NotRun."""
+
     def tests(self):
         """The names of all its tests."""
         raise NotImplementedError

@@ -28,4 +28,5 @@ def save(broker, whole):
     """A test a row, with Kafka's outcome beside this broker's; differences first."""
     rows = [{"suite": one.result.suite, "test": one.result.test, "kafka_4_4": one.kafka, broker: one.result.outcome, "seconds": one.result.seconds,
              "detail": one.result.detail, "repeated": one.result.repeated} for one in judging.judge(whole.results)]
+    path(broker, whole.suite).parent.mkdir(parents=True, exist_ok=True)
     path(broker, whole.suite).write_text(json.dumps({**dataclasses.asdict(whole), "results": rows}, indent=1) + "\n")
