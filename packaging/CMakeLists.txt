@@ -1,6 +1,9 @@
 # What `cmake --install` installs, and the .deb and tarball that `./dev package` builds from it.
 install(TARGETS braid RUNTIME DESTINATION bin)
 install(FILES braid.1 DESTINATION share/man/man1)
+install(FILES completion/braid.bash DESTINATION share/bash-completion/completions RENAME braid)
+install(FILES completion/braid.zsh DESTINATION share/zsh/vendor-completions RENAME _braid)
+install(FILES completion/braid.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES braid.service DESTINATION lib/systemd/system)
 install(FILES server.properties DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)

@@ -4,8 +4,13 @@ find_package(fmt REQUIRED)
 
 add_subdirectory(bench)
 
+braid_embed(braid_completion_scripts
+  kBashCompletion ../packaging/completion/braid.bash
+  kZshCompletion ../packaging/completion/braid.zsh
+  kFishCompletion ../packaging/completion/braid.fish)
+
 braid_unit(command_line COLD cli cli/client)
-braid_library(braid_cli FOLDERS cli cli/client DEPS braid_broker braid_bench CLI11::CLI11)
+braid_library(braid_cli FOLDERS cli cli/client DEPS braid_broker braid_bench braid_completion_scripts CLI11::CLI11)
 braid_program(braid SOURCES main.cc DEPS braid_cli)
 
 set(braid_pch braid_pch_standard)  # these benchmarks do not link Asio

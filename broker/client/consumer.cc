@@ -102,10 +102,15 @@ Outcome<> Consumer::take_partition(const FetchedPartition& fetched) {
   const std::int32_t partition = fetched.index;
   if (fetched.error_code != ErrorCode::kNone)
     return require_no_error(fmt::format("fetch from {}-{}", options_.topic, partition), fetched.error_code);
-  const auto take = [&](const protocol::Record& record) { return handlers_.record(partition, record); };
+  std::optional<std::int64_t> first_late_offset;
+  const auto take = [&](const protocol::Record& record) {
+    if (options_.ends && record.timestamp > options_.timestamp_max) first_late_offset = record.offset;
+    return !first_late_offset && handlers_.record(partition, record);
+  };
   const Outcome<bool> goes_on = records_.read(fetched, options_.positions[partition], end_of(partition), take);
   if (goes_on.has_error()) return Failure{fmt::format("{}-{}: {}", options_.topic, partition, goes_on.error().message)};
-  stopped_ = !*goes_on;
+  if (first_late_offset) options_.positions[partition] = (*options_.ends)[partition] = *first_late_offset;
+  stopped_ = !*goes_on && !first_late_offset;
   return {};
 }
 

@@ -19,6 +19,7 @@ struct ConsumerOptions {
   PartitionOffsets positions = {};            // the partitions to read, and where to begin
   std::optional<PartitionOffsets> ends = {};  // where to stop; none: never
   bool reads_new_partitions = false;
+  std::int64_t timestamp_max = INT64_MAX;  // a partition ends before its first later record; this needs `ends`
 };
 
 /// Reads partitions of one topic or view from their leaders, without joining a group.

@@ -52,13 +52,16 @@ Outcome<> Producer::init_producer_id(const Deadline& deadline) {
   return {};
 }
 
-void Producer::add(std::optional<std::string> key, std::optional<std::string> value) {
+void Producer::add(OutgoingRecord record) {
   constexpr std::size_t kRecordOverheadBytes = 16;
-  const std::int32_t partition = options_.partition.value_or(
-      key ? partition_for_key(protocol::as_bytes(*key), topic_.partition_count()) : keyless_partition_);
-  buffered_bytes_ += kRecordOverheadBytes + (key ? key->size() : 0) + (value ? value->size() : 0);
+  const auto size_of = [](const std::optional<std::string>& text) { return text ? text->size() : 0; };
+  std::optional<std::int32_t> partition = options_.partition ? options_.partition : record.partition;
+  if (!partition && record.key) partition = partition_for_key(protocol::as_bytes(*record.key), partition_count());
+  if (!record.timestamp) record.timestamp = wall_time_ms();
+  buffered_bytes_ += kRecordOverheadBytes + size_of(record.key) + size_of(record.value);
+  for (const auto& [name, text] : record.headers) buffered_bytes_ += kRecordOverheadBytes + name.size() + size_of(text);
   for (const auto& [name, text] : options_.headers) buffered_bytes_ += name.size() + text.size();
-  queues_[partition].records.push_back({wall_time_ms(), std::move(key), std::move(value)});
+  queues_[partition.value_or(keyless_partition_)].records.push_back(std::move(record));
 }
 
 Outcome<> Producer::flush(const Deadline& deadline) {
@@ -118,9 +121,6 @@ Outcome<> Producer::send_to(Connection& leader, std::span<const std::int32_t> pa
 Outcome<> Producer::build_batch(Queue& queue) {
   if (queue.batch_records > 0) return {};
   std::vector<protocol::RecordHeader> headers;
-  headers.reserve(options_.headers.size());
-  for (const auto& [name, text] : options_.headers)
-    headers.push_back({protocol::as_bytes(name), protocol::as_bytes(text)});
   protocol::RecordBatchBuilder builder;
   builder.start({.codec = options_.codec,
                  .producer_id = producer_id_,
@@ -128,8 +128,12 @@ Outcome<> Producer::build_batch(Queue& queue) {
                  .base_sequence = queue.sequence});
   queue.batch_records = std::min(queue.records.size(), batch_records_max_);
   for (std::size_t i = 0; i < queue.batch_records; ++i) {
-    const PendingRecord& record = queue.records[i];
-    builder.add({record.timestamp, nullable_bytes(record.key), nullable_bytes(record.value), headers});
+    const OutgoingRecord& record = queue.records[i];
+    headers.clear();
+    for (const auto& [name, text] : record.headers) headers.push_back({protocol::as_bytes(name), nullable_bytes(text)});
+    for (const auto& [name, text] : options_.headers)
+      headers.push_back({protocol::as_bytes(name), protocol::as_bytes(text)});
+    builder.add({*record.timestamp, nullable_bytes(record.key), nullable_bytes(record.value), headers});
   }
   queue.batch.clear();
   const auto built = builder.finish(compressor_, queue.batch, kBatchContentBytesMax);

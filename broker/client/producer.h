@@ -23,6 +23,14 @@ struct ProducerOptions {
   protocol::Codec codec = protocol::Codec::kNone;
 };
 
+struct OutgoingRecord {
+  std::optional<std::string> key = {};
+  std::optional<std::string> value = {};
+  std::vector<std::pair<std::string, std::optional<std::string>>> headers = {};  // before those of every record
+  std::optional<std::int64_t> timestamp = {};                                    // none: now
+  std::optional<std::int32_t> partition = {};  // it must exist; that of the options takes precedence
+};
+
 /// An idempotent producer for one topic, with acks=all: a retry neither duplicates nor reorders records. Keys map to
 /// partitions as in Kafka's Java producer. Records without a key stay on one partition until the next flush.
 class Producer {
@@ -32,7 +40,8 @@ class Producer {
 
   /// Finds the topic, which the broker may auto-create, and gets a producer id. Must succeed before any other call.
   Outcome<> start(const Deadline& deadline);
-  void add(std::optional<std::string> key, std::optional<std::string> value);
+  std::int32_t partition_count() const { return topic_.partition_count(); }
+  void add(OutgoingRecord record);
   /// Whether flush() must come before the next add().
   bool full() const { return buffered_bytes_ >= kProducerBufferBytes; }
   /// Returns once every added record is acknowledged. After a failure the object is unusable.
@@ -40,14 +49,8 @@ class Producer {
   std::uint64_t acknowledged() const { return acknowledged_; }
 
  private:
-  struct PendingRecord {
-    std::int64_t timestamp = 0;
-    std::optional<std::string> key = {};
-    std::optional<std::string> value = {};
-  };
-
   struct Queue {
-    std::deque<PendingRecord> records = {};
+    std::deque<OutgoingRecord> records = {};
     std::int32_t sequence = 0;      // of the first record
     protocol::Bytes batch = {};     // of the first records; a retry must send the same one
     std::size_t batch_records = 0;  // 0: there is none

@@ -16,6 +16,7 @@
 #include "broker/config/config_file.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/java_regex.h"
+#include "broker/config/text_encoding.h"
 #include "broker/config/value.h"
 
 namespace braid::broker {
@@ -67,7 +68,8 @@ TextFile provide_file(const ProviderLookup& lookup) {
   if (const std::string problem = provider_path_problem(path, lookup.allowed.value_or("")); !problem.empty())
     return {{}, problem};
   TextFile file = load_text_file(path);
-  if (file.text.ends_with('\n')) file.text.pop_back();
+  file.text = std::string(without_byte_order_mark(file.text));
+  if (file.text.ends_with('\n')) file.text.resize(file.text.size() - (file.text.ends_with("\r\n") ? 2 : 1));
   return file;
 }
 

@@ -4,6 +4,7 @@ import json
 import select
 import subprocess
 import unittest
+from collections.abc import Mapping
 from typing import Any
 
 from harness.broker import PROGRAM
@@ -16,12 +17,14 @@ class CliCase(unittest.TestCase):
     """A command is its words in one string, followed by any that contain spaces."""
 
     bootstrap = ""
+    environment: Mapping[str, str] | None = None
 
     def words(self, command: str, *more: str) -> list[str]:
         return [PROGRAM, *command.split(), *more, *(["--bootstrap-server", self.bootstrap] if self.bootstrap else [])]
 
     def attempt(self, command: str, *more: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        return subprocess.run(self.words(command, *more), input=stdin, capture_output=True, timeout=TIMEOUT_SECONDS, env=clean_environment(), check=False)
+        return subprocess.run(self.words(command, *more), input=stdin, capture_output=True, timeout=TIMEOUT_SECONDS, env=clean_environment(self.environment),
+                              check=False)
 
     def braid(self, command: str, *more: str, stdin: bytes = b"") -> str:
         done = self.attempt(command, *more, stdin=stdin)
@@ -41,7 +44,7 @@ class CliCase(unittest.TestCase):
 
     def start(self, command: str) -> subprocess.Popen[bytes]:
         process = subprocess.Popen(self.words(command), bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                   env=clean_environment())
+                                   env=clean_environment(self.environment))
         self.enterContext(process)
         self.addCleanup(process.kill)
         return process

@@ -153,7 +153,7 @@ class NothingIsSilent(CliCase):
     def test_security_keys_that_are_not_used_get_a_warning(self):
         file = properties_file({"security.protocoll": "SASL_SSL", "sasl.mechanism": "PLAIN", "ssl.truststore.type": "PEM"})
         self.assert_fails(f"topic list --command-config {file}",
-                          r"protocoll in .* no effect\n.*sasl.mechanism .*check security.protocol\n.*ssl.truststore", code=0)
+                          r"sasl.mechanism .*check security.protocol\n.*protocoll in .* no effect\n.*ssl.truststore", code=0)
 
 
 class Security(CliCase):

@@ -223,7 +223,8 @@ class EitherLayout:
     def test_errors_name_their_cause(self):
         for target, status, message in (
                 ("records", 400, "topic is required"), ("records?topic=orders&keys=a", 400, "unknown parameter keys"),
-                ("records?topic=orders&since=noon", 400, "since must be an integer"), ("records?topic=orders&since=2&until=1", 400, "later than"),
+                ("records?topic=orders&since=noon", 400, "since: malformed time"), ("records?topic=orders&until=1700000000", 400, "looks like seconds"),
+                ("records?topic=orders&since=2&until=1", 400, "later than"),
                 ("records?topic=orders&offset=1", 400, "requires a partition"), ("records?topic=orders&cursor=1", 400, "cursor"),
                 ("records?topic=orders&limit=101", 400, "from 1 to 100"), ("records?topic=__consumer_offsets&tag=a", 400, "tag.header"),
                 ("records?topic=orders&order=up", 400, "oldest or newest"), ("records?topic=orders&after=1", 400, "requires order=newest"),

@@ -18,7 +18,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(PROGRAM).resolve().parent
 DOCKERFILE = (ROOT / "Dockerfile").read_text()
 UNPRIVILEGED = {"user": 65534, "group": 65534, "extra_groups": []} if os.geteuid() == 0 else {}
-INSTALLED = ["bin/braid", "share/man/man1/braid.1", "share/braid/server.properties", "lib/systemd/system/braid.service"]
+INSTALLED = ["bin/braid", "share/man/man1/braid.1", "share/braid/server.properties", "lib/systemd/system/braid.service",
+             "share/bash-completion/completions/braid", "share/zsh/vendor-completions/_braid", "share/fish/vendor_completions.d/braid.fish"]
 
 
 def output(*command, **options):
@@ -167,10 +168,10 @@ class Packages(unittest.TestCase):
         self.expect_round_trip(self.entry)
 
     def in_container(self, mounted_text, **variables):
-        """The image's variables, and a mounted configuration file."""
+        """The image's variables, a mounted configuration file, and no temporary directory."""
         mounted = self.work / "server.properties"
         mounted.write_text(mounted_text)
-        return {**dict(re.findall(r"(?m)^ENV (\w+)=(.*)$", DOCKERFILE)), "BRAID_CONFIG": str(mounted), **variables}
+        return {**dict(re.findall(r"(?m)^ENV (\w+)=(.*)$", DOCKERFILE)), "BRAID_CONFIG": str(mounted), "TMPDIR": "/no/such/folder", **variables}
 
     def test_the_container_entry_script_combines_defaults_file_and_variables(self):
         local = "http.listener=127.0.0.1:1234"

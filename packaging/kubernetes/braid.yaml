@@ -102,9 +102,6 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
-            - {name: tmp, mountPath: /tmp}  # the entry script writes the combined configuration there
-      volumes:
-        - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/client/connection_settings.h"
 #include "broker/config/java_regex.h"
 #include "tools/bench/compare/cases.h"
 
@@ -136,6 +137,8 @@ std::string finish_workload(const CLI::App& command, bench::Workload& workload) 
 
 /// Returns a usage error or nothing.
 std::string finish_bench(const CLI::App& command, bench::BenchOptions& options) {
+  if (options.bootstrap_servers.empty() && options.command_config.empty() && !client::has_connection_variables())
+    return "--bootstrap-server is required, unless BRAID_BOOTSTRAP_SERVER is set";
   if ((options.reads > 1 || options.pause) && options.workload.mode != bench::Mode::kConsume)
     return "--reads and --pause need --mode consume";
   return finish_workload(command, options.workload);
@@ -185,7 +188,7 @@ CLI::Option* add_servers(CLI::App& command, const std::string& name, std::vector
 }
 
 CLI::Option* add_command_config(CLI::App& command, std::string& path) {
-  return command.add_option("--command-config", path, "client properties with security.protocol, ssl.* and sasl.*")
+  return command.add_option("--command-config", path, "client properties; default: $BRAID_COMMAND_CONFIG")
       ->type_name("FILE");
 }
 
@@ -222,7 +225,8 @@ CLI::Option* add_simulated_disk(CLI::App& command, const storage::DiskModel*& mo
 CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
   bench::BenchOptions& options = command.options;
   CLI::App& parser = *app.add_subcommand("bench", "measure any Kafka-compatible broker");
-  add_servers(parser, "-b,--bootstrap-server", options.bootstrap_servers, "listeners, separated by commas")->required();
+  add_servers(parser, "-b,--bootstrap-server", options.bootstrap_servers,
+              "listeners, separated by commas; default: $BRAID_BOOTSTRAP_SERVER");
   add_command_config(parser, options.command_config);
   add_number(parser, "--partitions", options.topic.partitions, 1, kBenchPartitionsMax, "partitions of the topic");
   add_number(parser, "--replication-factor", options.topic.replication_factor, 1, 100, "replicas per partition");

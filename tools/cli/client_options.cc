@@ -8,7 +8,9 @@
 #include <memory>
 #include <utility>
 
+#include "broker/client/last_records.h"
 #include "broker/config/excerpt.h"
+#include "broker/config/time_text.h"
 #include "broker/config/value.h"
 #include "broker/mirror/finding.h"
 #include "tools/cli/client/consume.h"
@@ -18,7 +20,6 @@
 #include "tools/cli/client/produce.h"
 #include "tools/cli/client/reset_offsets.h"
 #include "tools/cli/client/topic_commands.h"
-#include "tools/cli/time_argument.h"
 
 namespace braid::broker {
 namespace {
@@ -59,11 +60,14 @@ TakeText take_integer(Target& target, std::int64_t least) {
   };
 }
 
-TakeText take_time(std::int64_t& target) {
-  return [&target](const std::string& text) -> std::string {
-    target = parse_time_argument(text).value_or(-1);
-    if (target >= 0) return {};
-    return "malformed time '" + excerpt(text) + "'; use 2025-03-01T12:30:00Z or milliseconds since 1970";
+template <class Target>
+TakeText take_time(Target& target, TimeDirection direction = TimeDirection::kPast) {
+  return [&target, direction](const std::string& text) -> std::string {
+    const auto time = parse_time_ms(text, client::wall_time_ms(), direction);
+    if (time.has_error()) return time.error().message;
+    if (*time < 0) return excerpt(text) + " is before 1970";
+    target = *time;
+    return {};
   };
 }
 
@@ -98,7 +102,8 @@ void add_topic_configs(CLI::App& command, client::Settings& configs) {
 
 void add_session_options(CLI::App& command, SessionOptions& options) {
   command.option_defaults()->group("Common options");
-  add_parsed(command, "-b,--bootstrap-server", "HOST:PORT", "brokers, separated by commas; default: 127.0.0.1:9092",
+  add_parsed(command, "-b,--bootstrap-server", "HOST:PORT",
+             "brokers, separated by commas; default: $BRAID_BOOTSTRAP_SERVER, or 127.0.0.1:9092",
              [&options](const std::string& text) -> std::string {
                const auto servers = client::parse_addresses(text);
                if (servers.has_error()) return servers.error().message;
@@ -107,11 +112,13 @@ void add_session_options(CLI::App& command, SessionOptions& options) {
              })
       ->take_all();
   add_parsed(command, "--command-config", "FILE",
-             "client properties: security.protocol, ssl.*, sasl.*, bootstrap.servers, client.id",
+             "properties of a Java or librdkafka client; default: $BRAID_COMMAND_CONFIG",
              take_string(options.command_config));
   add_parsed(command, "--timeout", "SECONDS", "how long to retry an operation; default: 60",
              [&options](const std::string& text) -> std::string {
                options.timeout_seconds = parse_number(text).value_or(0);
+               if (const auto with_unit = parse_duration_ms(text); with_unit.has_value())
+                 options.timeout_seconds = static_cast<double>(*with_unit) / 1000;
                if (options.timeout_seconds > 0 && options.timeout_seconds <= kClientTimeoutSecondsMax) return {};
                return fmt::format("{} is not a number above 0 and up to {}", excerpt(text), kClientTimeoutSecondsMax);
              });
@@ -219,21 +226,45 @@ void describe_topic_delete(CLI::App& command, DeleteTopicsOptions& options) {
   command.add_flag("--if-exists", options.if_exists, "ignore topics that do not exist");
 }
 
+void add_produce_input_options(CLI::App& command, ProduceOptions& options) {
+  auto* const key = add_parsed(command, "-k,--key", "TEXT", "the key of every record", take_string(options.key));
+  auto* const separator =
+      add_parsed(command, "-K,--key-separator", "TEXT", "each line is a key, this text and a value; \\t is a tab",
+                 [&options](const std::string& text) -> std::string {
+                   const std::string plain = unescape_separator(text);
+                   if (plain.find_first_of("\r\n") != std::string::npos) return "a line cannot contain a line break";
+                   return take_string(options.key_separator)(plain);
+                 });
+  separator->excludes(key);
+  auto* const null_marker =
+      add_parsed(command, "--null-marker", "TEXT", "a key or value equal to this is null; a null value is a tombstone",
+                 take_string(options.null_marker));
+  auto* const raw = command.add_flag("--raw", options.raw, "keep every byte except the line feed that ends a line");
+  auto* const json =
+      command.add_flag("--json", options.json_input, "each line is a record as consume --format json prints it");
+  json->excludes(key, separator, null_marker, raw);
+  add_parsed(command, "--ignore-fields", "{partition,timestamp}", "with --json, treat one or both as absent",
+             [&options](const std::string& text) -> std::string {
+               for (const std::string_view field : split_list(text)) {
+                 if (field != "partition" && field != "timestamp") return "expected partition, timestamp or both";
+                 (field == "partition" ? options.keeps_partitions : options.keeps_timestamps) = false;
+               }
+               return {};
+             })
+      ->take_all()
+      ->needs(json);
+}
+
 void describe_topic_produce(CLI::App& command, ProduceOptions& options) {
   client::ProducerOptions& producer = options.producer;
   add_name(command, "topic", producer.topic);
-  auto* const key = add_parsed(command, "-k,--key", "TEXT", "the key of every record", take_string(options.key));
-  add_parsed(command, "-K,--key-separator", "TEXT", "each line is a key, this text and a value",
-             take_string(options.key_separator))
-      ->excludes(key);
+  add_produce_input_options(command, options);
   add_pairs(command, "-H,--header", "a header of every record", [&producer](std::string name, std::string value) {
     producer.headers.emplace_back(std::move(name), std::move(value));
   });
-  add_parsed(command, "--null-marker", "TEXT", "a key or value equal to this is null; a null value is a tombstone",
-             take_string(options.null_marker));
   add_parsed(command, "-p,--partition", "N", "default: by key, as in Kafka's Java producer",
              take_integer<std::int32_t>(producer.partition, 0));
-  add_parsed(command, "--compression", "CODEC", "none (default), gzip, snappy, lz4 or zstd",
+  add_parsed(command, "--compression", "{none,gzip,snappy,lz4,zstd}", "default: none",
              [&producer](const std::string& text) -> std::string {
                for (std::uint8_t codec = 0; codec <= protocol::kCodecLast; ++codec) {
                  producer.codec = static_cast<protocol::Codec>(codec);
@@ -241,30 +272,61 @@ void describe_topic_produce(CLI::App& command, ProduceOptions& options) {
                }
                return "expected none, gzip, snappy, lz4 or zstd";
              });
-  command.footer("Example:\n  echo 'order-1:book' | braid topic produce orders --key-separator : --header status=paid");
+  command.footer(
+      "Examples:\n"
+      "  echo 'order-1:book' | braid topic produce orders --key-separator : --header status=paid\n"
+      "  braid topic consume orders --format json | braid topic produce copy --json");
 }
 
-void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
-  add_name(command, "topic", options.topic);
-  command.add_flag("-f,--follow", options.follow, "wait for new records instead of stopping at the end");
-  add_parsed(command, "-n,--max-messages", "N", "stop after N records",
-             take_integer<std::int64_t>(options.records_max, 1));
-  add_parsed(command, "-p,--partition", "N", "read only this partition",
-             take_integer<std::int32_t>(options.partition, 0));
+void add_consume_range_options(CLI::App& command, ConsumeOptions& options) {
+  auto* const follow =
+      command.add_flag("-f,--follow", options.follow, "wait for new records instead of stopping at the end");
   auto* const offset =
       add_parsed(command, "--offset", "OFFSET", "where to start: earliest (default), latest or a number",
                  [&options](const std::string& text) -> std::string {
                    if (text == "latest") options.timestamp = client::kLatest;
                    if (text == "latest" || text == "earliest") return {};
+                   if (parse_integer(text).value_or(0) < 0)
+                     return "it cannot be negative; --last N prints the last records";
                    return take_integer<std::int64_t>(options.offset, 0)(text);
                  });
-  auto* const since = add_parsed(command, "--since", "TIME", "start at this time: ISO 8601 or milliseconds",
-                                 take_time(options.timestamp));
+  const auto take_bound = [&options](const TakeText& take) -> TakeText {
+    return [&options, take](const std::string& text) -> std::string {
+      if (std::string problem = take(text); !problem.empty()) return problem;
+      if (!options.until || options.timestamp <= *options.until) return {};
+      return fmt::format("--since {} is later than --until {}", format_time_ms(options.timestamp),
+                         format_time_ms(*options.until));
+    };
+  };
+  auto* const since =
+      add_parsed(command, "--since", "TIME", "start at this time: ISO 8601, an age such as 1h, or milliseconds",
+                 take_bound(take_time(options.timestamp)));
   since->excludes(offset);
-  command.add_flag("--from-beginning")->description("the same as --offset earliest")->excludes(offset, since);
-  add_parsed(command, "-g,--group", "GROUP", "resume from the offsets of an inactive group, and commit new ones",
-             take_string(options.group));
-  add_parsed(command, "--isolation-level", "LEVEL", "read_committed (default) or read_uncommitted",
+  add_parsed(command, "--until", "TIME", "stop each partition before its first record after this time",
+             take_bound(take_time(options.until)))
+      ->excludes(follow);
+  auto* const beginning = command.add_flag("--from-beginning")->description("the same as --offset earliest");
+  beginning->excludes(offset, since);
+  auto* const group =
+      add_parsed(command, "-g,--group", "GROUP", "resume from the offsets of an inactive group, and commit new ones",
+                 take_string(options.group));
+  add_parsed(command, "--last", "N", "start at the newest N records of all partitions together",
+             [&options](const std::string& text) -> std::string {
+               options.last = parse_integer(text).value_or(0);
+               if (*options.last >= 1 && *options.last <= client::kLastRecordsMax) return {};
+               return fmt::format("{} is not a whole number from 1 to {}", excerpt(text), client::kLastRecordsMax);
+             })
+      ->excludes(offset, beginning, group);
+}
+
+void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
+  add_name(command, "topic", options.topic);
+  add_parsed(command, "-n,--max-messages", "N", "stop after N records",
+             take_integer<std::int64_t>(options.records_max, 1));
+  add_parsed(command, "-p,--partition", "N", "read only this partition",
+             take_integer<std::int32_t>(options.partition, 0));
+  add_consume_range_options(command, options);
+  add_parsed(command, "--isolation-level", "{read_committed,read_uncommitted}", "default: read_committed",
              [&options](const std::string& text) -> std::string {
                options.read_committed = text == "read_committed";
                if (options.read_committed || text == "read_uncommitted") return {};
@@ -278,6 +340,7 @@ void describe_topic_consume(CLI::App& command, ConsumeOptions& options) {
   command.footer(
       "Examples:\n"
       "  braid topic consume paid --fields offset,key,value\n"
+      "  braid topic consume orders --since 2h --until 1h --last 10\n"
       "  braid topic consume orders --offset latest --follow --format json");
 }
 
@@ -311,7 +374,8 @@ void describe_group_reset(CLI::App& command, ResetOffsetsOptions& options) {
       "--to-earliest", [&options] { options.timestamp = client::kEarliest; }, "the start of each partition");
   target.add_flag("--to-latest")->description("the end of each partition");
   add_parsed(target, "--to-offset", "N", "this offset", take_integer<std::int64_t>(options.offset, 0));
-  add_parsed(target, "--to-datetime", "TIME", "the first record at or after this time: ISO 8601 or milliseconds",
+  add_parsed(target, "--to-datetime", "TIME",
+             "the first record at or after this time: ISO 8601, an age such as 1h, or milliseconds",
              take_time(options.timestamp));
   add_parsed(target, "--shift-by", "N", "the committed offset plus N, which may be negative",
              take_integer<std::int64_t>(options.shift, -INT64_MAX));

@@ -12,6 +12,7 @@
 #include "storage/commitlog/format/identity.h"
 #include "storage/env/disk_model.h"
 #include "tools/cli/bench_options.h"
+#include "tools/cli/completion.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/output.h"
 #include "tools/cli/usage.h"
@@ -40,6 +41,11 @@ void add_config_options(CLI::App& command, ServeOptions& options, Texts& texts) 
   command.add_option("CONFIG", texts.positional_config, "configuration file, such as Kafka's server.properties");
   command.add_option("-c,--config", texts.config, "configuration file (alternative to CONFIG)");
   command.add_option("--override", options.overrides, "set a configuration key; may be repeated")
+      ->type_name("KEY=VALUE")
+      ->take_all()
+      ->expected(1)
+      ->allow_extra_args(false);
+  command.add_option("--default", options.defaults, "set a key unless another source does; may be repeated")
       ->type_name("KEY=VALUE")
       ->take_all()
       ->expected(1)
@@ -80,7 +86,7 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
       ->check(CLI::IsMember(kLogLevels))
       ->capture_default_str();
   serve.footer(
-      "Precedence, highest first: --override, environment, configuration file, default.\n"
+      "Precedence, highest first: --override, environment, configuration file, --default.\n"
       "KAFKA_KEY_NAME or KAFKA_CFG_KEY_NAME sets key.name ('.' is _, '_' is __, '-' is ___).\n"
       "All keys: --print-config, and docs/configuration.md.\n\n"
       "Exit codes: 0 clean shutdown, 1 failure or forced shutdown, 2 invalid usage or configuration.");
@@ -149,10 +155,13 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   const CLI::App* const bench_command = add_bench_command(app, benchmark);
   CompareCommand compare;
   const CLI::App* const compare_command = add_compare_command(app, compare);
+  add_completion_command(app, client);
   CLI::App* const show_version = app.add_subcommand("version", "print version, commit and format version");
   std::vector<std::string> help_words;
   CLI::App* const help = app.add_subcommand("help", "list the subcommands, or explain one");
   help->add_option("SUBCOMMAND", help_words, "such as: topic create");
+  if (argument_count > 1 && arguments[1] == kCompleteArgument)
+    return {.exit_code = print(completions(app, {arguments + 2, arguments + argument_count}))};
 
   try {
     app.parse(argument_count, arguments);

@@ -15,11 +15,12 @@ namespace braid::broker {
 
 /// `braid serve` as it was typed.
 struct ServeOptions {
-  std::string config_path;             // empty: none
-  std::vector<std::string> overrides;  // KEY=VALUE
-  bool dev = false;                    // for development: forgets everything at its end
-  bool restore_metadata = false;       // `braid restore-metadata`, which takes the same configuration
-  std::string simulated_disk = {};     // the name of a storage::DiskModel; empty: the real disk
+  std::string config_path;                 // empty: none
+  std::vector<std::string> overrides;      // KEY=VALUE
+  std::vector<std::string> defaults = {};  // the same, but below the file
+  bool dev = false;                        // for development: forgets everything at its end
+  bool restore_metadata = false;           // `braid restore-metadata`, which takes the same configuration
+  std::string simulated_disk = {};         // the name of a storage::DiskModel; empty: the real disk
   bool check_config = false;
   bool print_config = false;
   bool print_json = false;

@@ -2,8 +2,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/client/host_clock.h"
+#include "broker/config/time_text.h"
 #include "broker/config/value.h"
-#include "tools/cli/time_argument.h"
 
 namespace braid::broker {
 namespace {
@@ -104,8 +105,8 @@ void add_where(CLI::App& inspect, InspectOptions& options) {
 
 void add_time(CLI::App& command, const std::string& name, std::int64_t& milliseconds, const std::string& help) {
   const auto parse = [&milliseconds](const std::string& text) {
-    const auto time = parse_time_argument(text);
-    if (!time) return "malformed time '" + text + "'; use 2025-03-01T12:30:00Z or milliseconds since 1970";
+    const auto time = parse_time_ms(text, client::wall_time_ms());
+    if (time.has_error()) return time.error().message;
     milliseconds = *time;
     return std::string();
   };
@@ -140,7 +141,7 @@ void add_find(CLI::App& inspect, InspectOptions& options) {
   });
   command->footer(
       "Uses the key index of a topic with index.enable=true, and scans otherwise.\n"
-      "TIME is ISO 8601 (UTC unless it has a zone) or milliseconds since 1970.\n"
+      "TIME is ISO 8601 (UTC unless it has a zone), an age such as 1h, or milliseconds since 1970.\n"
       "\nExample:\n"
       "  braid inspect find /var/lib/braid --topic orders --key k1 --since 2025-03-01\n\n" +
       std::string(kExitCodes));

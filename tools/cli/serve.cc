@@ -49,17 +49,18 @@ std::vector<std::string_view> environment_variables() {
   return variables;
 }
 
-std::vector<ConfigEntry> override_entries(const std::vector<std::string>& overrides, ConfigProblems& problems) {
+std::vector<ConfigEntry> option_entries(const std::string& option, const std::vector<std::string>& overrides,
+                                        ConfigProblems& problems) {
   std::vector<ConfigEntry> entries;
   for (std::size_t i = 0; i < overrides.size(); ++i) {
     const std::string& text = overrides[i];
     const std::size_t equals = text.find('=');
     if (equals == 0 || equals == std::string::npos) {
       // Not the text: a value that is meant to be secret may stand in it.
-      problems.add("--override number " + std::to_string(i + 1) + " must be KEY=VALUE");
+      problems.add(option + " number " + std::to_string(i + 1) + " must be KEY=VALUE");
       continue;
     }
-    entries.push_back({text.substr(0, equals), text.substr(equals + 1), ConfigOrigin::kCommandLine, "--override"});
+    entries.push_back({text.substr(0, equals), text.substr(equals + 1), ConfigOrigin::kCommandLine, option});
   }
   return entries;
 }
@@ -91,13 +92,14 @@ Prepared prepare(const ServeOptions& options, const std::string& dev_directory) 
   Prepared prepared;
   ConfigLayers layers;
   if (options.dev) layers.file = dev_entries();
+  std::ranges::move(option_entries("--default", options.defaults, prepared.problems), std::back_inserter(layers.file));
   if (!options.config_path.empty()) {
     ConfigFile file = load_config_file(options.config_path);
     if (!file.problem.empty()) prepared.problems.add(std::move(file.problem));
     std::ranges::move(file.entries, std::back_inserter(layers.file));
   }
   layers.environment = environment_entries(environment_variables());
-  layers.command_line = override_entries(options.overrides, prepared.problems);
+  layers.command_line = option_entries("--override", options.overrides, prepared.problems);
   if (options.dev) take_dev_directory(dev_directory, layers, prepared.problems);
   if (!prepared.problems.empty()) return prepared;
 

@@ -5,12 +5,14 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/config/time_text.h"
 #include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
+#include "broker/runtime/system_clock.h"
 
 namespace braid::broker {
 namespace {
@@ -89,6 +91,15 @@ void take_newest_first(UrlQuery& query, std::optional<std::int64_t> offset, Reco
   wanted.newest = std::move(range);
 }
 
+std::optional<std::int64_t> take_search_time(UrlQuery& query, std::string_view name) {
+  const auto text = query.text(name);
+  if (!text) return std::nullopt;
+  const auto time = parse_time_ms(*text, SystemClock().wall_now().milliseconds);
+  if (time.has_value()) return *time;
+  query.reject("parameter " + std::string(name) + ": " + time.error().message);
+  return std::nullopt;
+}
+
 RecordsQuery take_records_query(UrlQuery& query) {
   query.require("topic");
   RecordsQuery wanted{
@@ -96,8 +107,8 @@ RecordsQuery take_records_query(UrlQuery& query) {
                  .key = query.text("key"),
                  .tag = query.text("tag"),
                  .contains = query.text("contains").value_or(""),
-                 .since = query.integer("since").value_or(INT64_MIN),
-                 .until = query.integer("until").value_or(INT64_MAX)},
+                 .since = take_search_time(query, "since").value_or(INT64_MIN),
+                 .until = take_search_time(query, "until").value_or(INT64_MAX)},
       .partition = query.integer("partition", 0, INT32_MAX),
       .limit = static_cast<std::size_t>(query.integer("limit", 1, kPageRecordsMax).value_or(kPageItemsDefault))};
   if (wanted.search.since > wanted.search.until) query.reject("parameter since is later than until");

@@ -2,8 +2,7 @@
 
 #include <utility>
 
-#include "broker/config/config_file.h"
-#include "broker/config/config_providers.h"
+#include "broker/config/config.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/listeners.h"
 #include "broker/config/value.h"
@@ -11,30 +10,9 @@
 #include "broker/security/sasl/login_options.h"
 #include "broker/security/sasl/sasl_client.h"
 #include "broker/security/sasl/sasl_client_options.h"
-#include "broker/security/sasl/token_source.h"
 #include "broker/transport/tls_context.h"
 
 namespace braid::broker {
-
-Outcome<ClientSecurity> load_client_security(const std::string& path) {
-  ConfigFile file = load_config_file(path);
-  if (!file.problem.empty()) return Failure{file.problem};
-  Config config;
-  for (ConfigEntry& entry : file.entries) {
-    entry.value = std::string(trimmed(entry.value));
-    config.set(std::move(entry));
-  }
-  ConfigProblems problems;
-  resolve_config_providers(config, problems);
-  if (!problems.empty()) return Failure{problems.front()};
-
-  auto security = load_client_security(config, "");
-  if (security.has_error()) return Failure{path + ": " + security.error().message};
-  if (!security->sasl || !security->sasl->tokens) return security;
-  if (const auto first = security->sasl->tokens->refresh(SystemClock()); first.has_error())
-    return SecurityConfig(config).problem("sasl.oauthbearer.token.endpoint.url", first.error().message);
-  return security;
-}
 
 Outcome<ClientSecurity> load_client_security(const Config& config, const std::string& prefix) {
   ClientSecurity security;

@@ -4,6 +4,7 @@
 
 #include "broker/config/config_file.h"
 #include "broker/config/excerpt.h"
+#include "broker/config/text_encoding.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/crypto.h"
 #include "broker/security/sasl/limits.h"
@@ -50,9 +51,9 @@ Outcome<OAuthEndpoint> OAuthEndpoint::load(const SecurityConfig& config, std::st
 
 Outcome<std::string> OAuthEndpoint::get() const {
   if (is_file()) {
-    TextFile file = load_text_file(path_);
+    const TextFile file = load_text_file(path_);
     if (!file.problem.empty()) return Failure{file.problem};
-    return std::move(file.text);
+    return std::string(without_byte_order_mark(file.text));
   }
   const SystemClock clock;
   const protocol::Instant deadline = clock.now() + kOAuthFetchTimeout;

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/security/sasl/sasl_client.h"
+#include "broker/client/connection_settings.h"
 
 namespace braid::bench {
 namespace {
@@ -73,13 +73,9 @@ Outcome<WorkloadResult> create_and_run(Admin& admin, const NewTopic& wanted, con
 
 Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config,
                                             const Notify& notify) {
-  Outcome<broker::ClientSecurity> security;
-  if (!command_config.empty()) security = broker::load_client_security(command_config);
-  if (security.has_error()) return Failure{fmt::format("--command-config: {}", security.error().message)};
-  if (security->sasl != nullptr)
-    for (const std::string& warning : security->sasl->warnings) notify("warning: " + warning);
-  for (Address& address : servers) address.security = *security;
-  return servers;
+  TRY(client::ConnectionSettings settings, client::resolve_connection(std::move(servers), command_config));
+  for (const std::string& warning : settings.warnings) notify("warning: " + warning);
+  return std::move(settings.servers);
 }
 
 Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify) {

@@ -12,6 +12,8 @@
 
 #include "broker/client/consumer.h"
 #include "broker/client/groups.h"
+#include "broker/client/last_records.h"
+#include "broker/config/time_text.h"
 
 namespace braid::broker {
 
@@ -24,7 +26,8 @@ constexpr double kStalledOutputSeconds = 1;  // how long an interrupted command 
 
 struct ConsumePlan {
   client::ConsumerOptions consumer;
-  std::set<std::int32_t> resumed = {};  // the partitions that start at the group's offset
+  std::set<std::int32_t> resumed =
+      {};  // the partitions that start exactly at their position, such as the group's offset
 };
 
 /// From an offset beyond the end, the group would skip the records that are produced next.
@@ -46,6 +49,27 @@ Outcome<> resume_group(ClientSession& session, const std::string& group, const s
     plan.resumed.insert(partition);
   }
   return {};
+}
+
+void warn_of_offset_beyond_ends(const ClientSession& session, const ConsumeOptions& options, const ConsumePlan& plan,
+                                const PartitionOffsets& ends) {
+  constexpr std::size_t kPartitionsShownMax = 5;
+  std::size_t count = 0;
+  for (const auto& [partition, end] : ends) {
+    if (*options.offset <= end || plan.resumed.contains(partition) || ++count > kPartitionsShownMax) continue;
+    session.note(fmt::format("warning: offset {} is beyond the end of {}-{}, which is {}{}", *options.offset,
+                             options.topic, partition, end, options.follow ? "; waiting for it" : ""));
+  }
+  if (count > kPartitionsShownMax)
+    session.note(fmt::format("warning: it is beyond the end of {} more partitions", count - kPartitionsShownMax));
+}
+
+/// Explains an empty output with the times as they were understood.
+void note_empty_period(const ClientSession& session, const ConsumeOptions& options) {
+  std::string period;
+  if (options.timestamp >= 0) period += " since " + format_time_ms(options.timestamp);
+  if (options.until) period += " until " + format_time_ms(*options.until);
+  if (!period.empty()) session.note("no records" + period);
 }
 
 Outcome<ConsumePlan> plan_consumption(ClientSession& session, const ConsumeOptions& options) {
@@ -70,7 +94,16 @@ Outcome<ConsumePlan> plan_consumption(ClientSession& session, const ConsumeOptio
   if (options.group) {
     TRY_DO(resume_group(session, *options.group, partitions, plan));
   }
-  if (!options.follow) plan.consumer.ends = std::move(ends);
+  if (options.offset) warn_of_offset_beyond_ends(session, options, plan, ends);
+  plan.consumer.timestamp_max = options.until.value_or(INT64_MAX);
+  plan.consumer.ends = std::move(ends);
+  if (options.last) {
+    TRY(plan.consumer.positions,
+        client::find_last_records(session.cluster, plan.consumer, *options.last, session.options.timeout_seconds));
+    for (const auto& [partition, position] : plan.consumer.positions)
+      if (position < plan.consumer.ends->at(partition)) plan.resumed.insert(partition);
+  }
+  if (options.follow) plan.consumer.ends.reset();
   return plan;
 }
 
@@ -103,6 +136,8 @@ class RecordPrinter {
     if (buffer_.size() >= kOutputChunkBytes && flush().has_error()) return false;
     return ++count_ < options_.records_max && client::interrupt_signal() == 0;
   }
+
+  std::int64_t count() const { return count_; }
 
   /// Once it has failed, it keeps failing.
   Outcome<> flush() {
@@ -150,8 +185,11 @@ Outcome<> run_topic_consume(ClientSession& session, const ConsumeOptions& option
                                     session.deadline().uninterruptible()));
     }
     if (client::interrupt_signal() != 0) return {};
-    if (polled.has_error() || consumer.finished()) return polled;
+    if (polled.has_error()) return polled;
+    if (consumer.finished()) break;
   }
+  if (printer.count() == 0 && !options.group) note_empty_period(session, options);
+  return {};
 }
 
 }  // namespace braid::broker

@@ -23,6 +23,9 @@ struct ConsumeOptions {
   std::optional<std::string> group;
   std::optional<std::int64_t> offset;
   std::int64_t timestamp = client::kEarliest;
+
+  std::optional<std::int64_t> last;   // skips all but this many of the newest records
+  std::optional<std::int64_t> until;  // each partition ends before its first later record
 };
 
 /// `braid topic consume`. An offset is committed only after its record was written to standard output.

@@ -2,17 +2,27 @@
 
 #include <fmt/core.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <boost/json/object.hpp>
 #include <cerrno>
+#include <charconv>
 #include <string_view>
+#include <utility>
+
+#include "broker/client/partitioner.h"
+#include "broker/config/text_encoding.h"
+#include "broker/config/value.h"
+#include "protocol/base/utf8.h"
+#include "tools/cli/client/record_text.h"
 
 namespace braid::broker {
 
 namespace {
 
-constexpr std::size_t kInputLineBytesMax = 64 << 20;  // keeps a request below socket.request.max.bytes
+constexpr std::size_t kInputLineBytesMax = 64 << 20;               // keeps a request below socket.request.max.bytes
+constexpr std::size_t kJsonLineBytesMax = 6 * kInputLineBytesMax;  // a byte may be written as \u0000
 constexpr std::size_t kInputChunkBytes = 64 << 10;
 constexpr double kInputLingerSeconds = 0.005;  // lets a pipe refill, so that batches stay large
 constexpr double kFlushIntervalSeconds = 0.1;  // for input that trickles in without such a pause
@@ -21,7 +31,10 @@ constexpr double kProduceProgressSeconds = 5;
 class LineProducer {
  public:
   LineProducer(ClientSession& session, const ProduceOptions& options)
-      : session_(session), options_(options), producer_(session.cluster, options.producer) {}
+      : session_(session),
+        options_(options),
+        producer_(session.cluster, options.producer),
+        lines_(options.raw, options.json_input ? kJsonLineBytesMax : kInputLineBytesMax) {}
 
   Outcome<> run() {
     TRY_DO(producer_.start(session_.deadline()));
@@ -36,7 +49,6 @@ class LineProducer {
 
  private:
   Outcome<> produce_input() {
-    std::string line;
     std::string chunk(kInputChunkBytes, '\0');
     while (true) {
       if (client::seconds_now() > flushed_at_ + kFlushIntervalSeconds ||
@@ -46,41 +58,59 @@ class LineProducer {
       }
       const ssize_t count = ::read(STDIN_FILENO, chunk.data(), chunk.size());
       if (count < 0) return reject_input(client::system_failure("cannot read standard input").message);
-      if (count == 0) break;
-      TRY_DO(take_chunk({chunk.data(), static_cast<std::size_t>(count)}, line));
+      lines_.append({chunk.data(), static_cast<std::size_t>(count)});
+      TRY_DO(take_lines());
+      if (count == 0) return flush();
     }
-    if (!line.empty()) {
-      TRY_DO(take_line(line));
-    }
-    return flush();
   }
 
-  /// `line` holds the unfinished line before and after.
-  Outcome<> take_chunk(std::string_view chunk, std::string& line) {
+  Outcome<> take_lines() {
     while (true) {
-      const std::size_t end = chunk.find('\n');
-      line.append(chunk.substr(0, end));
-      if (line.size() > kInputLineBytesMax)
-        return reject_input(fmt::format("line {} is longer than {} bytes", lines_ + 1, kInputLineBytesMax));
-      if (end == std::string_view::npos) return {};
-      TRY_DO(take_line(line));
-      line.clear();
-      chunk.remove_prefix(end + 1);
+      const auto line = lines_.next();
+      if (line.has_error()) return reject_input(line.error().message);
+      if (!*line) return {};
+      if (options_.json_input && trimmed(**line).empty()) continue;
+      auto record = options_.json_input ? json_record(**line) : text_record(**line);
+      if (record.has_error()) return reject_input(fmt::format("line {} {}", lines_.count(), record.error().message));
+      producer_.add(*std::move(record));
+      if (producer_.full()) {
+        TRY_DO(flush());
+      }
     }
   }
 
-  Outcome<> take_line(std::string_view line) {
-    ++lines_;
-    std::optional<std::string> key = options_.key;
+  Outcome<client::OutgoingRecord> text_record(std::string_view line) const {
+    client::OutgoingRecord record{.key = options_.key};
     if (options_.key_separator) {
       const std::size_t at = line.find(*options_.key_separator);
       if (at == std::string_view::npos)
-        return reject_input(fmt::format("line {} has no key separator '{}'", lines_, *options_.key_separator));
-      key = unless_null(line.substr(0, at));
+        return Failure{fmt::format("has no key separator '{}'", *options_.key_separator)};
+      record.key = unless_null(line.substr(0, at));
       line.remove_prefix(at + options_.key_separator->size());
     }
-    producer_.add(std::move(key), unless_null(line));
-    return producer_.full() ? flush() : Outcome<>();
+    record.value = unless_null(line);
+    return record;
+  }
+
+  Outcome<client::OutgoingRecord> json_record(std::string_view line) {
+    TRY(client::OutgoingRecord record, parse_record_json(line));
+    if (!options_.keeps_timestamps) record.timestamp.reset();
+    if (!options_.keeps_partitions || options_.producer.partition) record.partition.reset();
+    if (!record.partition) return record;
+    const std::int32_t count = producer_.partition_count();
+    if (*record.partition >= count)
+      return Failure{
+          fmt::format("is for partition {}, but the topic has {} partition(s); add --ignore-fields partition",
+                      *record.partition, count)};
+    if (record.key && !warned_of_partitions_ &&
+        client::partition_for_key(protocol::as_bytes(*record.key), count) != *record.partition) {
+      warned_of_partitions_ = true;
+      session_.note(fmt::format(
+          "warning: line {} keeps partition {}, but Kafka's Java producer would send its key to another one; "
+          "--ignore-fields partition places records by key",
+          lines_.count(), *record.partition));
+    }
+    return record;
   }
 
   std::optional<std::string> unless_null(std::string_view text) const {
@@ -109,14 +139,66 @@ class LineProducer {
   const ProduceOptions& options_;
   const bool shows_progress_ = ::isatty(STDERR_FILENO) == 1 && ::isatty(STDIN_FILENO) == 0;
   client::Producer producer_;
-  std::uint64_t lines_ = 0;
+  LineSplitter lines_;
+  bool warned_of_partitions_ = false;
   double flushed_at_ = client::seconds_now();
   double noted_at_ = flushed_at_;
 };
 
+bool is_standard_input(const std::string& path) {
+  struct stat file{};
+  struct stat input{};
+  return ::stat(path.c_str(), &file) == 0 && ::fstat(STDIN_FILENO, &input) == 0 && !S_ISCHR(file.st_mode) &&
+         file.st_dev == input.st_dev && file.st_ino == input.st_ino;
+}
+
+/// The value of exactly `count` hexadecimal digits at the start of `text`.
+std::optional<std::uint32_t> leading_hex_digits(std::string_view text, std::size_t count) {
+  std::uint32_t value = 0;
+  if (text.size() < count || std::from_chars(text.data(), text.data() + count, value, 16).ptr != text.data() + count)
+    return std::nullopt;
+  return value;
+}
+
 }  // namespace
 
+std::string unescape_separator(std::string_view text) {
+  constexpr std::string_view kLetters = "trn0\\";
+  constexpr std::string_view kMeanings{"\t\r\n\0\\", kLetters.size()};
+  constexpr std::uint32_t kSurrogateFirst = 0xD800;
+  constexpr std::uint32_t kSurrogateLast = 0xDFFF;
+  std::string plain;
+  while (!text.empty()) {
+    const char letter = text.size() > 1 && text.front() == '\\' ? text[1] : ' ';
+    const std::size_t digits = letter == 'x' ? 2 : 4;
+    const auto code = letter == 'x' || letter == 'u' ? leading_hex_digits(text.substr(2), digits) : std::nullopt;
+    std::size_t used = 1;
+    if (code && letter == 'x') {
+      plain += static_cast<char>(*code);
+      used = 2 + digits;
+    } else if (code && (*code < kSurrogateFirst || *code > kSurrogateLast)) {
+      protocol::append_utf8(*code, plain);
+      used = 2 + digits;
+    } else if (unsigned char octal = 0;
+               letter == '0' && text.size() >= 4 &&
+               std::from_chars(text.data() + 1, text.data() + 4, octal, 8).ptr == text.data() + 4) {
+      plain += static_cast<char>(octal);
+      used = 4;
+    } else if (const std::size_t known = kLetters.find(letter); known != std::string_view::npos) {
+      plain += kMeanings[known];
+      used = 2;
+    } else {
+      plain += text.front();
+    }
+    text.remove_prefix(used);
+  }
+  return plain;
+}
+
 Outcome<> run_topic_produce(ClientSession& session, const ProduceOptions& options) {
+  // The records would be missing, or would be the lines of the configuration with its passwords.
+  if (is_standard_input(session.options.command_config))
+    return Failure{"standard input cannot hold both the records and --command-config; use --command-config <(COMMAND)"};
   LineProducer producer(session, options);
   TRY_DO(producer.run());
   const std::uint64_t count = producer.acknowledged();

@@ -1,12 +1,17 @@
 #include "tools/cli/client/record_text.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <array>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
+#include <utility>
 
+#include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "protocol/base/hex.h"
 #include "protocol/base/printable.h"
@@ -60,6 +65,59 @@ void put_record_bytes(boost::json::object& object, const std::string& name, std:
   }
 }
 
+/// Removes NAME or NAME_hex from the object. None if it is null, or absent and not required.
+Outcome<std::optional<std::string>> take_record_bytes(boost::json::object& object, const std::string& name,
+                                                      bool is_required) {
+  const std::string hex_name = name + "_hex";
+  const bool is_hex = object.contains(hex_name);
+  if (is_hex && object.contains(name)) return Failure{fmt::format("has both {} and {}", name, hex_name)};
+  const std::string& given = is_hex ? hex_name : name;
+  if (is_required && !object.contains(given)) return Failure{fmt::format("lacks a member {} or {}", name, hex_name)};
+  const boost::json::value value = std::move(object[given]);
+  object.erase(given);
+  if (value.is_null()) return std::nullopt;
+  if (!value.is_string()) return Failure{fmt::format("has a {} that is neither a string nor null", given)};
+  const std::string_view text = value.get_string();
+  if (!is_hex) return std::string(text);
+  const auto bytes = protocol::from_hex(text);
+  if (bytes.has_error()) return Failure{fmt::format("has a {} that is not pairs of hexadecimal digits", given)};
+  return std::string(protocol::as_text(*bytes));
+}
+
+/// Removes the member from the object. None if it is null or absent.
+Outcome<std::optional<std::int64_t>> take_record_number(boost::json::object& object, std::string_view name,
+                                                        std::int64_t least, std::int64_t most) {
+  const boost::json::value value = std::move(object[name]);
+  object.erase(name);
+  if (value.is_null()) return std::nullopt;
+  if (!value.is_int64() || value.get_int64() < least || value.get_int64() > most)
+    return Failure{fmt::format("has a {} that is not a whole number from {} to {}", name, least, most)};
+  return value.get_int64();
+}
+
+/// A misspelled member would otherwise lose its data silently.
+Outcome<> require_no_more_members(const boost::json::object& object) {
+  if (object.empty()) return {};
+  return Failure{fmt::format("has the unknown member '{}'", excerpt(object.begin()->key()))};
+}
+
+Outcome<> take_record_headers(boost::json::object& object, client::OutgoingRecord& record) {
+  constexpr const char* kShape = R"(has headers that are not a list of {"key": TEXT, "value": TEXT})";
+  boost::json::value headers = std::move(object["headers"]);
+  object.erase("headers");
+  if (headers.is_null()) return {};
+  if (!headers.is_array()) return Failure{kShape};
+  for (boost::json::value& header : headers.get_array()) {
+    if (!header.is_object()) return Failure{kShape};
+    TRY(auto name, take_record_bytes(header.get_object(), "key", false));
+    if (!name) return Failure{kShape};
+    TRY(auto value, take_record_bytes(header.get_object(), "value", false));
+    TRY_DO(require_no_more_members(header.get_object()));
+    record.headers.emplace_back(*std::move(name), std::move(value));
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<RecordField> parse_record_fields(std::string_view text) {
@@ -95,6 +153,27 @@ std::string record_as_json(std::string_view topic, std::int32_t partition, const
     put_record_bytes(item, "value", header->value);
   }
   return boost::json::serialize(object) + "\n";
+}
+
+Outcome<client::OutgoingRecord> parse_record_json(std::string_view line) {
+  constexpr std::int64_t kNoTimestamp = -1;
+  boost::json::error_code error;
+  boost::json::value parsed = boost::json::parse(line, error);
+  if (error || !parsed.is_object())
+    return Failure{fmt::format("is not a JSON object{}; each line must hold one, as `jq -c` writes them",
+                               error ? " (" + error.message() + ")" : "")};
+  boost::json::object& object = parsed.get_object();
+  client::OutgoingRecord record;
+  TRY(record.value, take_record_bytes(object, "value", true));
+  TRY(record.key, take_record_bytes(object, "key", false));
+  TRY_DO(take_record_headers(object, record));
+  TRY(record.timestamp, take_record_number(object, "timestamp", kNoTimestamp, INT64_MAX));
+  TRY(const auto partition, take_record_number(object, "partition", 0, INT32_MAX));
+  if (partition) record.partition = static_cast<std::int32_t>(*partition);
+  object.erase("topic");
+  object.erase("offset");
+  TRY_DO(require_no_more_members(object));
+  return record;
 }
 
 }  // namespace braid::broker

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/client/producer.h"
 #include "protocol/records/record_iterator.h"
 
 namespace braid::broker {
@@ -21,5 +22,9 @@ std::string record_as_text(std::int32_t partition, const protocol::Record& recor
 
 /// One line with the JSON object that `braid inspect find` prints too.
 std::string record_as_json(std::string_view topic, std::int32_t partition, const protocol::Record& record);
+
+/// The inverse of record_as_json(). Only the value is required, and the topic and offset are ignored. The message of a
+/// failure completes the phrase "line N".
+Outcome<client::OutgoingRecord> parse_record_json(std::string_view line);
 
 }  // namespace braid::broker

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "broker/client/share_groups.h"
+#include "broker/config/time_text.h"
 #include "tools/cli/client/text_table.h"
 
 namespace braid::broker {
@@ -71,6 +72,10 @@ Outcome<client::GroupOffsets> current_offsets(ClientSession& session, const std:
 
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options) {
   namespace json = boost::json;
+  const bool has_time = options.timestamp >= 0;
+  if (has_time)
+    session.note(
+        fmt::format("the time is {} ({} ms since 1970)", format_time_ms(options.timestamp), options.timestamp));
   TRY_DO(client::require_inactive(session.cluster, options.group, session.deadline()));
   TRY(const auto group, client::describe_group(session.cluster, options.group, session.deadline()));
   const bool is_share_group = group && group->summary.type == "share";
@@ -92,8 +97,9 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
     const auto store = is_share_group ? client::alter_share_offsets : client::commit_offsets;
     TRY_DO(store(session.cluster, options.group, planned, session.deadline()));
   }
-  TRY_DO(session.report(text_table(rows, {"topic", "partition", "old_offset", "new_offset"}),
-                        json::object{{"group", options.group}, {"executed", options.execute}, {"offsets", rows}}));
+  json::object result{{"group", options.group}, {"executed", options.execute}, {"offsets", rows}};
+  if (has_time) result["timestamp"] = options.timestamp;
+  TRY_DO(session.report(text_table(rows, {"topic", "partition", "old_offset", "new_offset"}), result));
   if (!options.execute) session.note("dry run: nothing was changed; add --execute to commit these offsets");
   return {};
 }

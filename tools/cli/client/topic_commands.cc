@@ -10,6 +10,7 @@
 #include "broker/config/resource_key.h"
 #include "broker/config/suggestion.h"
 #include "protocol/base/printable.h"
+#include "tools/cli/client/mirror_call.h"
 #include "tools/cli/client/text_table.h"
 
 namespace braid::broker {
@@ -79,6 +80,22 @@ Outcome<json::array> partition_rows(ClientSession& session, const client::TopicM
   return rows;
 }
 
+/// Null if the broker does not say, for example because the user may not describe the cluster.
+json::value read_only_mirror_json(ClientSession& session, const std::string& topic,
+                                  const client::TopicConfigs& configs) {
+  constexpr double kMirrorStatusSeconds = 5;
+  // Only Braid has this key. Other brokers would log the request as an error.
+  if (!configs.contains("tag.header")) return false;
+  MirrorRequest request;
+  request.topics = std::vector<std::string>{topic};
+  int closed = 0;
+  const auto response = call_mirror_once(session, request, session.deadline().within(kMirrorStatusSeconds), closed);
+  if (response.has_error()) return nullptr;
+  const auto found = response->report.topics.find(topic);
+  return found != response->report.topics.end() && found->second.partition_count > 0 &&
+         found->second.phase != MirrorPhase::kPromoted;
+}
+
 }  // namespace
 
 Outcome<> run_topic_create(ClientSession& session, const CreateTopicOptions& options) {
@@ -113,6 +130,9 @@ Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions&
   TRY(const json::array partitions, partition_rows(session, topic));
   json::object result = topic_summary(topic);
   std::string text = text_table(json::array(1, result), {"topic", "topic_id", "partition_count", "replication_factor"});
+  result["read_only_mirror"] = read_only_mirror_json(session, topic.name, configs);
+  if (result["read_only_mirror"] == json::value(true))
+    text += "\nThis topic is a read-only mirror of another cluster. See `braid mirror status`.\n";
   json::object shown;
   for (const auto& [key, config] : configs) {
     if (!config.set_on_topic && !options.all_configs) continue;
