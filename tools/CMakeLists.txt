@@ -9,9 +9,10 @@ braid_embed(braid_completion_scripts
   kZshCompletion ../packaging/completion/braid.zsh
   kFishCompletion ../packaging/completion/braid.fish)
 
-braid_unit(command_line COLD cli cli/client)
-braid_library(braid_cli FOLDERS cli cli/client DEPS braid_broker braid_bench braid_completion_scripts CLI11::CLI11)
+braid_unit(command_line COLD cli cli/admin cli/client)
+braid_library(braid_cli FOLDERS cli cli/admin cli/client DEPS braid_broker braid_bench braid_completion_scripts CLI11::CLI11)
 braid_program(braid SOURCES main.cc DEPS braid_cli)
+braid_test(cli_test FOLDERS cli/admin DEPS braid_cli)
 
 set(braid_pch braid_pch_standard)  # these benchmarks do not link Asio
 add_subdirectory(bench/storage)

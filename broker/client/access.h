@@ -26,8 +26,11 @@ struct AclBinding {
 /// Fails with SECURITY_DISABLED if the cluster has no authorizer.
 Outcome<std::vector<AclBinding>> describe_acls_on(Connection& broker, const Deadline& deadline);
 
+/// Names by entity type. None is the default of the type.
+using QuotaOwner = std::map<std::string, std::optional<std::string>>;
+
 struct ClientQuota {
-  std::map<std::string, std::optional<std::string>> entity = {};  // names by entity type; none is the default
+  QuotaOwner entity = {};
   std::string key = {};
   double value = 0;
 };

@@ -52,6 +52,15 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kStreamsGroupDescribe, 0, 1},
     {ApiKey::kDescribeShareGroupOffsets, 0, 1},
     {ApiKey::kAlterShareGroupOffsets, 0, 0},
+    {ApiKey::kDeleteShareGroupOffsets, 0, 0},
+    {ApiKey::kDeleteRecords, 0, 2},
+    {ApiKey::kOffsetDelete, 0, 0},
+    {ApiKey::kCreateAcls, 1, 3},
+    {ApiKey::kDeleteAcls, 1, 3},
+    {ApiKey::kAlterClientQuotas, 0, 1},
+    {ApiKey::kAlterUserScramCredentials, 0, 0},
+    {ApiKey::kDescribeProducers, 0, 0},
+    {ApiKey::kWriteTxnMarkers, 1, 1},
 };
 
 std::chrono::milliseconds login_timeout(const Deadline& deadline) {

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "broker/client/configs.h"
 #include "protocol/messages/32_describe_configs.h"
-#include "protocol/messages/74_list_config_resources.h"
 
 namespace braid::client {
 namespace {
@@ -30,17 +30,7 @@ bool has_group_configs(const Connection& broker) {
 }
 
 Outcome<std::vector<std::string>> list_configured_groups_on(Connection& broker, const Deadline& deadline) {
-  if (!broker.serves(protocol::ApiKey::kListConfigResources, 1))
-    return Failure{"cannot list the configured groups before Kafka 4.1", false,
-                   protocol::ErrorCode::kUnsupportedVersion};
-  const protocol::ListConfigResourcesRequest request{{&kGroupConfigResource, 1}};
-  TRY(const auto response,
-      broker.call<protocol::ListConfigResourcesResponse>(request, deadline.within(kRequestSecondsMax)));
-  TRY_DO(require_no_error("list the configured groups", response.error_code));
-  std::vector<std::string> ids;
-  for (const auto& resource : response.config_resources)
-    if (resource.resource_type == kGroupConfigResource) ids.emplace_back(resource.resource_name);
-  return ids;
+  return list_config_resources_on(broker, ConfigResourceType::kGroup, deadline);
 }
 
 std::vector<Outcome<GroupConfigs>> describe_group_configs_on(Connection& broker, std::span<const std::string> ids,

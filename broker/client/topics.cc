@@ -4,53 +4,19 @@
 
 #include <algorithm>
 
+#include "broker/client/changes.h"
+#include "broker/client/configs.h"
 #include "broker/client/offsets.h"
 #include "protocol/messages/03_metadata.h"
 #include "protocol/messages/19_create_topics.h"
 #include "protocol/messages/20_delete_topics.h"
-#include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/37_create_partitions.h"
-#include "protocol/messages/44_incremental_alter_configs.h"
 
 namespace braid::client {
 
 using protocol::ErrorCode;
 
 namespace {
-
-constexpr std::int8_t kTopicResource = 2;
-constexpr const char* kOutcomeUnknown = "; the change may still have been applied";
-
-std::int32_t timeout_ms_of(const Deadline& deadline) {
-  constexpr double kTimeoutSecondsMax = 3600;
-  return static_cast<std::int32_t>(std::clamp(deadline.seconds_left(), 1.0, kTimeoutSecondsMax) * 1000);
-}
-
-template <class Response, class Request>
-Outcome<Response> send_change(Cluster& cluster, const Request& request, const Deadline& deadline) {
-  TRY(Connection* const controller, cluster.controller(deadline));
-  Outcome<Response> response = controller->call<Response>(request, deadline);
-  if (response.has_error() && response.error().retriable) return Failure{response.error().message + kOutcomeUnknown};
-  return response;
-}
-
-/// Only errors that show that nothing was changed are retriable.
-template <class Result>
-Outcome<> require_changed(const std::string& action, const Result& result) {
-  const Outcome<> outcome = require_no_error(action, result.error_code, result.error_message);
-  if (outcome.has_value()) return {};
-  Failure failure = outcome.error();
-  failure.retriable = failure.code == ErrorCode::kNotController || failure.code == ErrorCode::kThrottlingQuotaExceeded;
-  if (failure.code == ErrorCode::kRequestTimedOut) failure.message += kOutcomeUnknown;
-  return failure;
-}
-
-template <class Results>
-Outcome<> require_one_changed(const std::string& action, const Results& results) {
-  if (results.size() != 1)
-    return Failure{fmt::format("cannot {}: the response has {} results", action, results.size())};
-  return require_changed(action, results.front());
-}
 
 Outcome<> add_partitions(Cluster& cluster, const std::string& name, std::int32_t count, bool validate_only,
                          const Deadline& deadline) {
@@ -63,22 +29,11 @@ Outcome<> add_partitions(Cluster& cluster, const std::string& name, std::int32_t
   });
 }
 
-Outcome<> alter_configs(Cluster& cluster, const std::string& name, const TopicChange& change,
-                        const Deadline& deadline) {
-  using Request = protocol::IncrementalAlterConfigsRequest;
-  constexpr std::int8_t kDeleteOperation = 1;
-  std::vector<Request::AlterableConfig> configs;
-  configs.reserve(change.set.size() + change.remove.size());
-  for (const auto& [key, value] : change.set) configs.push_back({.name = key, .value = value});
-  for (const std::string& key : change.remove)
-    configs.push_back({.name = key, .config_operation = kDeleteOperation, .value = std::nullopt});
-  const Request::AlterConfigsResource resource{
-      .resource_type = kTopicResource, .resource_name = name, .configs = configs};
-  const Request request{.resources = {&resource, 1}};
-  return cluster.retry(deadline, [&]() -> Outcome<> {
-    TRY(const auto response, send_change<protocol::IncrementalAlterConfigsResponse>(cluster, request, deadline));
-    return require_one_changed("configure topic " + name, response.responses);
-  });
+TopicConfigs to_topic_configs(const ConfigValues& values) {
+  TopicConfigs configs;
+  for (const auto& [key, each] : values)
+    configs[key] = {each.value, each.origin == ConfigOrigin::kTopic, each.origin == ConfigOrigin::kDefault};
+  return configs;
 }
 
 /// Brokers learn of a change one by one, and the next command may ask any of them. Unreachable ones are passed over.
@@ -140,7 +95,11 @@ Outcome<> alter_topic(Cluster& cluster, const std::string& name, const TopicChan
     TRY_DO(add_partitions(cluster, name, *change.partitions, /*validate_only=*/true, deadline));
   }
   if (alters_configs) {
-    TRY_DO(alter_configs(cluster, name, change, deadline));
+    ConfigEdits edits(change.set.begin(), change.set.end());
+    for (const std::string& key : change.remove)
+      if (!edits.try_emplace(key).second && change.set.contains(key))
+        return Failure{"the key " + key + " is both set and deleted"};
+    TRY_DO(alter_configs(cluster, ConfigResourceType::kTopic, name, edits, /*validate_only=*/false, deadline));
   }
   if (!change.partitions) return {};
   return add_partitions(cluster, name, *change.partitions, /*validate_only=*/false, deadline);
@@ -174,47 +133,16 @@ Outcome<std::vector<Outcome<>>> delete_topics(Cluster& cluster, std::span<const 
 Outcome<std::vector<Outcome<TopicConfigs>>> describe_topic_configs_on(Connection& broker,
                                                                       std::span<const std::string> names,
                                                                       const Deadline& deadline) {
-  using Request = protocol::DescribeConfigsRequest;
-  constexpr std::int8_t kDynamicTopicSource = 1;
-  constexpr std::int8_t kDefaultSource = 5;
-  std::vector<Request::DescribeConfigsResource> resources;
+  TRY(const auto results, describe_configs_on(broker, ConfigResourceType::kTopic, names, deadline));
   std::vector<Outcome<TopicConfigs>> described;
-  std::map<std::string_view, std::size_t> places;
-  for (const std::string& name : names) {
-    places[name] = resources.size();
-    resources.push_back({kTopicResource, name, std::nullopt});
-    described.emplace_back(Failure{"a DescribeConfigs response lacks the topic " + name});
-  }
-  const Request request{.resources = resources};
-  TRY(const auto response,
-      broker.call<protocol::DescribeConfigsResponse>(request, deadline.within(kRequestSecondsMax)));
-  for (const auto& result : response.results) {
-    const auto place = places.find(result.resource_name);
-    if (place == places.end()) return Failure{"a DescribeConfigs response has a topic that was not requested"};
-    const std::string& name = names[place->second];
-    Outcome<TopicConfigs>& configs = described[place->second];
-    if (result.error_code == ErrorCode::kUnknownTopicOrPartition) {
-      configs = Failure{"topic " + name + " does not exist", false, result.error_code};
-    } else if (result.error_code != ErrorCode::kNone) {
-      configs =
-          require_no_error("describe the configuration of " + name, result.error_code, result.error_message).error();
-    } else {
-      configs = TopicConfigs();
-      for (const auto& config : result.configs)
-        (*configs)[std::string(config.name)] = {std::optional<std::string>(config.value),
-                                                config.config_source == kDynamicTopicSource,
-                                                config.config_source == kDefaultSource};
-    }
-  }
+  for (const Outcome<ConfigValues>& result : results)
+    described.push_back(result.has_value() ? Outcome<TopicConfigs>(to_topic_configs(*result)) : result.error());
   return described;
 }
 
 Outcome<TopicConfigs> describe_topic_configs(Cluster& cluster, const std::string& name, const Deadline& deadline) {
-  return cluster.retry(deadline, [&]() -> Outcome<TopicConfigs> {
-    TRY(Connection* const live, cluster.any_broker(deadline));
-    TRY(auto described, describe_topic_configs_on(*live, {&name, 1}, deadline));
-    return std::move(described.front());
-  });
+  TRY(const ConfigValues values, describe_configs(cluster, ConfigResourceType::kTopic, name, deadline));
+  return to_topic_configs(values);
 }
 
 }  // namespace braid::client

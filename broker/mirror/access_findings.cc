@@ -27,30 +27,26 @@ std::string why_not_followed(std::string_view key, std::size_t entry_count, cons
   return entry_count > kMirrorAccessEntriesMax ? "The source has too many to copy." : "";
 }
 
-/// None for an ACL that kafka-acls.sh would refuse, or would change by trimming its strings.
+/// None for an ACL that `braid acl` cannot name, or would refuse because it has no effect.
 FixCommand acl_command(const Acl& acl, bool removes) {
   constexpr std::array<std::string_view, 8> kOptions = {
-      "", "", "--topic", "--group", "--cluster", "--transactional-id", "--delegation-token", "--user-principal"};
+      "", "", "--topic", "--group", "--cluster", "--transactional-id", "--delegation-token", "--token-owner"};
   const bool is_cluster = acl.resource_type == ResourceType::kCluster;
   const bool is_prefixed = acl.pattern_type == PatternType::kPrefixed;
-  const auto is_kept = [](std::string_view text) {
-    return !text.empty() && static_cast<unsigned char>(text.front()) > ' ' &&
-           static_cast<unsigned char>(text.back()) > ' ';
-  };
-  if (!acl.has_concrete_values() || !is_kept(acl.resource_name) || !is_kept(acl.principal) || !is_kept(acl.host) ||
-      (is_cluster && is_prefixed) ||
-      (acl.operation != AclOperation::kAll &&
+  if (!acl_objection(acl).empty() || (is_cluster && is_prefixed) ||
+      (!removes && acl.operation != AclOperation::kAll &&
        (supported_operations(acl.resource_type) & operation_bit(acl.operation)) == 0))
     return {};
-  const bool allows = acl.permission == AclPermission::kAllow;
-  FixCommand command =
-      removes ? fix_command("kafka-acls.sh", {"--remove", "--force"}) : fix_command("kafka-acls.sh", {"--add"});
-  add_arguments(command, {allows ? "--allow-principal" : "--deny-principal", acl.principal});
-  if (acl.host != kAclWildcard) add_arguments(command, {allows ? "--allow-host" : "--deny-host", acl.host});
-  add_arguments(command,
-                {"--operation", acl_name(acl.operation), kOptions[static_cast<std::size_t>(acl.resource_type)]});
+  FixCommand command = fix_command(removes ? "braid acl delete" : "braid acl create", {"--principal", acl.principal});
+  // A deletion must name every part, because one that is left out matches everything.
+  if (acl.permission == AclPermission::kDeny) add_arguments(command, {"--deny"});
+  if (acl.permission == AclPermission::kAllow && removes) add_arguments(command, {"--allow"});
+  if (acl.host != kAclWildcard || removes) add_arguments(command, {"--host", acl.host});
+  const std::string option =
+      fmt::format("{}{}", kOptions[static_cast<std::size_t>(acl.resource_type)], is_prefixed ? "-prefix" : "");
+  add_arguments(command, {"--operation", acl_name(acl.operation), option});
   if (!is_cluster) add_arguments(command, {acl.resource_name});
-  if (is_prefixed) add_arguments(command, {"--resource-pattern-type", "prefixed"});
+  if (removes) add_arguments(command, {"--execute"});
   return command;
 }
 
@@ -101,15 +97,13 @@ void add_acls(const SourceInventory& source, const MetadataImage& image, std::ve
 }
 
 FixCommand quota_command(const QuotaDifference& quota) {
-  constexpr std::array<std::string_view, 3> kTypes = {"users", "clients", "ips"};  // as in kQuotaEntityTypes
-  FixCommand command = fix_command("kafka-configs.sh", {"--alter"});
-  for (std::size_t i = 0; i < kTypes.size(); ++i) {
-    const std::optional<std::string_view> name = quota.owner.entity().*kQuotaEntityTypes[i].member;
-    if (name && name->empty()) add_arguments(command, {"--entity-type", kTypes[i], "--entity-default"});
-    if (name && !name->empty()) add_arguments(command, {"--entity-type", kTypes[i], "--entity-name", *name});
+  FixCommand command = fix_command(quota.limit ? "braid quota set" : "braid quota delete", {});
+  for (const QuotaEntityType& type : kQuotaEntityTypes) {
+    const std::optional<std::string_view> name = quota.owner.entity().*type.member;
+    if (name && name->empty()) add_arguments(command, {fmt::format("--default-{}", type.name)});
+    if (name && !name->empty()) add_arguments(command, {fmt::format("--{}", type.name), *name});
   }
-  if (quota.limit) add_arguments(command, {"--add-config", fmt::format("{}={}", quota.key, *quota.limit)});
-  if (!quota.limit) add_arguments(command, {"--delete-config", quota.key});
+  add_arguments(command, {quota.limit ? fmt::format("{}={}", quota.key, *quota.limit) : quota.key});
   return command;
 }
 
@@ -166,12 +160,11 @@ void add_scram_users(const SourceInventory& source, const MetadataImage& image, 
       list.add(Status::kCopied, item, "Braid has the user. The passwords cannot be compared.");
       continue;
     }
-    FixCommand command = fix_command("kafka-configs.sh",
-                                     {"--alter", "--entity-type", "users", "--entity-name", user.name, "--add-config"});
-    if (!command.program.empty())
-      command.arguments += fmt::format(" \"{}=[iterations={},password=${{{}:?}}]\"", name,
-                                       std::clamp(user.iterations, kScramIterationsMin, kScramIterationsMax),
-                                       password_variable(user.name));
+    const std::string iterations =
+        std::to_string(std::clamp(user.iterations, kScramIterationsMin, kScramIterationsMax));
+    FixCommand command = fix_command(
+        "braid user set", {"--mechanism", name, "--iterations", iterations, "--password-file", "-", "--", user.name});
+    if (!command.program.empty()) command.arguments += fmt::format(" <<<\"${{{}:?}}\"", password_variable(user.name));
     list.add(Status::kNotCopied, item, "Passwords cannot be copied. Put the password into the command's variable.",
              std::move(command));
   }

@@ -125,9 +125,7 @@ TEST(Comparison, GroupConfigurationIsCopiedUnlessItIsRefusedOrSetHere) {
   const OwnConfigs earliest{{"share.auto.offset.reset", "earliest"}};
   both.source.group_configs = {{"new", earliest}, {"own", earliest}, {"refused", OwnConfigs{{"vendor.key", "1"}}}};
   EXPECT_EQ(both.found("group_config"),
-            (Texts{"copied new",
-                   "not_copied! own | kafka-configs.sh --alter --entity-type groups --entity-name own --add-config "
-                   "share.auto.offset.reset=earliest",
+            (Texts{"copied new", "not_copied! own | braid config set --group own share.auto.offset.reset=earliest",
                    "not_copied! refused"}));
 }
 
@@ -145,8 +143,7 @@ TEST(Comparison, ConfigurationIsComparedByItsEffect) {
   EXPECT_EQ(both.found("topic_config"), (Texts{"not_copied! orders", "not_copied orders", "copied plain"}));
   EXPECT_EQ(both.found("broker_config"),
             (Texts{"not_copied! transaction.max.timeout.ms",
-                   ("not_copied! log.cleanup.policy | kafka-configs.sh --alter --entity-type brokers --entity-default "
-                    "--add-config 'log.cleanup.policy=[compact,delete]'"),
+                   "not_copied! log.cleanup.policy | braid config set --cluster log.cleanup.policy=compact,delete",
                    "not_copied min.insync.replicas", "copied log.retention.ms",
                    "not_copied! allow.everyone.if.no.acl.found"}));
 }
@@ -160,14 +157,14 @@ TEST(Comparison, AclsGetCommandsUnlessTheMirrorCopiesThem) {
   manual.source.acls = copying.source.acls = acls;
   copying.local.apply(record_of_acl(acl_of(allow("operator", AclOperation::kAlter, kClusterResource))));
   const std::string of_cluster =
-      "not_copied! Deny User:bob from * to Alter Cluster kafka-cluster | kafka-acls.sh --add --deny-principal User:bob "
-      "--operation Alter --cluster";
-  EXPECT_EQ(
-      manual.found("acl"),
-      (Texts{of_cluster,
-             "not_copied! Allow User:o'neil from * to Read Topic prefix a b | kafka-acls.sh --add --allow-principal "
-             "'User:o'\\''neil' --operation Read --topic 'a b' --resource-pattern-type prefixed",
-             "not_copied! Allow User:ann from * to Read Group  padded"}));
+      "not_copied! Deny User:bob from * to Alter Cluster kafka-cluster | braid acl create --principal User:bob "
+      "--deny --operation Alter --cluster";
+  EXPECT_EQ(manual.found("acl"),
+            (Texts{of_cluster,
+                   ("not_copied! Allow User:o'neil from * to Read Topic prefix a b | braid acl create --principal "
+                    "'User:o'\\''neil' --operation Read --topic-prefix 'a b'"),
+                   ("not_copied! Allow User:ann from * to Read Group  padded | braid acl create --principal User:ann "
+                    "--operation Read --group ' padded'")}));
   EXPECT_EQ(copying.found("acl"), (Texts{of_cluster, "copied Allow User:o'neil from * to Read Topic prefix a b",
                                          "copied Allow User:ann from * to Read Group  padded",
                                          "local Allow User:operator from * to Alter Cluster kafka-cluster"}));
@@ -180,17 +177,13 @@ TEST(Comparison, QuotasAndUsersGetCommands) {
   both.source.scram_users = std::vector<client::ScramUser>{{"a.b", 2, 8192}, {"known", 1, 4096}};
   const ScramCredential credential{.iterations = 4096};
   both.local.apply(record_of_scram_credential("known", ScramMechanism::kSha256, &credential));
-  EXPECT_EQ(
-      both.found("quota"),
-      Texts{"not_copied! user=(default) client-id=$app producer_byte_rate=1048576 | kafka-configs.sh --alter "
-            "--entity-type users "
-            "--entity-default --entity-type clients --entity-name '$app' --add-config producer_byte_rate=1048576"});
-  EXPECT_EQ(
-      both.found("scram_user"),
-      (Texts{
-          "not_copied! a.b SCRAM-SHA-512 | kafka-configs.sh --alter --entity-type users --entity-name a.b --add-config "
-          "\"SCRAM-SHA-512=[iterations=8192,password=${PASSWORD_a_2Eb:?}]\"",
-          "copied known SCRAM-SHA-256"}));
+  EXPECT_EQ(both.found("quota"),
+            Texts{"not_copied! user=(default) client-id=$app producer_byte_rate=1048576 | braid quota set "
+                  "--default-user --client-id '$app' producer_byte_rate=1048576"});
+  EXPECT_EQ(both.found("scram_user"),
+            (Texts{("not_copied! a.b SCRAM-SHA-512 | braid user set --mechanism SCRAM-SHA-512 --iterations 8192 "
+                    "--password-file - -- a.b <<<\"${PASSWORD_a_2Eb:?}\""),
+                   "copied known SCRAM-SHA-256"}));
 }
 
 TEST(Comparison, ShellWordsStayText) {

@@ -23,12 +23,6 @@ using Status = FindingStatus;
 
 constexpr std::string_view kOpenAccessKey = "allow.everyone.if.no.acl.found";
 
-/// The value of --add-config for kafka-configs.sh, which splits at commas outside brackets.
-std::string config_assignment(std::string_view key, std::string_view value) {
-  return value.find_first_of(",=") == std::string_view::npos ? fmt::format("{}={}", key, value)
-                                                             : fmt::format("{}=[{}]", key, value);
-}
-
 void add_topic(const InventoryTopic& topic, const TopicImage* ours, const OwnConfigs& defaults, FindingList& list) {
   if (topic.configs.has_error()) {
     list.add_failure(topic.name, topic.configs.error(), "DescribeConfigs on the topic");
@@ -96,8 +90,7 @@ void add_group(const std::string& id, const OwnConfigs& theirs, const MetadataIm
       list.add(Status::kNotCopied, id, fmt::format("{}={}: {}", key, value, *why));
     } else {
       list.add(Status::kNotCopied, id, fmt::format("{}={}: Braid keeps another value.", key, value),
-               fix_command("kafka-configs.sh", {"--alter", "--entity-type", "groups", "--entity-name", id,
-                                                "--add-config", config_assignment(key, value)}));
+               fix_command("braid config set", {"--group", id, fmt::format("{}={}", key, value)}));
     }
   }
   if (is_same) list.add(Status::kCopied, id);
@@ -146,8 +139,7 @@ void add_broker_key(const ConfigKey& key, const std::string& theirs, std::option
     list.add(Status::kNotCopied, key.name, values + " Braid has too few brokers for that.").needs_action = false;
   } else if (!configs_objection(ConfigResource::kBroker, "", {{std::string(key.name), theirs}}, *image.broker)) {
     list.add(Status::kNotCopied, key.name, values,
-             fix_command("kafka-configs.sh", {"--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
-                                              config_assignment(key.name, theirs)}));
+             fix_command("braid config set", {"--cluster", fmt::format("{}={}", key.name, theirs)}));
   } else {
     list.add(Status::kNotCopied, key.name,
              values + " Set it in the configuration file of each broker, and restart them.");

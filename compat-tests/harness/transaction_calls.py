@@ -210,6 +210,11 @@ class Producer:
         self.session.call((topic, partition), "produce", 12 if self.version == 2 else 7, **self.request(topic, [partition], value, **options))
         self.sequences[topic, partition] += 1
 
+    def send_unannounced(self, topic, value, partition=0):
+        """Leaves a hanging transaction. It needs version 1, and transaction.partition.verification.enable=false."""
+        self._added.add((topic, partition))
+        self.send(topic, value, partition)
+
     def send_offset(self, group, topic, offset, partition=0):
         if self.version == 1:
             self.session.call((TRANSACTION, self.name), "add_offsets_to_txn", 3, group_id=group, **self.identity())

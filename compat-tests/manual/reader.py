@@ -17,14 +17,13 @@ import subprocess
 import sys
 from collections.abc import Callable, Mapping
 
-import confluent_kafka
-
 import manual
 from harness import fetched, kafka
 from harness.broker import PROGRAM, READY, TEST_DEFAULTS, BraidProcess
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.server_process import ServerProcess, clean_environment, wait_until
+from harness.transaction_calls import Producer, Session
 
 BLOCK_SECONDS = 300
 CLUSTER_PAGES = {"docs/benchmarking.md": 3, "docs/cluster.md": 3, "docs/cluster_operations.md": 4}
@@ -65,7 +64,6 @@ class Reader:
         self.terminals: list[Terminal] = []
         self.cluster: Cluster | None = None
         self.brokers: list[BraidProcess] = []
-        self.clients: list[object] = []
 
     def mentions(self, pattern: str) -> bool:
         return any(re.search(pattern, line) for block in self.blocks for line in block.lines_to_run())
@@ -93,7 +91,7 @@ class Reader:
             self.write_properties("server.properties", self.brokers[0].settings)
             return
         settings = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}
-        if self.mentions(r"kafka-acls\.sh"):
+        if self.mentions(r"braid acl"):
             settings |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
         self.write_properties("server.properties", settings)
         self.write_properties("admin.properties", {})
@@ -174,15 +172,10 @@ def before_console_consumer(reader: Reader) -> None:
 
 
 def before_abort(reader: Reader) -> None:
-    """Leaves a transaction open at offset 1234 of `payments`."""
+    """Leaves a transaction hanging at offset 1234 of `payments`."""
     end = int(reader.run("braid topic describe payments").split()[-1])
-    reader.run(f"seq {1234 - end} | braid topic produce payments")
-    producer = confluent_kafka.Producer({"bootstrap.servers": "127.0.0.1:9092", "transactional.id": "hanging", "transaction.timeout.ms": 600_000})
-    producer.init_transactions(BLOCK_SECONDS)
-    producer.begin_transaction()
-    producer.produce("payments", "open")
-    wait_until(lambda: producer.flush(1) == 0, "the transactional write")
-    reader.clients.append(producer)
+    reader.run(f"seq {1234 - end} | braid topic produce payments; braid config set --cluster transaction.partition.verification.enable=false")
+    Producer(Session(9092), "hanging", version=1).send_unannounced("payments", "open")
 
 
 def before_mirror_status(reader: Reader) -> None:
@@ -212,7 +205,7 @@ STEPS: dict[str, Callable[[Reader], None]] = {
     r"kafka-cluster\.sh unregister": before_unregister,
     r"kafka-leader-election\.sh .* preferred": before_preferred_election,
     r"kafka-console-consumer\.sh": before_console_consumer,
-    r"kafka-transactions\.sh .* abort": before_abort,
+    r"braid transaction abort": before_abort,
 }
 
 

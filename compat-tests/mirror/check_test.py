@@ -145,7 +145,7 @@ class Check(CheckCase):
         self.assertLess(done.stdout.count("\n"), 50, done.stdout)
         self.assertIn("and 2996 more", done.stdout)
         self.assertNotIn("\x1b", done.stdout)
-        self.assertEqual(run("mirror", "check", "--all", "-b", self.address).stdout.count("kafka-acls.sh"), 3000)
+        self.assertEqual(run("mirror", "check", "--all", "-b", self.address).stdout.count("braid acl create"), 3000)
 
     @unittest.skipUnless(FULL, "it waits for timeouts")
     def test_a_forced_promotion_does_not_wait_for_a_silent_source(self):
@@ -274,7 +274,6 @@ class Copy(CheckCase):
         self.assert_refused("refused: not_authorized: cannot describe the ACLs", "promote", "--all")
 
 
-@unittest.skipUnless(FULL, "it starts Kafka's tools several times")
 class Commands(CheckCase):
     def test_the_printed_commands_fix_their_findings(self):
         source = self.broker(OPEN | {"sasl.scram.bootstrap.users": "SCRAM-SHA-512=[name=a.b,password=secret]", "sasl.enabled.mechanisms": "SCRAM-SHA-512",
@@ -289,9 +288,7 @@ class Commands(CheckCase):
         require(self.client(mirror), "create_topics", 5, topics=[new_topic("-taken")], timeout_ms=30_000)
         require(theirs, "create_topics", 5, topics=[new_topic("-taken")], timeout_ms=30_000)
         self.await_cause("-taken", "name_conflict")
-        programs = {"braid": [PROGRAM], "kafka-acls.sh": kafka.java("org.apache.kafka.tools.AclCommand"),
-                    "kafka-configs.sh": kafka.java("org.apache.kafka.tools.ConfigCommand")}
-        functions = "".join(f'{name}() {{ {shlex.join(map(str, words))} "$@"; }}\n' for name, words in programs.items())
+        functions = f'braid() {{ {shlex.quote(str(PROGRAM))} "$@"; }}\n'
         commands = [each["command"] for each in self.check(NEEDS_ACTION) if each["needs_action"]]
         self.assertEqual(len(commands), 8, commands)
         done = subprocess.run(["bash", "-e", "-c", functions + "PASSWORD_a_2Eb=secret\n" + "\n".join(commands)], capture_output=True, text=True, check=False)

@@ -129,7 +129,7 @@ PARTS = {
     "replication simulation": lambda: [step("simulated clusters", str(RELEASE / "replication_simulation"), "run", "10000", summary=seed_and_counts)],
     "directory simulation": lambda: random_test("simulated data directories", "broker/directory_simulation_test", "*"),
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),
-    "mirror check": lambda: script("a check against Apache Kafka, and its commands with Kafka's tools", "mirror/check_test.py"),
+    "mirror check": lambda: script("a check against Apache Kafka", "mirror/check_test.py"),
     "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),
     "mirrored transactional ids": lambda: script("promotion with 100,000 transactional ids", "mirror/transactional_ids_test.py"),
     "mirrored groups": lambda: script("promotion with 10,000 groups that are 40 ms away", "mirror/groups_test.py"),

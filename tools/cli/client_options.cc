@@ -20,69 +20,10 @@
 #include "tools/cli/client/produce.h"
 #include "tools/cli/client/reset_offsets.h"
 #include "tools/cli/client/topic_commands.h"
+#include "tools/cli/client_subcommands.h"
 
 namespace braid::broker {
 namespace {
-
-constexpr double kClientTimeoutSecondsMax = 7 * 24 * 3600;
-
-/// Stores the text of an option. Returns why it is invalid, or nothing.
-using TakeText = std::function<std::string(const std::string&)>;
-
-CLI::Option* add_parsed(CLI::App& command, const std::string& name, const std::string& type, const std::string& help,
-                        const TakeText& take) {
-  return command.add_option(name)->description(help)->type_name(type)->check(take);
-}
-
-template <class Target>
-TakeText take_string(Target& target) {
-  return [&target](const std::string& text) -> std::string {
-    if (text.empty()) return "the text is empty; is a shell variable unset?";
-    if (text.size() > client::kStringBytesMax) return fmt::format("longer than {} bytes", client::kStringBytesMax);
-    if constexpr (std::is_same_v<Target, std::vector<std::string>>) {
-      target.push_back(text);
-    } else {
-      target = text;
-    }
-    return {};
-  };
-}
-
-template <class Integer, class Target>
-TakeText take_integer(Target& target, std::int64_t least) {
-  return [&target, least](const std::string& text) -> std::string {
-    constexpr std::int64_t kMost = std::numeric_limits<Integer>::max();
-    const auto value = parse_integer(text);
-    if (!value || *value < least || *value > kMost)
-      return fmt::format("{} is not a whole number from {} to {}", excerpt(text), least, kMost);
-    target = static_cast<Integer>(*value);
-    return {};
-  };
-}
-
-template <class Target>
-TakeText take_time(Target& target, TimeDirection direction = TimeDirection::kPast) {
-  return [&target, direction](const std::string& text) -> std::string {
-    const auto time = parse_time_ms(text, client::wall_time_ms(), direction);
-    if (time.has_error()) return time.error().message;
-    if (*time < 0) return excerpt(text) + " is before 1970";
-    target = *time;
-    return {};
-  };
-}
-
-/// Parses "1,2,3" with any separator. None unless all are ids or partition numbers.
-std::optional<std::vector<std::int32_t>> parse_id_list(std::string_view text, char separator) {
-  std::vector<std::int32_t> ids;
-  while (true) {
-    const std::size_t end = text.find(separator);
-    const std::int64_t id = parse_integer(text.substr(0, end)).value_or(-1);
-    if (id < 0 || id > INT32_MAX) return std::nullopt;
-    ids.push_back(static_cast<std::int32_t>(id));
-    if (end == std::string_view::npos) return ids;
-    text.remove_prefix(end + 1);
-  }
-}
 
 void add_pairs(CLI::App& command, const std::string& name, const std::string& help,
                const std::function<void(std::string, std::string)>& take) {
@@ -98,74 +39,6 @@ void add_pairs(CLI::App& command, const std::string& name, const std::string& he
 void add_topic_configs(CLI::App& command, client::Settings& configs) {
   add_pairs(command, "--config", "set a key of the topic",
             [&configs](std::string key, std::string value) { configs[std::move(key)] = std::move(value); });
-}
-
-void add_session_options(CLI::App& command, SessionOptions& options) {
-  command.option_defaults()->group("Common options");
-  add_parsed(command, "-b,--bootstrap-server", "HOST:PORT",
-             "brokers, separated by commas; default: $BRAID_BOOTSTRAP_SERVER, or 127.0.0.1:9092",
-             [&options](const std::string& text) -> std::string {
-               const auto servers = client::parse_addresses(text);
-               if (servers.has_error()) return servers.error().message;
-               options.servers.insert(options.servers.end(), servers->begin(), servers->end());
-               return {};
-             })
-      ->take_all();
-  add_parsed(command, "--command-config", "FILE",
-             "properties of a Java or librdkafka client; default: $BRAID_COMMAND_CONFIG",
-             take_string(options.command_config));
-  add_parsed(command, "--timeout", "SECONDS", "how long to retry an operation; default: 60",
-             [&options](const std::string& text) -> std::string {
-               options.timeout_seconds = parse_number(text).value_or(0);
-               if (const auto with_unit = parse_duration_ms(text); with_unit.has_value())
-                 options.timeout_seconds = static_cast<double>(*with_unit) / 1000;
-               if (options.timeout_seconds > 0 && options.timeout_seconds <= kClientTimeoutSecondsMax) return {};
-               return fmt::format("{} is not a number above 0 and up to {}", excerpt(text), kClientTimeoutSecondsMax);
-             });
-  command
-      .add_option_function<std::string>(
-          "-o,--format", [&options](const std::string& format) { options.json = format == "json"; }, "output format")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->default_str("text");
-}
-
-/// The subcommands of `braid topic` or `braid group`.
-class ClientSubcommands {
- public:
-  ClientSubcommands(CLI::App& parent, ClientCommand& chosen) : parent_(parent), chosen_(chosen) {
-    parent_.require_subcommand(1);
-  }
-
-  /// `describe` adds the options and the footer, and `run` gets what they parsed.
-  template <class Options>
-  void add(const std::string& name, const std::string& help, void (*describe)(CLI::App&, Options&),
-           Outcome<> (*run)(ClientSession&, const Options&)) {
-    const auto parsed = std::make_shared<std::pair<SessionOptions, Options>>();
-    parsed->first.command = fmt::format("braid {} {}", parent_.get_name(), name);
-    CLI::App& command = *parent_.add_subcommand(name, help);
-    describe(command, parsed->second);
-    add_session_options(command, parsed->first);
-    command.callback([&chosen = chosen_, parsed, run] {
-      chosen = [parsed, run] {
-        return run_session(parsed->first, [&](ClientSession& session) { return run(session, parsed->second); });
-      };
-    });
-  }
-
- private:
-  CLI::App& parent_;
-  ClientCommand& chosen_;
-};
-
-/// Options of which some number is required.
-CLI::App& add_choice_group(CLI::App& command, const std::string& title) {
-  CLI::App& group = *command.add_option_group(title);
-  group.set_help_flag();
-  return group;
-}
-
-void add_name(CLI::App& command, const std::string& what, std::string& name) {
-  add_parsed(command, upper_case(what), "", "the name of the " + what, take_string(name))->required();
 }
 
 void describe_topic_create(CLI::App& command, CreateTopicOptions& options) {
@@ -350,17 +223,7 @@ void describe_one_group(CLI::App& command, std::string& group) { add_name(comman
 
 void add_reset_scope(CLI::App& command, ResetOffsetsOptions& options) {
   CLI::App& scope = *add_choice_group(command, "Partitions").require_option(1);
-  add_parsed(scope, "--topic", "TOPIC[:0,1]", "a topic, or some of its partitions; may be repeated",
-             [&options](const std::string& text) -> std::string {
-               const std::size_t colon = text.find(':');
-               ResetOffsetsOptions::Topic& topic = options.topics.emplace_back();
-               if (colon != std::string::npos) {
-                 topic.partitions = parse_id_list(std::string_view(text).substr(colon + 1), ',');
-                 if (!topic.partitions) return "expected TOPIC or TOPIC:0,1,2";
-               }
-               return take_string(topic.name)(text.substr(0, colon));
-             })
-      ->take_all();
+  add_topic_partitions(scope, options.topics);
   scope.add_flag("--all-topics")->description("every partition for which the group has an offset");
 }
 
@@ -414,10 +277,6 @@ void describe_mirror_promote(CLI::App& command, MirrorOptions& options) {
   topics.add_flag("--all")->description("all mirrored topics");
   command.footer("Example:\n  braid mirror promote --bootstrap-server braid:9092 orders payments");
 }
-
-constexpr const char* kClientFooter =
-    "Works with any Kafka-compatible cluster. Options follow the subcommand.\n"
-    "Exit codes: 0 success, 1 failure, 2 invalid usage, 130 interrupted.";
 
 }  // namespace
 

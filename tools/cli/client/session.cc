@@ -1,5 +1,6 @@
 #include "tools/cli/client/session.h"
 
+#include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 #include <csignal>
 #include <cstdio>
@@ -14,10 +15,6 @@ namespace braid::broker {
 
 namespace {
 
-void print_note(const SessionOptions& options, std::string_view message) {
-  std::fprintf(stderr, "%s: %s\n", options.command.c_str(), protocol::printable(message).c_str());
-}
-
 /// Ends the program as a write to a closed pipe does by default, so that `| head` shows no error.
 void end_on_broken_pipe() {
   std::signal(SIGPIPE, SIG_DFL);
@@ -25,6 +22,10 @@ void end_on_broken_pipe() {
 }
 
 }  // namespace
+
+void print_note(const SessionOptions& options, std::string_view message) {
+  std::fprintf(stderr, "%s: %s\n", options.command.c_str(), protocol::printable(message).c_str());
+}
 
 Outcome<> write_output(std::string_view text) {
   if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0) return {};
@@ -39,6 +40,7 @@ Outcome<client::TopicMetadata> ClientSession::find_topic(const std::string& name
 }
 
 Outcome<> ClientSession::report(std::string_view text, const boost::json::value& json) const {
+  has_reported = true;
   if (!options.json) return write_output(text);
   // Group and client ids are any bytes that some client sent.
   return write_output(protocol::to_valid_utf8(boost::json::serialize(json), SIZE_MAX) + "\n");
@@ -64,6 +66,10 @@ int run_session(const SessionOptions& options, const std::function<Outcome<>(Cli
   Outcome<> outcome = cluster.connect(resolved.servers, session.deadline());
   if (outcome.has_value()) outcome = command(session);
   if (outcome.has_error()) session.note(outcome.error().message);
+  if (outcome.has_error() && options.json && options.has_json_errors && !session.has_reported) {
+    const Outcome<> printed = session.report("", boost::json::object{{"error", outcome.error().message}});
+    if (printed.has_error()) session.note(printed.error().message);
+  }
   if (client::interrupt_signal() != 0) return kExitSignalBase + client::interrupt_signal();
   return outcome.has_error() ? kExitFailure : session.exit_code;
 }

@@ -17,6 +17,7 @@ struct SessionOptions {
   std::string command_config;
   double timeout_seconds = 60;
   bool json = false;
+  bool has_json_errors = false;  // a failure without a result prints {"error": …} in JSON format
 };
 
 /// A running subcommand: its connected cluster and its output.
@@ -24,6 +25,7 @@ struct ClientSession {
   const SessionOptions& options;
   client::Cluster& cluster;
   int exit_code = 0;  // unless the command fails
+  mutable bool has_reported = false;
 
   /// The bound on one operation, from now.
   client::Deadline deadline() const { return client::Deadline(options.timeout_seconds); }
@@ -34,6 +36,9 @@ struct ClientSession {
   /// Prints a line to standard error.
   void note(std::string_view message) const;
 };
+
+/// Prints a line to standard error, after the name of the command.
+void print_note(const SessionOptions& options, std::string_view message);
 
 /// Writes to standard output and flushes it.
 Outcome<> write_output(std::string_view text);

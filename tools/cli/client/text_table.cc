@@ -1,5 +1,7 @@
 #include "tools/cli/client/text_table.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
@@ -16,6 +18,8 @@ std::string cell_text(const boost::json::value& value) {
     text = protocol::printable(std::string_view(*string));
   } else if (const auto* const items = value.if_array()) {
     for (const boost::json::value& item : *items) text.append(text.empty() ? "" : ",").append(cell_text(item));
+  } else if (const auto* const number = value.if_double()) {
+    text = fmt::format("{}", *number);
   } else if (!value.is_null()) {
     text = boost::json::serialize(value);
   }
