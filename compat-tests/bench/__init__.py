@@ -2,7 +2,8 @@
 
     processes, deployment   child processes; Braid, Kafka and their clusters
     driver                  the load, which is `braid bench`
-    lab, results            warm-up and alternating rounds; samples and their tables
+    method                  what is shared with `braid compare`: Kafka's launch and warm-up, CUBIC, the probe
+    lab, results            alternating rounds; samples and their tables
     arguments, commands     the command line
     publish, page           docs/performance.md
 

@@ -4,9 +4,11 @@ import resource
 import signal
 import sys
 
-from bench import commands, json_output, publish
+from bench import commands, json_output, method, publish
 from bench.lab import Lab, Run
+from bench.processes import Failed
 from bench.results import progress
+from harness import fetched
 
 
 def stop(number: int, _frame: object) -> None:
@@ -26,10 +28,32 @@ def run_benchmark(words: list[str]) -> int:
     return 1 if run.results.errors else 0
 
 
+def isolate(words: list[str]) -> None:
+    """Checks the command line, downloads what it needs, and runs it again under CUBIC. It returns only by an exception."""
+    if words[0] == "publish":
+        options = publish.parse(words[1:], publish.SECTIONS)
+        runs = [publish.options_of(line, options) for name in options.sections for line in publish.SECTIONS[name]]
+    else:
+        runs = [options := commands.parse(words)]
+    try:
+        for each in runs:
+            commands.download(each)
+    except fetched.NotRun as reason:
+        progress(f"cannot get Apache Kafka, so the cases that need it will fail: {reason}")
+    method.isolate(options.host_network)
+
+
 def main(words: list[str]) -> int:
     if not words or words[0] not in (*commands.BENCHMARKS, "publish"):
         progress(f"usage: ./dev bench NAME [ARGUMENT ...], where NAME is micro, storage, {', '.join(commands.BENCHMARKS)} or publish")
         return 2
+    if not method.is_isolated():
+        try:
+            isolate(words)
+        except Failed as failure:
+            progress(str(failure))
+            return 1
+    progress("\n".join(method.conditions()))
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
             signal.signal(number, stop)

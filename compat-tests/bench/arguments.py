@@ -60,4 +60,5 @@ def add_run_options(parser: argparse.ArgumentParser) -> None:
     add(parser, "--data", pathlib.Path, ROOT / "build/bench", "a directory on the disk to measure")
     parser.add_argument("--format", choices=("text", "json", "table"), default="text", help="json is for programs; table is the same as text")
     parser.add_argument("--no-kafka", action="store_true", help="measure only Braid")
+    parser.add_argument("--host-network", action="store_true", help="create no network namespace, even if TCP does not use CUBIC")
     parser.add_argument("--smoke", action="store_true", help="tiny sizes, which check that the benchmark works and measure nothing")

@@ -23,7 +23,7 @@ from typing import Any
 from bench import arguments, driver
 from bench.deployment import Deployment, Settings
 from bench.lab import NO_FSYNC, Run
-from bench.processes import MIB, WAIT_SECONDS, Child, Failed, cpu_seconds, open_descriptors, output_of
+from bench.processes import MIB, WAIT_SECONDS, Child, Failed, build_file, cpu_seconds, open_descriptors, output_of
 from bench.results import Label
 from harness.group_calls import GroupClient, data
 from harness.server_process import HOST, reserve_port, wait_until
@@ -134,7 +134,7 @@ def bare_program(run: Run) -> Iterator[tuple[Deployment, list[int]]]:
     """It serves only Produce. A broker advertises the bare program's port as its own, and answers the other requests for it."""
     port = reserve_port()
     with (run.braid({"advertised.listeners": f"PLAINTEXT://{HOST}:{port}"}) as broker,
-          Child([driver.build_file("bench_floor"), broker.folder, port, broker.port]) as bare):
+          Child([build_file("bench_floor"), broker.folder, port, broker.port]) as bare):
         bare.wait_until(lambda: "listening" in bare.errors(), "it was listening")
         yield broker, [bare.process.pid]
 
@@ -206,11 +206,11 @@ def unsynced(run: Run) -> None:
 
 def read_from_memory(run: Run, target: Deployment, mib: int, consumers: int) -> tuple[list[float], dict[str, float]]:
     """The rates and the costs, which leave out the writes."""
-    with driver.Backlog(target, mib, run.options.rounds, f"--consumers {consumers}") as backlog:
+    with driver.Backlog(target, mib, f"--consumers {consumers}") as backlog:
         run.settle()
         usage = driver.Usage(target)
-        for _ in range(run.options.rounds):
-            backlog.read()
+        for name, _ in run.rounds("read", {"Braid": target}):
+            run.read_backlog(name, backlog)
         usage.stop()
         reads = backlog.finish()
     return [each.mib_per_second for each in reads], usage.costs(sum(each.requests for each in reads), sum(each.bytes for each in reads))
@@ -230,8 +230,11 @@ def read(run: Run) -> None:
         for count, at in ((1, "1 consumer"), (5, "5 consumers")):
             with started(run, NO_FSYNC) as target:
                 rates, costs = workload(run, target, int(scaled(run, 256)), count)
+            row = f"{title}, consumers: {count}, MiB/s"
             for rate in rates:
-                record(run, f"{title}, consumers: {count}, MiB/s", rate, Label(name, at, "MiB/s", costs=costs))
+                record(run, row, rate, Label(name, at, "MiB/s", costs=costs))
+            for index, reason in run.marks.items():
+                run.results.table().mark(row, index, reason)
 
 
 def rebalance(run: Run) -> None:
@@ -307,7 +310,7 @@ def commits(run: Run) -> None:
         usage, label, reports, generator_seconds = driver.Usage(target), Label(f"commits, {rate}/s, sync", at, "ms p99", "<= 20"), [], 0.0
         for _ in run.rounds("commits", {"Braid": target}):
             before = ended_children_cpu_seconds()
-            reports.append(json.loads(output_of([driver.build_file("bench_groups"), "commit", target.port, int(1000 * scaled(run, 4)), groups, rate])))
+            reports.append(json.loads(output_of([build_file("bench_groups"), "commit", target.port, int(1000 * scaled(run, 4)), groups, rate])))
             generator_seconds += ended_children_cpu_seconds() - before
             run.results.table().add(f"{title}, p50, ms", "Braid", reports[-1]["p50"])
             record(run, f"{title}, p99, ms", reports[-1]["p99"], label)

@@ -15,12 +15,11 @@ import json
 import threading
 import time
 
-from bench import arguments, driver
+from bench import arguments, driver, method
 from bench.deployment import Deployment
-from bench.lab import KAFKA_TUNING, Run
+from bench.lab import Run
 from bench.processes import WAIT_SECONDS, Child, Failed, counter, cpu_seconds, output_of
 from bench.results import Label, progress
-from harness import kafka
 from harness.cluster_admin import Admin
 from harness.server_process import HOST, wait_until
 
@@ -28,6 +27,7 @@ SMOKE = "--partitions 3 --failover-partitions 6 --seconds 0.5 --warm-up 0 --byte
 MEASURES = ("throughput", "paused", "rolling", "idle", "failover")
 SETTINGS = {"log.retention.ms": -1}  # the probes carry an old timestamp
 REPLICATED = "--replication-factor 3 --acks all --topic-config min.insync.replicas=2"
+TOUCHED_MIB = 1024  # for the page cache of three replicas
 PROBED_PARTITIONS = 32  # few enough that probing them does not load the brokers
 PARTITIONS_PER_SECOND_MIN = 10  # Kafka creates a directory and several files for each replica
 
@@ -47,7 +47,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def started(run: Run, system: str) -> Deployment:
     progress(f"starting a cluster of {system}")
-    return run.braid(SETTINGS, 3) if system == "Braid" else run.lab.deploy(kafka.Kafka, {**SETTINGS, **KAFKA_TUNING}, 3)
+    return run.braid(SETTINGS, 3) if system == "Braid" else run.lab.deploy(method.TunedKafka(), SETTINGS, 3)
 
 
 def await_in_sync(cluster: Deployment, topic: str, partitions: int) -> None:
@@ -69,14 +69,14 @@ def create(cluster: Deployment, topic: str, partitions: int) -> None:
 def throughput(run: Run, clusters: dict[str, Deployment]) -> None:
     options, batches = run.options, f"--batch-bytes {run.options.batch_bytes}"
     if theirs := clusters.get("Kafka"):
-        run.warm_up(theirs, "replicated writes", lambda seconds: driver.bench(theirs, f"{REPLICATED} --no-verify --partitions 3 {driver.SMALL_BATCHES}",
-                                                                              2 * seconds)["produced"]["records_per_second"])
+        run.warm_up(theirs)
     for partitions in options.partitions:
         for title, shape, unit, field in (("no fsync (Kafka's default)", batches, "MiB/s", "mib_per_second"),
                                           ("durable", f"--durable {batches}", "MiB/s", "mib_per_second"),
                                           ("durable single records", f"--durable {driver.SINGLE_RECORDS}", "records/s", "records_per_second")):
             for system, cluster in run.rounds(title, clusters):
                 no_fsync = "--topic-config flush.mode=async" if system == "Braid" and "--durable" not in shape else ""
+                run.touch_memory(TOUCHED_MIB // 64 if options.smoke else TOUCHED_MIB)
                 report = driver.bench(cluster, f"{REPLICATED} --partitions {partitions} {shape} {no_fsync}", options.seconds, options.bytes, options.warm_up)
                 run.results.add(f"{title}, {partitions:,} partitions, {unit}", system, report["produced"][field],
                                 Label(f"acks=all, {title}, {partitions:,} partitions: {unit}"))

@@ -3,11 +3,13 @@
 import argparse
 from types import ModuleType
 
-from bench import arguments, broker, catch_up, cluster, lane, mirror, retention, security, share, tags, throughput, transactions
+from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, security, share, tags, throughput, transactions
 from bench.lab import Run
+from harness import kafka
 
 BENCHMARKS: dict[str, ModuleType] = {"throughput": throughput, "lane": lane, "broker": broker, "cluster": cluster, "security": security, "share": share,
                                      "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions}
+BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror")
 SMOKE = "--rounds 1 --jvm-warm-up 0.5"
 
 
@@ -27,8 +29,19 @@ def parse(words: list[str]) -> argparse.Namespace:
     return parser.parse_intermixed_args([*rest, *SMOKE.split(), *benchmark.SMOKE.split()]) if options.smoke else options
 
 
+def download(options: argparse.Namespace) -> None:
+    """Gets what a run needs from Maven, which a network namespace cannot reach. Raises fetched.NotRun."""
+    has_kafka = options.name in BESIDE_KAFKA and not options.no_kafka
+    if has_kafka or "clients" in getattr(options, "cases", ()):
+        kafka.home()
+    if has_kafka and options.name == "mirror" and "copy" in options.cases:
+        mirror.connect_worker()
+
+
 def execute(run: Run) -> None:
     """A failure ends up in the run's results."""
+    for text in method.conditions():
+        run.results.note(text)
     with run.attempt(run.options.name):
         run.options.measure(run)
     run.lab.end_run()

@@ -23,7 +23,7 @@ MAPPED_MIB_MAX = 128  # more than a broker's program and libraries
 
 @dataclasses.dataclass(frozen=True)
 class BraidBuild:
-    """A kind of server, like kafka.Kafka, that leaves the start of etcd to the Deployment."""
+    """A kind of server, like TunedKafka, that leaves the start of etcd to the Deployment."""
 
     program: str
     ready = READY
@@ -36,6 +36,17 @@ class BraidBuild:
 
     def command(self, node: servers.Node) -> list[str]:
         return [os.path.abspath(self.program), "serve", "--config", str(node.config)]
+
+
+class KafkaProcess(servers.NodeProcess):
+    """A benchmarked Kafka logs only errors, so it is asked whether it has started."""
+
+    POLL_SECONDS = 0.2
+
+    def is_started(self) -> bool:
+        with contextlib.suppress(OSError, AssertionError):
+            return any(broker["node_id"] == self.node.id for broker in Admin(self.port).metadata()["brokers"])
+        return False
 
 
 class Deployment:
@@ -66,7 +77,8 @@ class Deployment:
             self._settings[node.id] = {**own, **settings}
             servers.write_config(node, self._settings[node.id])
             kind.format(node)
-            broker = self.brokers[node.id] = servers.NodeProcess(kind, node, preexec_fn=die_with_parent)
+            process_class = servers.NodeProcess if isinstance(kind, BraidBuild) else KafkaProcess
+            broker = self.brokers[node.id] = process_class(kind, node, preexec_fn=die_with_parent)
             broker.environment.update(environment)
             broker.START_SECONDS *= count  # they share the cores
             if isinstance(kind, BraidBuild):

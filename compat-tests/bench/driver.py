@@ -2,7 +2,6 @@
 
 import dataclasses
 import json
-import pathlib
 import re
 import time
 from typing import Any, Self
@@ -13,7 +12,7 @@ from harness import kafka
 from harness.broker import PROGRAM
 
 SINGLE_RECORDS = "--batch-bytes 1024 --batches-per-request 1 --connections 64 --in-flight 1"
-SMALL_BATCHES = "--batch-bytes 2048 --batches-per-request 2 --connections 2"  # many requests, which reach a JIT compiler's thresholds soonest
+READS_MAX = 1000  # of one backlog, as in `braid bench --reads`
 SLOWEST_MIB_PER_SECOND = 10  # bounds the waits that grow with the data
 # With its default queue limits, librdkafka spends most of its time backing off.
 KCAT = ["kcat", "-Cq", "-Xqueued.min.messages=10000000", "-Xqueued.max.messages.kbytes=1000000", "-Xfetch.wait.max.ms=10"]
@@ -21,13 +20,6 @@ KCAT = ["kcat", "-Cq", "-Xqueued.min.messages=10000000", "-Xqueued.max.messages.
 
 def seconds_for(mib: float) -> float:
     return WAIT_SECONDS + mib / SLOWEST_MIB_PER_SECOND
-
-
-def build_file(name: str) -> pathlib.Path:
-    path = pathlib.Path(PROGRAM).parent / name
-    if not path.exists():
-        raise Failed(f"{path} is missing; ./dev bench builds it")
-    return path
 
 
 def start(address: str, arguments: str, seconds: float, size: str = "1024GiB", warm_up: float = 0) -> Child:
@@ -65,7 +57,6 @@ def librdkafka_consumer(target: Deployment, topic: str, records: int) -> Child:
 class Read:
     mib_per_second: float
     cpu_seconds_per_gb: float
-    disk_bytes_per_byte: float
     requests: int
     bytes: int
 
@@ -73,10 +64,11 @@ class Read:
 class Backlog:
     """A topic that `braid bench` has filled, and reads and verifies on request. Leaving the context deletes the topic."""
 
-    def __init__(self, target: Deployment, mib: int, reads: int = 1, arguments: str = "") -> None:
+    def __init__(self, target: Deployment, mib: int, arguments: str = "") -> None:
         self.target, self.mib = target, mib
-        self._costs: list[tuple[float, int]] = []
-        self._child = start(target.address, f"--mode consume --acks 1 --pause --reads {reads} {arguments}", seconds_for(mib), f"{mib}MiB")
+        self._cpu_seconds: list[float] = []
+        self._discarded: set[int] = set()
+        self._child = start(target.address, f"--mode consume --acks 1 --pause --reads {READS_MAX} {arguments}", seconds_for(mib), f"{mib}MiB")
         try:
             self._await_pause(1)
             self.topic, partitions = re.findall(r"created topic (\S+) with (\d+)", self._child.errors())[0]
@@ -92,19 +84,26 @@ class Backlog:
             return self._child.errors().count("paused") >= number
         self._child.wait_until(has_paused, "the end of a write or read", seconds_for(self.mib) + WAIT_SECONDS)
 
-    def read(self) -> None:
-        cpu_seconds, disk_bytes = self.target.cpu_seconds(), self.target.disk_bytes_read()
+    def read(self) -> float:
+        """Returns the share of the records that came from the disk."""
+        meter = Meter(self.target)
         self._child.write_line()
-        self._await_pause(len(self._costs) + 2)
-        self._costs.append((self.target.cpu_seconds() - cpu_seconds, self.target.disk_bytes_read() - disk_bytes))
+        self._await_pause(len(self._cpu_seconds) + 2)
+        self._cpu_seconds.append(meter.cpu_seconds())
+        return meter.disk_bytes_read() / (self.mib * MIB)
+
+    def discard_last_read(self) -> None:
+        self._discarded.add(len(self._cpu_seconds) - 1)
 
     def finish(self) -> list[Read]:
-        """After the last read: deletes the topic, and returns the reads in their order."""
+        """After the last read: deletes the topic, and returns the reads that were not discarded, in their order."""
+        self._child.write_line("q")
         report = json.loads(self._child.output())
         if report["consumed"]["bytes"] < 0.9 * self.mib * MIB:
             raise Failed(f"only {report['consumed']['bytes'] // MIB} of {self.mib} MiB were written in time")
-        return [Read(read["mib_per_second"], cpu_seconds / read["bytes"] * 1e9, disk_bytes / read["bytes"], read["requests"], read["bytes"])
-                for read, (cpu_seconds, disk_bytes) in zip([report["consumed"], *report.get("consumed_again", [])], self._costs, strict=True)]
+        reads = zip([report["consumed"], *report.get("consumed_again", [])], self._cpu_seconds, strict=True)
+        return [Read(read["mib_per_second"], cpu_seconds / read["bytes"] * 1e9, read["requests"], read["bytes"])
+                for index, (read, cpu_seconds) in enumerate(reads) if index not in self._discarded]
 
     def __enter__(self) -> Self:
         return self
@@ -114,16 +113,20 @@ class Backlog:
 
 
 class Meter:
-    """The time and the CPU time of some brokers since its creation."""
+    """The time, the CPU time and the disk reads of some brokers since its creation."""
 
     def __init__(self, target: Deployment) -> None:
         self._target, self._began, self._cpu_before = target, time.monotonic(), target.cpu_seconds()
+        self._read_before = target.disk_bytes_read()
 
     def seconds(self) -> float:
         return time.monotonic() - self._began
 
     def cpu_seconds(self) -> float:
         return self._target.cpu_seconds() - self._cpu_before
+
+    def disk_bytes_read(self) -> int:
+        return self._target.disk_bytes_read() - self._read_before
 
     def core_percent(self) -> float:
         return 100 * self.cpu_seconds() / self.seconds()

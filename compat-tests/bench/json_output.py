@@ -4,9 +4,9 @@ import argparse
 import json
 import platform
 import statistics
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 
-from bench.results import Label, Results, Samples
+from bench.results import Label, Results, Samples, neighbour_ratio
 
 LANE_NAMES = {"bulk writes, 4 consumers": "bulk writes, 4 tailing consumers"}
 LANE_COLUMNS = {"lane": "lane, % of CPU", "first_loop": "lane, % of CPU", "second_loop": "other loops, % of CPU", "writer": "log writer, % of CPU"}
@@ -30,12 +30,12 @@ def cluster(results: Results, _options: argparse.Namespace) -> Iterator[object]:
            for row, cells in results.samples().items()}
 
 
-def broker_row(label: Label, cells: Samples) -> dict[str, object]:
+def broker_row(label: Label, cells: Samples, marked: Collection[int] = ()) -> dict[str, object]:
     """A column beside Braid's is the floor."""
     row: dict[str, object] = {"measure": label.name, "at": label.at, "unit": label.unit, "figure": spread(cells["Braid"])}
     value = statistics.median(cells["Braid"])
     if floor := next((samples for column, samples in cells.items() if column != "Braid"), None):
-        value /= statistics.median(floor)
+        value = neighbour_ratio(cells["Braid"], floor, marked) or 0
         row |= {"floor": spread(floor), "ratio": value}
     if label.goal:
         relation, bound = label.goal.split()
@@ -46,8 +46,9 @@ def broker_row(label: Label, cells: Samples) -> dict[str, object]:
 def broker(results: Results, options: argparse.Namespace) -> Iterator[object]:
     """The rows without a label repeat a cost of another row."""
     sizes, samples = "smoke" if options.smoke else "full" if options.full else "quick", results.samples()
+    marked = {table.name_of(row): table.marked_indexes(row) for table in results.tables for row in table.rows}
     yield {"about": f"kernel {platform.release()}, {sizes} sizes, {options.rounds} rounds",
-           "rows": [broker_row(label, samples[row]) for row, label in results.labels.items() if "Braid" in samples[row]]}
+           "rows": [broker_row(label, samples[row], marked[row]) for row, label in results.labels.items() if "Braid" in samples[row]]}
 
 
 def lane(results: Results, _options: argparse.Namespace) -> Iterator[object]:

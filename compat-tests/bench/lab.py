@@ -1,20 +1,19 @@
-"""The method that all benchmarks share: the brokers' settings, one warm Kafka, and rounds that alternate on a settled machine."""
+"""The method that all benchmarks share: Braid's settings, one warm Kafka, and rounds that alternate on a settled and probed machine."""
 
 import argparse
 import contextlib
+import itertools
 import pathlib
-import statistics
 import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterator, Mapping
-from typing import Self, TypeVar
+from typing import Any, Self, TypeVar
 
-from bench import driver
+from bench import driver, method
 from bench.deployment import BraidBuild, Deployment, Settings
 from bench.processes import MIB, Failed, output_of
 from bench.results import Results, number_text, progress
-from harness import kafka
 from harness.broker import PROGRAM
 from harness.secure_broker import TLS
 from harness.server_process import HOST, reserve_port, wait_until
@@ -22,13 +21,6 @@ from harness.server_process import HOST, reserve_port, wait_until
 T = TypeVar("T")
 NO_FSYNC = {"flush.mode": "async"}  # as Kafka's default; `braid bench --durable` still gets its fsyncs
 BRAID_SETTINGS = {"http.listener": "", "group.initial.rebalance.delay.ms": 0}
-# As in `braid compare`. Failure detection keeps its defaults, as does Braid's. A replica fetcher fsyncs its partitions one after another.
-KAFKA_TUNING = {"socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1, "num.io.threads": 16,
-                "num.replica.fetchers": 4, "log.index.size.max.bytes": 65536, "log.initial.task.delay.ms": 0, "log.segment.delete.delay.ms": 100,
-                "group.initial.rebalance.delay.ms": 0}
-KAFKA_ALONE = {"offsets.topic.replication.factor": 1, "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1}
-WARM_UP_WINDOW = 3  # samples
-WARM_UP_GAIN_MIN = 1.03
 QUIET_CORE_PERCENT = 25
 QUIET_SECONDS_MAX = 1  # a JVM that is compiling stays busy for much longer
 
@@ -36,11 +28,6 @@ QUIET_SECONDS_MAX = 1  # a JVM that is compiling stays busy for much longer
 def tls_listener(port: int) -> Settings:
     """A second listener, with the same cipher on Braid and on Kafka."""
     return {**TLS, "ssl.cipher.suites": "TLS_AES_128_GCM_SHA256", "listeners+": f"SSL://{HOST}:{port}"}
-
-
-def has_stopped_rising(rates: list[float]) -> bool:
-    earlier, latest = rates[-2 * WARM_UP_WINDOW:-WARM_UP_WINDOW], rates[-WARM_UP_WINDOW:]
-    return len(earlier) == WARM_UP_WINDOW and statistics.median(latest) <= WARM_UP_GAIN_MIN * statistics.median(earlier)
 
 
 class Lab:
@@ -65,7 +52,7 @@ class Lab:
             progress("starting Kafka")
             tls = {**tls_listener(self.kafka_tls_port), "advertised.listeners+": f"SSL://{HOST}:{self.kafka_tls_port}",
                    "listener.security.protocol.map+": "SSL:SSL"}
-            self._kafka = self.deploy(kafka.Kafka, {**KAFKA_TUNING, **KAFKA_ALONE, **tls})
+            self._kafka = self.deploy(method.TunedKafka(), tls)
         return self._kafka
 
     def stop_kafka(self) -> None:
@@ -91,6 +78,8 @@ class Run:
 
     def __init__(self, lab: Lab, options: argparse.Namespace) -> None:
         self.lab, self.options, self.results = lab, options, Results()
+        self.marks: dict[int, str] = {}  # why, by the index of the round, in the latest call of rounds()
+        self._round = 0
 
     def braid(self, settings: Settings | None = None, count: int = 1, program: str = "", environment: Mapping[str, str] | None = None) -> Deployment:
         return self.lab.deploy(BraidBuild(program or PROGRAM), {**BRAID_SETTINGS, **(settings or {}), **dict(self.options.override)}, count, environment)
@@ -100,21 +89,31 @@ class Run:
         if self.options.no_kafka:
             return {}
         target = self.lab.kafka()
-        self.warm_up(target, "small requests", lambda seconds: driver.bench(target, f"--mode tail {driver.SMALL_BATCHES}", seconds)["produced"]["requests"])
-        self.warm_up(target, "bulk reads", lambda seconds: driver.bench(target, "--mode consume --consumers 5", seconds, "96MiB")["consumed"]["mib_per_second"])
+        self.warm_up(target)
         return {"Kafka": target}
 
-    def warm_up(self, target: Deployment, workload: str, rate_for: Callable[[float], float]) -> None:
-        """Repeats a short measurement, given its seconds, until the rate stops rising or --jvm-warm-up has passed."""
-        limit = self.options.jvm_warm_up
+    def warm_up(self, target: Deployment, address: str = "", command_config: str = "") -> None:
+        """The warm-up of `braid compare`, once for each listener."""
+        workload = "records over TLS" if command_config else "records"
+        if workload not in target.warmed_up:
+            progress(f"warming up Kafka with {workload}, for at most {self.options.jvm_warm_up} s")
+            target.warmed_up[workload], rates = method.warm_up(address or target.address, command_config, len(target.brokers), self.options.jvm_warm_up)
+            progress(f"  records/s in each turn: {', '.join(map(number_text, rates))}")
+        self._note_warm_up(target, workload)
+
+    def warm_up_with(self, target: Deployment, workload: str, measure_rate: Callable[[], float]) -> None:
+        """For requests that the common warm-up does not send. It ends by the same rule."""
         rates: list[float] = []
-        deadline = time.monotonic() + limit
+        deadline = time.monotonic() + self.options.jvm_warm_up
         while workload not in target.warmed_up:
-            if has_stopped_rising(rates) or time.monotonic() >= deadline:
-                target.warmed_up[workload] = has_stopped_rising(rates)
+            if (is_steady := method.has_stopped_rising(rates)) or time.monotonic() >= deadline:
+                target.warmed_up[workload] = is_steady
             else:
-                rates.append(rate_for(limit / 25))
+                rates.append(measure_rate())
                 progress(f"warming up Kafka with {workload}: {number_text(rates[-1])}")
+        self._note_warm_up(target, workload)
+
+    def _note_warm_up(self, target: Deployment, workload: str) -> None:
         if not target.warmed_up[workload]:
             self.results.note(f"Kafka's rate with {workload} had not stopped rising when its warm-up ended, so these figures may understate it.")
 
@@ -142,13 +141,58 @@ class Run:
                 pass
 
     def rounds(self, title: str, columns: Mapping[str, T], count: int = 0) -> Iterator[tuple[str, T]]:
-        """Yields the columns in the order A B, B A, A B, so that a drift in the machine's speed affects all alike."""
-        count = count or self.options.rounds
+        """Yields the columns in the order A B, B A, A B, so that a drift in the machine's speed affects all alike.
+        If the machine changes during a round, the samples that were added meanwhile are marked. A caller that adds them later uses `marks`."""
+        count, self.marks = count or self.options.rounds, {}
+        self.settle()
+        speeds, _ = method.probe(self.lab.folder)
         for number in range(count):
+            self._round, lengths = number, self.results.row_lengths()
             for name in list(columns)[::-1 if number % 2 else 1]:
                 progress(f"{title}: round {number + 1} of {count}, {name}")
-                self.settle()
                 yield name, columns[name]
+                self.settle()
+            speeds, change = method.probe(self.lab.folder, speeds)
+            if change:
+                self._mark_round(change)
+            if number in self.marks:
+                self.results.mark_since(lengths, self.marks[number])
+
+    def _mark_round(self, reason: str) -> None:
+        progress(f"  this round is marked: {reason}")
+        self.marks[self._round] = ", and ".join(filter(None, (self.marks.get(self._round), reason)))
+
+    def from_the_right_place(self, name: str, attempt: Callable[[], tuple[T, float]], from_disk: bool = False) -> T:
+        """Within rounds(), repeats a read until it comes from the page cache, or from the disk. If it never does, the round is marked.
+        `attempt` returns its result, and the bytes that the broker took from the disk for each byte."""
+        for number in itertools.count(1):
+            result, share = attempt()
+            decision, fact = method.decide(from_disk, share, number), f"{name} took {share:.1f} bytes per byte from the disk"
+            if decision != "repeat":
+                break
+            progress(f"  repeating the read, because {fact}")
+        if decision == "mark":
+            self._mark_round(f"{fact} in the last of {number} attempts")
+        return result
+
+    def read_backlog(self, name: str, backlog: driver.Backlog, from_disk: bool = False) -> None:
+        """Adds one read that counts."""
+        def attempt() -> tuple[None, float]:
+            if next(earlier_attempts):
+                backlog.discard_last_read()
+            if from_disk:
+                backlog.target.evict()
+            return None, backlog.read()
+
+        earlier_attempts = itertools.count()
+        self.from_the_right_place(name, attempt, from_disk)
+
+    def bench_from_cache(self, name: str, target: Deployment, bench: Callable[[], Any]) -> Any:
+        """`bench` returns the output of `braid bench`. If that has read records, they must not have come from the disk."""
+        def attempt() -> tuple[Any, float]:
+            meter, report = driver.Meter(target), bench()
+            return report, meter.disk_bytes_read() / report["consumed"]["bytes"] if report["mode"] == "consume" else 0
+        return self.from_the_right_place(name, attempt)
 
     @contextlib.contextmanager
     def attempt(self, what: str) -> Iterator[None]:

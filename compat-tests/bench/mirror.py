@@ -72,6 +72,10 @@ def rest_status(port: int, method: str, path: str, body: object = None) -> tuple
         return response.status, response.read().decode()
 
 
+def connect_worker() -> list[str]:
+    return list(kafka_applications.java("connect", "org.apache.kafka.connect.cli.ConnectStandalone"))
+
+
 @contextlib.contextmanager
 def mirror_maker(run: Run, backlog: Backlog) -> Iterator[Copier]:
     """A standalone Connect worker and its target. Each copy is a new connector."""
@@ -102,7 +106,7 @@ def mirror_maker(run: Run, backlog: Backlog) -> Iterator[Copier]:
         settings = {**WORKER, "bootstrap.servers": target.address, "listeners": f"http://{HOST}:{port}",
                     "offset.storage.file.filename": target.folder / "offsets"}
         file.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        words = kafka_applications.java("connect", "org.apache.kafka.connect.cli.ConnectStandalone", file)
+        words = [*connect_worker(), str(file)]
         with Child([word.replace("-Xmx512m", "-Xmx2g") for word in words if not word.startswith("-XX:")]) as worker:  # with G1 and C2, as Kafka's scripts
             worker.wait_until(is_healthy, "Connect was ready")
             yield copy_once

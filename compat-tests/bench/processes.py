@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import IO, Self
 
+from harness.broker import PROGRAM
 from harness.server_process import clean_environment
 
 WAIT_SECONDS = 120  # for anything whose duration does not depend on the size of the benchmark
@@ -27,6 +28,13 @@ _RUNNER_PID = os.getpid()
 
 class Failed(Exception):
     """A measurement has no result. The text says why."""
+
+
+def build_file(name: str) -> pathlib.Path:
+    path = pathlib.Path(PROGRAM).parent / name
+    if not path.exists():
+        raise Failed(f"{path} is missing; ./dev bench builds it")
+    return path
 
 
 def die_with_parent() -> None:

@@ -23,13 +23,13 @@ from bench.results import Results, progress
 from harness.broker import PROGRAM
 
 PAGE = arguments.ROOT / "docs/performance.md"
-CATCH_UP = "throughput --catch-up --rounds 3 --cases"
+CATCH_UP = "throughput --catch-up --mib 512 --rounds 7 --cases"
 SECTIONS: Mapping[str, Sequence[str]] = {
-    "cores": ["lane --cases cpu --seconds 1.5 --mib 512", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 512",
+    "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",
               "throughput --directories 50 --seconds 2.5"],
     "catch-up": [f"{CATCH_UP} one,clients", f"{CATCH_UP} five", f"{CATCH_UP} small", f"{CATCH_UP} disk"],
     "mirroring": ["mirror --cases copy --mib 1024", "mirror --cases idle --seconds 3"],
-    "writes": ["throughput --cases writes,tailing,latency --seconds 1.5"],
+    "writes": ["throughput --cases writes,tailing,latency --mib 256 --seconds 1.5"],
     "tls": ["security --cases tls --bytes 256MiB --jvm-warm-up 30"],
     "share-groups": ["share --cases backlog --records 2000000 --jvm-warm-up 30", "share --cases idle --no-kafka --seconds 5"],
     "tags": ["tags --records 4000000"],
@@ -95,6 +95,10 @@ def write_section(path: pathlib.Path, section: Section) -> None:
         replace_file(path, page.with_labels(page.with_section(path.read_text(encoding="utf-8"), section.name, text), section.saved["revision"]))
 
 
+def options_of(line: str, options: argparse.Namespace) -> argparse.Namespace:
+    return commands.parse([*line.split(), *["--smoke"] * options.smoke, *["--no-kafka"] * options.no_kafka])
+
+
 def measure_section(lab: Lab, section: Section, options: argparse.Namespace) -> list[str]:
     """Returns the errors."""
     errors: list[str] = []
@@ -104,7 +108,7 @@ def measure_section(lab: Lab, section: Section, options: argparse.Namespace) -> 
             continue
         progress(f"== {section.name}: {line}")
         began = time.monotonic()
-        run = Run(lab, commands.parse([*line.split(), *["--smoke"] * options.smoke, *["--no-kafka"] * options.no_kafka]))
+        run = Run(lab, options_of(line, options))
         commands.execute(run)
         section.save(line, run.results)
         write_section(options.page, section)

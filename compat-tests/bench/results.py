@@ -3,6 +3,7 @@
 import dataclasses
 import statistics
 import sys
+from collections.abc import Collection
 from typing import Any, Self
 
 Samples = dict[str, list[float]]  # by column
@@ -21,6 +22,13 @@ def summary(samples: list[float]) -> str:
     """The median and the range."""
     median, low, high = map(number_text, (statistics.median(samples), min(samples), max(samples)))
     return median if len(samples) == 1 else f"{median} ({low}–{high})"
+
+
+def neighbour_ratio(ours: list[float], theirs: list[float], marked: Collection[int] = ()) -> float | None:
+    """The median of the ratios within each round. Marked rounds are left out if two others remain. None if the divisors are 0."""
+    ratios = {index: our / their for index, (our, their) in enumerate(zip(ours, theirs, strict=False)) if their}
+    unmarked = [ratio for index, ratio in ratios.items() if index not in marked]
+    return statistics.median(unmarked if len(unmarked) >= 2 else ratios.values()) if ratios else None
 
 
 @dataclasses.dataclass
@@ -42,6 +50,7 @@ class Table:
     title: str
     baseline: str  # the column that the others are divided by, if the table has it
     rows: dict[str, Samples] = dataclasses.field(default_factory=dict)
+    marks: dict[str, dict[str, str]] = dataclasses.field(default_factory=dict)  # why, by row and by the number of the round
 
     def name_of(self, row: str) -> str:
         return f"{row}, {self.title}" if self.title else row
@@ -50,12 +59,18 @@ class Table:
         self.rows.setdefault(row, {}).setdefault(column, []).append(value)
         progress(f"  {self.name_of(row)}: {column} {number_text(value)}")
 
+    def mark(self, row: str, index: int, reason: str) -> None:
+        self.marks.setdefault(row, {})[str(index + 1)] = reason
+
+    def marked_indexes(self, row: str) -> list[int]:
+        return [int(number) - 1 for number in self.marks.get(row, {})]
+
     def ratio(self, row: str, column: str) -> str:
         """Bold if the column is worse than the baseline."""
         cells = self.rows[row]
-        if column not in cells or not statistics.median(cells.get(self.baseline, [0])):
+        ratio = neighbour_ratio(cells.get(column, []), cells.get(self.baseline, []), self.marked_indexes(row))
+        if ratio is None:
             return ""
-        ratio = statistics.median(cells[column]) / statistics.median(cells[self.baseline])
         is_loss = round(ratio, 2) < 1 if self.name_of(row).endswith("/s") else round(ratio, 2) > 1
         return f"**{number_text(ratio)}**" if is_loss else number_text(ratio)
 
@@ -65,7 +80,8 @@ class Table:
         head = [self.title or "measure", *columns, *(["ratio"] if len(compared) == 1 else [f"ratio, {column}" for column in compared])]
         lines = [head, ["---"] * len(head)]
         for row, cells in self.rows.items():
-            lines.append([row, *(summary(cells[column]) if column in cells else "" for column in columns), *(self.ratio(row, column) for column in compared)])
+            lines.append([f"{row} †" if row in self.marks else row, *(summary(cells[column]) if column in cells else "" for column in columns),
+                          *(self.ratio(row, column) for column in compared)])
         return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
 
@@ -95,6 +111,19 @@ class Results:
         table.add(row, column, value)
         self.labels[table.name_of(row)] = label
 
+    def row_lengths(self) -> dict[tuple[int, str], int]:
+        """The most samples that a column has, by the table's index and the row."""
+        return {(index, row): max(map(len, cells.values())) for index, table in enumerate(self.tables) for row, cells in table.rows.items()}
+
+    def mark_since(self, earlier_lengths: dict[tuple[int, str], int], reason: str) -> None:
+        for (index, row), length in self.row_lengths().items():
+            for sample in range(earlier_lengths.get((index, row), 0), length):
+                self.tables[index].mark(row, sample, reason)
+
+    def mark_lines(self) -> list[str]:
+        return list(dict.fromkeys(f"{row}, round {number}: {reason}" for table in self.tables for row, rounds in table.marks.items()
+                                  for number, reason in rounds.items()))
+
     def note(self, text: str) -> None:
         if text not in self.notes:
             self.notes.append(text)
@@ -103,6 +132,7 @@ class Results:
         for table in other.tables:
             for row, cells in table.rows.items():
                 self.table(table.title, table.baseline).rows.setdefault(row, {}).update(cells)
+            self.table(table.title, table.baseline).marks.update(table.marks)
         for text in other.notes:
             self.note(text)
 
@@ -111,4 +141,5 @@ class Results:
         return {table.name_of(row): cells for table in self.tables for row, cells in table.rows.items()}
 
     def markdown(self) -> str:
-        return "\n\n".join([*(table.markdown() for table in self.tables if table.rows), *self.notes])
+        marks = ["† Marked rounds, which a ratio leaves out if two others remain:", "\n".join(f"- {line}" for line in self.mark_lines())]
+        return "\n\n".join([*(table.markdown() for table in self.tables if table.rows), *(marks if self.mark_lines() else []), *self.notes])

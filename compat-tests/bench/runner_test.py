@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+import dataclasses
 import io
 import json
 import os
@@ -13,11 +14,11 @@ import tempfile
 import unittest
 import unittest.mock
 
-from bench import commands, json_output, page, publish
+from bench import commands, json_output, method, page, publish
 from bench.__main__ import run_benchmark
 from bench.lab import Lab, Run
 from bench.processes import Child, Failed
-from bench.results import Label, Results
+from bench.results import Label, Results, neighbour_ratio
 from harness import servers
 from harness.broker import PATIENCE_SECONDS, PROGRAM, eventually
 
@@ -67,28 +68,58 @@ class Method(RunnerCase):
 
     def test_a_table_has_medians_ranges_and_bold_losses(self):
         results = Results()
-        for row, ours, theirs in (("rate, MiB/s", [900, 1500, 1000], [2000]), ("CPU, s/GB", [0.5], [2]), ("p99, ms", [30], [12.5]), ("alone, ms", [1], [])):
+        for row, ours, theirs in (("rate, MiB/s", [900, 1500, 1000], [1800, 2000, 2500]), ("CPU, s/GB", [0.5], [2]), ("p99, ms", [30], [12.5]),
+                                  ("alone, ms", [1], [])):
             for column, samples in (("Kafka", theirs), ("Braid", ours)):
                 for sample in samples:
                     results.table().add(row, column, sample)
         self.assertEqual(results.markdown().splitlines(), [
-            "| measure | Braid | Kafka | ratio |", "| --- | --- | --- | --- |", "| rate, MiB/s | 1,000 (900–1,500) | 2,000 | **0.50** |",
+            "| measure | Braid | Kafka | ratio |", "| --- | --- | --- | --- |", "| rate, MiB/s | 1,000 (900–1,500) | 2,000 (1,800–2,500) | **0.50** |",
             "| CPU, s/GB | 0.50 | 2 | 0.25 |", "| p99, ms | 30 | 12.5 | **2.40** |", "| alone, ms | 1 |  |  |"])
 
     def test_rounds_alternate(self):
         with unittest.mock.patch.object(Run, "sync"):
             self.assertEqual([name for name, _ in self.new_run(rounds=3).rounds("", {"A": 1, "B": 2})], list("ABBAAB"))
 
+    def test_a_ratio_comes_from_neighbouring_rounds(self):
+        self.assertEqual(neighbour_ratio([200, 200, 900], [100, 400, 900]), 1, "the medians differ twofold")
+        self.assertEqual(neighbour_ratio([3, 1, 5], [1, 1, 1], [1]), 4)
+        self.assertEqual(neighbour_ratio([3, 1, 5], [1, 1, 1], [0, 1]), 3, "one round is too few")
+
+    def test_a_round_in_which_the_machine_changed_is_marked(self):
+        run, changes = self.new_run(rounds=3), ["", "", "the disk went from 9 to 1 MiB/s", ""]
+        with unittest.mock.patch.object(Run, "sync"), unittest.mock.patch("bench.method.probe", side_effect=[([], each) for each in changes]):
+            for name, rates in run.rounds("", {"Braid": [3, 1, 5], "Kafka": [1, 1, 1]}):
+                run.results.table().add("rate, MiB/s", name, rates.pop(0))
+        saved = Results()
+        saved.merge(Results.load(json.loads(json.dumps(dataclasses.asdict(run.results)))))
+        self.assertIn("| rate, MiB/s † | 3 (1–5) | 1 (1–1) | 4 |", saved.markdown())
+        self.assertIn("- rate, MiB/s, round 2: the disk went from 9 to 1 MiB/s", saved.markdown())
+
+    def test_the_probe_measures_and_compares(self):
+        speeds, change = method.probe(self.folder, ["1e-9", "1e12", "1e12"])
+        self.assertEqual([float(speed) > 0 for speed in speeds], [True] * 3)
+        self.assertRegex(change, "the disk went .* memory went .* loopback went")
+        self.assertEqual(os.listdir(self.folder), [])
+
+    def test_a_read_from_the_wrong_place_is_repeated_but_not_for_ever(self):
+        for from_disk, shares, kept, is_marked in ((False, [0.5, 0, 0], 1, False), (True, [1.2], 0, False), (True, [0, 0.5, 0, 1], 2, True)):
+            with self.subTest(from_disk=from_disk, shares=shares):
+                run = self.new_run()
+                self.assertEqual(run.from_the_right_place("Kafka", enumerate(shares).__next__, from_disk), kept)
+                self.assertEqual(bool(run.marks), is_marked)
+
     def test_the_warm_up_ends_once_the_rate_stops_rising_and_is_not_repeated(self):
-        run, broker, rates = self.new_run(jvm_warm_up=1000), argparse.Namespace(warmed_up={}), [1, 2, 4, 3, 8, 9, 9, 9, 9, 9, 9]
+        run, broker, rates = self.new_run(jvm_warm_up=1000), argparse.Namespace(warmed_up={}), [1, 2, *[9] * 11]
         for _ in range(2):
-            run.warm_up(broker, "writes", lambda _seconds: rates.pop(0))
+            run.warm_up_with(broker, "writes", lambda: rates.pop(0))
         self.assertEqual((rates, run.results.notes), ([9], []))
 
-    def test_a_warm_up_that_reaches_its_limit_is_noted(self):
-        run = self.new_run(jvm_warm_up=0)
-        run.warm_up(argparse.Namespace(warmed_up={}), "writes", lambda _seconds: 1)
-        self.assertIn("with writes had not stopped rising", run.results.markdown())
+    def test_a_warm_up_that_reaches_its_limit_is_noted_and_leaves_no_topic(self):
+        run = self.new_run(jvm_warm_up=0.05, override=[])
+        run.warm_up(broker := run.braid())
+        self.assertIn("with records had not stopped rising", run.results.markdown())
+        self.assertEqual(broker.admin().metadata(None)["topics"], [])
 
     def test_a_program_that_hangs_or_fails_is_reported_and_ended(self):
         with self.assertRaisesRegex(Failed, "sleep timed out"), Child(["sleep", "1000"]) as child:
@@ -110,6 +141,7 @@ class CommandLine(RunnerCase):
         words = "throughput --catch-up --no-kafka --cases small --mib 1 --rounds 2 --format json --data".split()
         done = subprocess.run([*RUNNER, *words, self.data], capture_output=True, text=True, timeout=5 * PATIENCE_SECONDS, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stderr, r"TCP on loopback used (cubic|\w+ instead of cubic, because)")
         samples = json.loads(done.stdout)
         self.assertEqual([len(samples[f"1 KiB batches, 1 consumer, {step} read, MiB/s"]["commitlog"]) for step in ("first", "repeated")], [1, 2])
         self.assertGreater(min(samples["1 KiB batches, 1 consumer, repeated read, broker CPU s/GB"]["commitlog"]), 0)
@@ -219,7 +251,7 @@ class JsonOutput(RunnerCase):
                 self.assertTrue(low <= median <= high)
                 self.assertTrue(all(value > 0 for name, value in row["costs"].items() if name.startswith(("CPU us", "MiB", "KiB", "files"))))
                 if "floor" in row:
-                    self.assertEqual(row["ratio"], median / row["floor"][0])
+                    self.assertTrue(low / row["floor"][2] <= row["ratio"] <= high / row["floor"][1])
 
     def test_a_goal_bounds_the_ratio_or_else_the_median(self):
         for goal, cells, met in ((">= 0.7", {"Braid": [7], "floor": [10]}, True), (">= 0.7", {"floor": [10], "Braid": [6]}, False),

@@ -33,15 +33,17 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--acls", arguments.count, 10_000, "their number")
 
 
-def compare(run: Run, title: str, targets: dict[str, tuple[Deployment, int]], baseline: str, client: str = "") -> None:
+def compare(run: Run, title: str, targets: dict[str, tuple[Deployment, int]], baseline: str, command_config: str = "") -> None:
     """`targets` has the port of each broker's listener."""
     def rate(name: str, side: str, seconds: float = SECONDS_MAX) -> float:
         (target, port), (options, part) = targets[name], SIDES[side]
-        return float(driver.bench(target, f"{options} {client}", seconds, run.options.bytes, address=f"{HOST}:{port}")[part]["mib_per_second"])
+        options += f" --command-config {command_config}" if command_config else ""
+        report = run.bench_from_cache(name, target, lambda: driver.bench(target, options, seconds, run.options.bytes, address=f"{HOST}:{port}"))
+        return float(report[part]["mib_per_second"])
 
-    for name, (target, _) in targets.items():
+    for name, (target, port) in targets.items():
         if name == "Kafka":
-            run.warm_up(target, title, lambda seconds: rate("Kafka", "consume", seconds))
+            run.warm_up(target, f"{HOST}:{port}", command_config)
         else:
             rate(name, "consume", 0.5)  # allocates the buffers
     for side in SIDES:
@@ -53,7 +55,7 @@ def tls(run: Run) -> None:
     port = reserve_port()
     with run.braid({**NO_FSYNC, **tls_listener(port)}) as ours:
         targets = {"Braid": (ours, port), **{name: (theirs, run.lab.kafka_tls_port) for name, theirs in run.kafka().items()}}
-        compare(run, "TLS", targets, "Kafka", f"--command-config {properties_file(TRUST | {'security.protocol': 'SSL'})}")
+        compare(run, "TLS", targets, "Kafka", str(properties_file(TRUST | {"security.protocol": "SSL"})))
 
 
 def plaintext(run: Run) -> None:

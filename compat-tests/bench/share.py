@@ -13,7 +13,7 @@ import time
 from bench import arguments, driver
 from bench.deployment import Deployment
 from bench.lab import NO_FSYNC, Run
-from bench.processes import Failed, output_of
+from bench.processes import Failed, build_file, output_of
 from harness.cluster_admin import TOPIC
 from harness.schema_client import call
 from harness.server_process import wait_until
@@ -35,7 +35,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def acknowledged_per_second(target: Deployment, partitions: int, records: int) -> float:
-    command = [driver.build_file("bench_groups"), "share", target.port, 1000 * BACKLOG_SECONDS_MAX, partitions, CONSUMERS, records]
+    command = [build_file("bench_groups"), "share", target.port, 1000 * BACKLOG_SECONDS_MAX, partitions, CONSUMERS, records]
     return float(json.loads(output_of(command, driver.seconds_for(records / 10_000)))["records_per_second"])
 
 
@@ -46,7 +46,7 @@ def backlog(run: Run) -> None:
         for target in targets.values():  # creates the state topic
             acknowledged_per_second(target, 16, records // 4 + 1)
         if theirs := targets.get("Kafka"):
-            run.warm_up(theirs, "share consumers", lambda _: acknowledged_per_second(theirs, 16, records // 4 + 1))
+            run.warm_up_with(theirs, "share consumers", lambda: acknowledged_per_second(theirs, 16, records // 4 + 1))
         for durability, flush_messages in (("durable", 1), ("no fsync", None)):
             for target in targets.values():
                 if error := target.admin().configure(TOPIC, "__share_group_state", {"flush.messages": flush_messages}):

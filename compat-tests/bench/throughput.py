@@ -5,6 +5,7 @@
 
 import argparse
 import contextlib
+import functools
 import os
 import re
 import tempfile
@@ -14,7 +15,7 @@ from typing import Any
 from bench import arguments, driver
 from bench.deployment import Deployment
 from bench.lab import NO_FSYNC, Run
-from bench.processes import Child
+from bench.processes import Child, build_file
 from harness.faults import Faults
 
 SMOKE = "--mib 4 --seconds 0.1"
@@ -41,6 +42,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def bench(run: Run, target: Deployment, options: str) -> Any:
+    if "--acks 1" in options and options != LATENCY:  # bulk writes through the page cache
+        run.touch_memory(run.options.mib)
     return driver.bench(target, options, run.options.seconds, f"{run.options.mib}MiB")
 
 
@@ -71,7 +74,7 @@ def clients(run: Run, name: str, target: Deployment) -> None:
 
 def directories(run: Run) -> None:
     """A preloaded library limits the writes to each directory, so the real disk must be more than twice as fast as --directories."""
-    os.environ["BRAID_FAULTY_MACHINE"] = str(driver.build_file("compat-tests/harness/libfaulty_machine.so"))
+    os.environ["BRAID_FAULTY_MACHINE"] = str(build_file("compat-tests/harness/libfaulty_machine.so"))
     for layout in arguments.LAYOUTS:
         for name, count in run.rounds(layout, {"two directories": 2, "one directory": 1}):
             with tempfile.TemporaryDirectory(dir=run.lab.folder) as folder, Faults() as disks:
@@ -87,12 +90,10 @@ def measure(run: Run) -> None:
         directories(run)
         return
     targets, table = {"Braid": run.braid(NO_FSYNC), **run.kafka()}, run.results.table()
-    if "Kafka" in targets and "durable" in run.options.cases:
-        run.warm_up(targets["Kafka"], "durable writes", lambda seconds: driver.bench(targets["Kafka"], DURABLE, seconds)["produced"]["records_per_second"])
     for case in run.options.cases:
         for row, (options, part, field) in ROWS[case].items():
             for name, target in run.rounds(case, targets):
-                table.add(row, name, bench(run, target, options)[part][field])
+                table.add(row, name, run.bench_from_cache(name, target, functools.partial(bench, run, target, options))[part][field])
         if case == "latency":
             for name, target in run.rounds("latency beside a busy disk", targets):
                 table.add("the same beside a busy disk, ms", name, latency_beside_a_busy_disk(run, target))

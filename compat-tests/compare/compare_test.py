@@ -77,31 +77,37 @@ class Runs(CompareTest):
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "1", "--rounds", "1", "--bytes", "6MiB")
         self.assertTrue(results["complete"])
-        self.assertEqual(len({metric["case"] for metric in results["metrics"]}), 14)
+        self.assertEqual(len({metric["case"] for metric in results["metrics"]}), 15)
         for metric in results["metrics"]:
             if metric["id"] not in DEVICE_METRICS:
                 self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             self.assertIn(metric["title"], ended.stdout)
-            if metric["case"] not in ("create", "index", "relocated", "durable", "transactions"):
+            if metric["case"] not in ("create", "index", "relocated", "durable", "defaults", "transactions"):
                 self.assertEqual(metric["rows"][0]["versus"]["partition"], {"winner": None, "factor": None, "text": "too small", "mark": "too small"})
                 self.assertRegex(metric["minimum_size"], r"\d+ MiB")
         self.assertIn("commitlog, 70 partitions, cold-one: too small: 5.49 batches per partition, and the minimum is 64", results["marks"])
         self.assertTrue(ended.stdout.startswith("Recommendation\n"))
         said = {statement["topic"]: statement["text"] for statement in results["recommendation"]["statements"]}
-        self.assertIn("a larger index for tiny compressed records", said["cost"])
         self.assertNotIn("replay", " ".join(said.values()))
         self.assertIn("Verdict: commitlog against partition", ended.stdout)
-        self.assertIn("[14/14", ended.stderr)
+        self.assertIn("[15/15", ended.stderr)
 
         fsyncs = medians(results, "fsyncs_per_commit", 16)
         self.assertLess(fsyncs["commitlog"], fsyncs["partition"])
         self.assertGreater(medians(results, "files", 70)["partition"], 3 * 70)
         self.assertGreater(medians(results, "fsyncs_per_ack", 70)["partition"], 0.5)
         self.assertAlmostEqual(medians(results, "index_size", 1)["commitlog"], 100 * 20 / 1024, delta=0.3)
-        tiny = medians(results, "tiny_index_size", 1)
+        tiny = medians(results, "rocketmq_index_size", 1)
         self.assertTrue(tiny["commitlog"] > 300 and 0 < tiny["partition"] < 1, tiny)
         compact = medians(results, "compact_index_size", 1)
         self.assertTrue(0.3 < compact["commitlog"] <= 2 and compact["partition"] == tiny["partition"], compact)
+        verdicts = {metric["id"]: metric["rows"][0]["versus"]["partition"]["text"] for metric in results["metrics"]}
+        self.assertEqual(verdicts["index_size"], "tie", "2 % of the disk")
+        self.assertRegex(verdicts["rocketmq_index_size"], r"^partition, 8\d % less disk$")
+        self.assertGreater(medians(results, "defaults_fsyncs", 70)["partition"], 0.5, "Braid fsyncs by default")
+        timed = {metric["case"] for metric in results["metrics"]} - {"retention", "index"}
+        self.assertCountEqual([each["case"] for each in results["conditions"]["rounds"]], timed)
+        self.assertTrue(all(min(each["after"].values()) > 0 for each in results["conditions"]["rounds"]))
         if results["machine"]["file_system"] == "ext4":
             self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
             lagging = medians(results, "lagging_disk_reads", 70)
@@ -124,6 +130,7 @@ class Runs(CompareTest):
         self.assertEqual(self.dev_compare("--publish"), 0)
         self.assertEqual(page.read_text(), from_file)
         self.assertIn(said["choice"], page.read_text())
+        self.assertIn(results["conditions"]["loopback"], page.read_text())
         self.assertIn(said["choice"], readme.read_text())
         self.assertRegex(page.read_text(), r"(?s)^above\n.*\| \*\*Durable writes\*\* \(acks/s\) \| 70 \| \d.*below\n$")
         self.assertEqual(readme.read_text().count(CHART), 1)
@@ -157,14 +164,39 @@ class Runs(CompareTest):
         self.assertEqual(medians(results, "bulk_rate", 1), {"commitlog": None, "partition": None})
         self.assertTrue(all(medians(results, "custom_rate", 1).values()))
 
-    def test_a_busy_machine_gets_no_winner(self):
+    def test_on_a_busy_machine_only_counts_get_a_winner(self):
         for _ in range(os.cpu_count()):
             spinner = self.enterContext(subprocess.Popen(["sh", "-c", "while :; do :; done"]))
             self.addCleanup(spinner.kill)
-        ended, results = self.compare("--partitions", "1", "--rounds", "1", "--mode", "latency", "--rate", "500", "--bytes", "300KiB", "--seconds", "600")
-        self.assertEqual(results["metrics"][0]["rows"][0]["versus"]["partition"]["mark"], "busy machine")
-        self.assertIsNone(results["recommendation"]["layout"])
+        ended, results = self.compare("--partitions", "64", "--rounds", "1", "--cases", "durable", "--seconds", "0.6", "--bytes", "256MiB")
+        verdicts = {metric["id"]: metric["rows"][0]["versus"]["partition"] for metric in results["metrics"]}
+        self.assertEqual((verdicts["durable_rate"]["mark"], verdicts["fsyncs_per_ack"]["winner"]), ("busy machine", "commitlog"))
+        self.assertEqual((results["recommendation"]["layout"], results["recommendation"]["busy"]), ("commitlog", True))
+        self.assertTrue(ended.stdout.startswith("Recommendation\n  The machine was busy, so stop other programs"), ended.stdout)
         self.assertRegex(ended.stdout, "No winner: .*busy machine: other programs used")
+        self.assertRegex(ended.stderr, r"\[ 0/1 .*The machine was busy at the start")
+
+    def test_it_uses_cubic_or_says_why_not_and_leaves_the_host_alone(self):
+        def of_host():
+            with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_connection(listener.getsockname()) as connection:
+                return connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16).rstrip(b"\0").decode()
+
+        before, words = of_host(), ("--partitions", "1", "--rounds", "1", "--cases", "create")
+        ended, results = self.compare(*words, "--host-network")
+        self.assertEqual((results["conditions"]["congestion_control"], results["conditions"]["network_namespace"]), (before, False))
+        self.assertIn("used cubic." if before == "cubic" else f"used {before} instead of cubic, because --host-network was given", ended.stdout)
+        conditions = self.compare(*words)[1]["conditions"]
+        has_cubic = "cubic" in pathlib.Path("/proc/sys/net/ipv4/tcp_available_congestion_control").read_text()
+        isolated = ["unshare", "--net", *["--map-root-user"] * (os.geteuid() != 0), "true"]
+        if has_cubic and subprocess.run(isolated, capture_output=True, check=False).returncode == 0:
+            self.assertEqual((conditions["congestion_control"], conditions["network_namespace"]), ("cubic", before != "cubic"))
+        self.assertEqual(of_host(), before)
+
+    def test_a_cold_read_that_comes_from_memory_is_repeated_a_bounded_number_of_times(self):
+        memory = self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm"))
+        _, results = self.compare("--partitions", "1", "--rounds", "2", "--cases", "warm,cold-all", "--bytes", "1MiB", "--data", memory)
+        cells = {metric["id"]: metric["rows"][0]["cells"]["partition"] for metric in results["metrics"]}
+        self.assertEqual([(len(cells[name]["samples"]), cells[name].get("repeats")) for name in ("warm_rate", "cold_all_rate")], [(2, None), (2, 2)])
 
     def test_a_simulated_disk_bounds_fsyncs_and_reads_and_is_announced(self):
         ended, results = self.compare("--simulate-disk", "hdd", "--partitions", "2", "--rounds", "1", "--cases", "durable")

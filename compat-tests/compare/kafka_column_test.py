@@ -4,16 +4,16 @@ import sys
 import unittest
 
 from compare_test import DEVICE_METRICS, CompareTest, medians
-from run import fetched, kafka_home
+from harness import fetched, kafka
 
 
 class KafkaColumn(CompareTest):
     def test_every_metric_but_the_fsync_count_is_measured(self):
-        ended, results = self.compare("--kafka-home", kafka_home(), "--jvm-warm-up", "0.1", "--partitions", "1,48", "--lifecycle-partitions", "2",
+        ended, results = self.compare("--kafka-home", kafka.home(), "--jvm-warm-up", "0.1", "--partitions", "1,48", "--lifecycle-partitions", "2",
                                       "--rounds", "1")
         self.assertIn("Verdict: partition against kafka", ended.stdout)
         missing = {metric["id"] for metric in results["metrics"] for row in metric["rows"] if "median" not in row["cells"]["kafka"]}
-        self.assertEqual(missing - DEVICE_METRICS, {"fsyncs_per_ack", "fsyncs_per_commit", "replay_fsyncs"})
+        self.assertEqual(missing - DEVICE_METRICS, {"fsyncs_per_ack", "defaults_fsyncs", "fsyncs_per_commit", "replay_fsyncs"})
         self.assertEqual([(each["load"], each["steady"]) for each in results["jvm_warm_ups"]], [("records", False), ("transactions", False)],
                          "one JVM serves both partition counts")
         self.assertIn("had not levelled off", results["warnings"][0])
@@ -25,7 +25,7 @@ class KafkaColumn(CompareTest):
 
 if __name__ == "__main__":
     try:
-        kafka_home()
+        kafka.home()
     except fetched.NotRun as reason:
         print(f"not run: {reason}")
         sys.exit(77)

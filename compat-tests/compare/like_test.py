@@ -67,6 +67,15 @@ class FromBraid(LikeTest):
         self.assertAlmostEqual(index["commitlog"] / (100 * 20 * 2003 / results["traffic"]["stored_bytes"]), 1, delta=0.5)
         self.assertLess(index["partition"], 1)
 
+    def test_views_are_left_out(self):
+        with Broker() as source:
+            fill(source.port, "orders", [3], record_batch(1, SECRET), [("tag.header", "kind")])
+            create_topic(source.port, "paid", 1, [("view.source", "orders"), ("view.tags", "paid")])
+            like = ("--like", f"127.0.0.1:{source.port}")
+            self.assert_refused("only views match paid", *like, "--topics", "paid")
+            _, results = self.compare(*like, "--cases", "like-durable", "--rounds", "1")
+        self.assertEqual(([topic["name"] for topic in results["traffic"]["topics"]], results["traffic"]["views"]), (["orders"], ["paid"]))
+
     def test_a_topic_that_became_compacted_after_it_got_records_without_keys(self):
         with Broker() as source:
             fill(source.port, "switched", [1], record_batch(1, SECRET))

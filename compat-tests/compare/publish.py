@@ -22,6 +22,7 @@ def cell_text(cell: Json) -> str:
         return "no result" if "error" in cell else "not available"
     median, low, high = (number_text(cell[key]) for key in ("median", "min", "max"))
     text = f"{median} (one round)" if len(cell["samples"]) == 1 else median if low == high else f"{median} ({low}–{high})"
+    text += "†" if "marked_rounds" in cell else ""
     return f"{text}, *{cell['mark']}*" if "mark" in cell else text
 
 
@@ -59,11 +60,14 @@ def section(results: Json) -> str:
     machine = results["machine"]
     versions = " and ".join(dict.fromkeys(broker["version"] for broker in results["brokers"]))
     problems = results["warnings"] + results["marks"] + results["failures"] + ([] if results["complete"] else ["The run was interrupted."])
+    problems += [f"† partitions: {each['partitions']}, {each['case']}, round {each['round']}: {each['change']}"
+                 for each in results.get("conditions", {}).get("rounds", []) if each["change"]]
     warm_ups = " and ".join(f"{number_text(each['seconds'])} s of {each['load']}" for each in results["jvm_warm_ups"])
     paragraphs = [
         *recommendation(results),
         f"{versions}, measured on {results['started_at'][:10]}: {machine['cores']} cores ({machine['cpu']}), "
         f"{number_text(machine['memory_bytes'] / 2**30)} GiB of memory, {machine['kernel']}, {machine['file_system']}."
+        + (f" {results['conditions']['loopback']}" if "conditions" in results else "")
         + (f" Kafka was warmed up with {warm_ups}." if warm_ups else ""),
         f"```sh\n{results['command']}\n```",
         "Cells show the median and the range of the rounds. *layout* compares `commitlog` with `partition`, and *implementation* compares `partition` "
@@ -79,7 +83,8 @@ def section(results: Json) -> str:
 def readme_section(results: Json) -> str:
     said = {statement["topic"]: statement["text"] for statement in results["recommendation"]["statements"]}
     rival = "commitlog" if results["recommendation"]["layout"] == "partition" else "partition"
-    summary = " ".join(said[topic] for topic in ("choice", "crossover", rival, "cost") if topic in said)
+    items = [f"> - {said[topic]}" for topic in ("crossover", rival, "cost") if topic in said]
+    summary = "\n".join([said["choice"], *([">"] if items else []), *items])
     chart = f"[![Durable writes and cold reads by partition count]({CHART})]({PAGE}#layout-comparison)"
     return f"\n{chart}\n\nIts recommendation on a machine with {results['machine']['cores']} cores:\n\n> {summary}\n\n"
 
@@ -103,6 +108,8 @@ def publish(results_path: pathlib.Path, root: pathlib.Path) -> None:
     (root / CHART).write_text(chart_svg(results), encoding="utf-8")
     replace_generated(root / PAGE, section(results))
     replace_generated(root / "README.md", readme_section(results))
+    if results["recommendation"].get("busy"):
+        print("compare: warning: the machine was busy, so these figures should not be committed", file=sys.stderr)
     print(f"compare: updated {PAGE}, {CHART} and README.md", file=sys.stderr)
 
 

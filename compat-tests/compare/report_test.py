@@ -47,13 +47,14 @@ class Report(CompareTest):
             self.assertEqual(drawn, [[row["cells"][broker].get("median") for row in metric["rows"]] for broker in ("commitlog", "partition")])
             self.assertIn(metric["explanation"], texts(f"#{metric['id']} p"))
         verdicts = [row["versus"]["partition"]["text"] for metric in results["metrics"][:2] for row in metric["rows"]]
-        self.assertEqual(texts("#verdict td"), [*verdicts, "no result", "no result"])
+        self.assertEqual(texts("#verdict tr:not(.count) td"), [*verdicts, "no result", "no result"])
         self.assertEqual(texts("#failures li"), results["failures"])
         self.assertEqual(texts("#marks li"), results["marks"])
         self.assertIn("fsyncs per acknowledgement (fsyncs)", texts("#durable_rate tr.cause th"))
         self.assertIn("ConsumeQueue A", texts("#commitlog-drawing text"))
         self.assertIn("Segment of A", texts("#partition-drawing text"))
         self.assertIn(results["machine"]["cpu"], texts("#setup td"))
+        self.assertIn(results["conditions"]["loopback"], texts("#setup td"))
         self.assertIn(MARKUP, texts("#setup td"))
         self.assertEqual(texts("#injected"), [])
         overflowing = "return [...document.querySelectorAll('html, .scroll')].filter((node) => node.scrollWidth > node.clientWidth).length"

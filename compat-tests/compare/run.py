@@ -12,15 +12,6 @@ from harness import fetched, kafka
 from publish import ROOT, publish
 
 
-def kafka_home() -> pathlib.Path:
-    """A directory that holds the control's jars in libs/, as a Kafka installation does. Raises fetched.NotRun."""
-    jars = pathlib.Path(kafka.jars()).parent
-    libs = jars.with_name("libs")
-    if not libs.is_symlink():
-        libs.symlink_to(jars.name)
-    return libs.parent
-
-
 def modified_at(path: pathlib.Path) -> int | None:
     return path.stat().st_mtime_ns if path.exists() else None
 
@@ -46,7 +37,7 @@ def main() -> int:
     if not options.no_kafka:
         print("compare: locating Apache Kafka (Maven downloads it the first time)", file=sys.stderr)
         try:
-            arguments += ["--kafka-home", options.kafka_home or str(kafka_home())]
+            arguments += ["--kafka-home", options.kafka_home or str(kafka.home())]
         except fetched.NotRun as reason:
             sys.exit(f"compare: cannot get Apache Kafka (--no-kafka runs without it): {reason}")
 

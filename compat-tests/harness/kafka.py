@@ -25,6 +25,15 @@ def jars():
     return f"{place / 'jars'}/*"
 
 
+def home() -> pathlib.Path:
+    """A directory that holds those jars in libs/, as a Kafka installation does. Raises fetched.NotRun."""
+    folder = pathlib.Path(jars()).parent
+    libs = folder.with_name("libs")
+    if not libs.is_symlink():
+        libs.symlink_to(folder.name)
+    return libs.parent
+
+
 def java(*arguments):
     """The words of a call of one of Kafka's classes; quick to start rather than quick to run when it is a tool."""
     return ["java", *QUICK_START, "-cp", f"{HERE}:{jars()}", *map(str, arguments)]

@@ -160,13 +160,15 @@ std::string check_sample_cases(const bench::CompareOptions& options) {
 std::string finish_compare(const CLI::App& command, bench::CompareOptions& options) {
   constexpr double kSlowDiskSeconds = 4;  // enough for the minimum number of requests at 150 IOPS
   options.has_given_seconds = command.count("--seconds") > 0;
-  if (!options.has_given_seconds && options.simulated_disk != nullptr) options.quota.seconds = kSlowDiskSeconds;
   if (command.count("--log-bytes") == 0 && command.count("--bytes") > 0) options.log_bytes = options.quota.bytes;
   const auto is_given_workload = [](const CLI::Option* option) {
     return option->get_group() == kWorkloadGroup && option->count() > 0;
   };
   if (!command.get_options(is_given_workload).empty() && std::ranges::count(options.cases, bench::kCustomCase) == 0)
     options.cases.emplace_back(bench::kCustomCase);
+  if (!options.has_given_seconds)
+    options.quota.seconds = options.simulated_disk == nullptr ? options.default_quota().seconds : kSlowDiskSeconds;
+  if (command.count("--bytes") == 0) options.quota.bytes = options.default_quota().bytes;
   for (const auto& [key, value] : options.topic_configs)
     if (key.starts_with("flush.")) return "--topic-config " + key + " would make durability unequal; use --durable";
   if (std::string problem = check_sample_cases(options); !problem.empty()) return problem;
@@ -260,11 +262,13 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
         ->capture_default_str()
         ->check([](const std::string& text) -> std::string { return text.empty() ? "the path is empty" : ""; });
   };
-  parser.add_flag("--quick", options.quick, "fewer cases and partition counts, at full size: about a minute");
+  parser.add_flag("--quick", options.quick, "fewer cases and partition counts: about a minute");
+  parser.add_flag("--full", options.full, "longer rounds and more partition counts, which write four times as much")
+      ->excludes("--quick");
   add_directory("--out", options.out, "where to write report.html and results.json");
   add_directory("--data", options.data, "a directory on the disk to measure; default: --out");
   add_number(parser, "--partitions", options.partitions, 1, kBenchPartitionsMax,
-             "partition counts, separated by commas; default: from 1 to 10,000, depending on the case")
+             "partition counts, separated by commas; default: from 1 to 1,024, depending on the case")
       ->default_str("")
       ->delimiter(',');
   add_number(parser, "--lifecycle-partitions", options.lifecycle_partitions, 1, kBenchPartitionsMax,
@@ -276,7 +280,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   add_number(parser, "--rounds", options.rounds, 1, 100, "measurements per case and broker");
   add_run_options(parser, options.quota, options.timeout_seconds, command.json);
   add_byte_size(parser, "--log-bytes", options.log_bytes, 1024 * bench::kMiB * bench::kMiB,
-                "size of the log of the read cases; default: --bytes if given, otherwise 1 to 2 GiB")
+                "size of the log of the read cases; default: --bytes if given, otherwise 0.5 to 2 GiB")
       ->default_str("");
   add_number(parser, "--cell-seconds", options.cell_seconds, 0, kBenchSecondsMax,
              "no further round once a broker has spent this long on a case");
@@ -286,6 +290,8 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   add_number(parser, "--port", options.port, 1, 65'530,
              "the first of two loopback ports per broker; default: free ports")
       ->default_str("");
+  parser.add_flag("--host-network", options.host_network,
+                  "create no network namespace, even if TCP does not use CUBIC");
   add_settings(parser, "--override", options.overrides, "set a key of both Braid brokers");
   add_settings(parser, "--topic-config", options.topic_configs, "set a key of the measured topics");
   CLI::Option* const simulated = add_simulated_disk(parser, options.simulated_disk);

@@ -22,31 +22,46 @@ constexpr Case::Counts kAlsoQuick = {kDozens};
 // With one partition, both layouts read one sequential file. With 10,000, no case but the first two reaches its minimum
 // size in reasonable time.
 constexpr Case kCases[] = {
-    {.name = "create", .measure = measure_creation, .full = {1, kDozens, 1024, 10'000}, .quick = {kDozens}},
+    {.name = "create",
+     .measure = measure_creation,
+     .full = {1, kDozens, 1024, 10'000},
+     .standard = {1, kDozens, 1024},
+     .quick = {kDozens}},
     {.name = "durable",
      .prepare = [](Trial& trial) { return rehearse(trial, kDurableWorkload); },
      .measure = measure_durable_writes,
      .minimum = kTimedRoundMinimum,
      .full = {1, kDozens, 1024, 10'000},
+     .standard = {1, kDozens, 1024},
      .quick = {1, kDozens},
      .writes_each_round = true},
+    {.name = "defaults",
+     .prepare = prepare_default_writes,
+     .measure = measure_default_writes,
+     .minimum = kEitherMinimum,
+     .full = {kDozens},
+     .standard = {kDozens},
+     .writes_each_round = true},
     {.name = "bulk",
-     .prepare = [](Trial& trial) { return rehearse(trial, kBulkWorkload); },
+     .prepare = prepare_bulk_writes,
      .measure = measure_bulk_writes,
      .minimum = kBulkMinimum,
      .full = {1, kDozens, 1024},
+     .standard = {kDozens},
      .writes_each_round = true},
     {.name = "tail",
      .prepare = [](Trial& trial) { return rehearse(trial, kTailWorkload); },
      .measure = measure_tail,
      .minimum = kBulkMinimum,
      .full = {kDozens},
+     .standard = {kDozens},
      .writes_each_round = true},
     {.name = kCustomCase,
      .prepare = [](Trial& trial) { return rehearse(trial, trial.options.workload); },
      .measure = measure_custom,
      .minimum = kEitherMinimum,
      .full = {1, kDozens, 1024},
+     .standard = {1, kDozens, 1024},
      .quick = {1, kDozens},
      .writes_each_round = true},
     {.name = "lagging",
@@ -54,6 +69,7 @@ constexpr Case kCases[] = {
      .measure = measure_lagging,
      .minimum = kReadMinimum,
      .full = {kDozens},
+     .standard = {kDozens},
      .repeats = false,
      .reads_log = true},
     {.name = "warm",
@@ -61,31 +77,40 @@ constexpr Case kCases[] = {
      .measure = measure_warm,
      .minimum = kReadMinimum,
      .full = {kDozens},
+     .standard = {kDozens},
+     .source = ReadSource::kPageCache,
      .reads_log = true},
     {.name = "cold-one",
      .prepare = use_shared_log,
      .measure = measure_cold_one,
      .minimum = kSingleReadMinimum,
      .full = {kDozens, 1024},
+     .standard = {kDozens},
      .quick = {kDozens},
+     .source = ReadSource::kDisk,
      .reads_log = true},
     {.name = "cold-all",
      .prepare = use_shared_log,
      .measure = measure_cold_all,
      .minimum = kReadMinimum,
      .full = {kDozens, 1024},
+     .standard = {kDozens},
+     .source = ReadSource::kDisk,
      .reads_log = true},
     {.name = "replay",
      .prepare = prepare_replay,
      .measure = measure_replay,
      .minimum = kReplayMinimum,
      .full = {kDozens},
+     .standard = {kDozens},
+     .source = ReadSource::kDisk,
      .reads_log = true},
     {.name = "restart",
      .prepare = [](Trial& trial) { return trial.use_topic(false); },
      .measure = measure_restart,
-     .minimum = kVolumeMinimum,
+     .minimum = kRestartMinimum,
      .full = {kDozens, 1024},
+     .standard = {kDozens},
      .stage = kStop,
      .writes_each_round = true},
     {.name = "transactions",
@@ -96,7 +121,7 @@ constexpr Case kCases[] = {
      .writes_each_round = true},
     {.name = "retention",
      .measure = measure_retention,
-     .minimum = kVolumeMinimum,
+     .minimum = kRetentionMinimum,
      .stage = kLifecycle,
      .repeats = false,
      .is_timed = false},
@@ -104,7 +129,8 @@ constexpr Case kCases[] = {
      .prepare = prepare_relocated,
      .measure = measure_relocated,
      .minimum = kRelocatedMinimum,
-     .stage = kLifecycle},
+     .stage = kLifecycle,
+     .source = ReadSource::kDisk},
     {.name = "index",
      .measure = measure_indexes,
      .minimum = kIndexMinimum,
@@ -128,6 +154,7 @@ constexpr Case kCases[] = {
      .prepare = prepare_sample_read,
      .measure = measure_sample_read,
      .minimum = kSampleReadMinimum,
+     .source = ReadSource::kDisk,
      .reads_log = true},
     {.name = "like-retention",
      .measure = measure_sample_retention,
@@ -160,7 +187,8 @@ std::vector<std::int32_t> partition_counts_of(const CompareOptions& options, con
   if (!options.partitions.empty()) return options.partitions;
   if (options.quick && experiment.quick.front() == 0) return {kDozens};
   std::vector<std::int32_t> counts;
-  for (const std::int32_t count : options.quick ? experiment.quick : experiment.full) {
+  const Case::Counts& usual = options.full ? experiment.full : experiment.standard;
+  for (const std::int32_t count : options.quick ? experiment.quick : usual) {
     // On a slow disk, separate logs would take minutes just to create that many partitions.
     const bool is_feasible =
         options.simulated_disk == nullptr || count <= options.simulated_disk->operations_per_second;
@@ -211,6 +239,11 @@ std::vector<Stage> stages_of(const CompareOptions& options) {
   stages.reserve(ordered.size());
   for (const auto& [key, stage] : ordered) stages.push_back(stage);
   return stages;
+}
+
+bool bulk_fills_log(const CompareOptions& options, const Stage& stage) {
+  return std::ranges::any_of(cases_of(options, stage), &Case::reads_log) &&
+         static_cast<std::uint64_t>(options.rounds) * options.quota.bytes < options.log_bytes_at(stage.partitions);
 }
 
 int rounds_of(const CompareOptions& options, const Case& experiment, const Stage& stage) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tools/bench/compare/trial.h"
+#include "tools/bench/report/rounds.h"
 
 namespace braid::bench {
 
@@ -18,9 +19,11 @@ struct Case {
   Outcome<Samples> (*measure)(Trial&) =
       nullptr;                    // runs one round, and reports it to Trial::require() if it is too small
   std::string_view minimum = {};  // from minimum_size.h; empty if every size is meaningful
-  Counts full = {};               // where a run without --partitions has this case
+  Counts full = {};               // where a run with --full and without --partitions has this case
+  Counts standard = {};           // the same without --full
   Counts quick = {};              // the same with --quick
   Stage::Kind stage = Stage::Kind::kThroughput;
+  ReadSource source = ReadSource::kAny;  // a round reports where it read from in Trial::disk_bytes_per_byte
   bool repeats = true;
   bool is_timed = true;  // false: it measures sizes, which other programs cannot disturb
   bool writes_each_round = false;
@@ -28,7 +31,6 @@ struct Case {
   bool stops_broker = false;
 };
 
-inline constexpr std::string_view kCustomCase = "custom";
 /// The cases of --like, and only they, begin with this.
 inline constexpr std::string_view kSampleCasePrefix = "like-";
 
@@ -37,6 +39,8 @@ std::vector<std::string> case_names();
 std::vector<Case> cases_of(const CompareOptions& options, const Stage& stage);
 /// The stages that have cases. Those that need a warm JVM are adjacent, and a time limit cuts off the slowest of them.
 std::vector<Stage> stages_of(const CompareOptions& options);
+/// Whether the bulk writes become the beginning of the log that the stage reads, which saves writing that part twice.
+bool bulk_fills_log(const CompareOptions& options, const Stage& stage);
 int rounds_of(const CompareOptions& options, const Case& experiment, const Stage& stage);
 
 }  // namespace braid::bench

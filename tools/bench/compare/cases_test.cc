@@ -19,14 +19,27 @@ std::set<std::pair<std::string_view, std::int32_t>> cells_of(const CompareOption
 }
 
 TEST(Cases, AQuickRunHasFewerOfTheFullRunsCells) {
-  const auto full = cells_of({});
+  const auto full = cells_of({.full = true});
+  const auto standard = cells_of({});
   const auto quick = cells_of({.quick = true});
-  EXPECT_LT(2 * quick.size(), full.size());
-  EXPECT_TRUE(std::ranges::includes(full, quick));
+  EXPECT_LT(2 * quick.size(), standard.size());
+  EXPECT_LT(standard.size(), full.size());
+  EXPECT_TRUE(std::ranges::includes(standard, quick));
+  EXPECT_TRUE(std::ranges::includes(full, standard));
 }
 
-TEST(Cases, TheDefaultLogIsLargeEnoughWhereverItIsRead) {
-  const CompareOptions options;
+TEST(Cases, BulkWritesFillTheLogOnlyIfItIsReadAndHasRoomForThem) {
+  constexpr Stage kStage{.partitions = 48};
+  EXPECT_TRUE(bulk_fills_log({}, kStage));
+  EXPECT_FALSE(bulk_fills_log({.cases = {"bulk"}}, kStage)) << "nothing would verify the records";
+  EXPECT_FALSE(bulk_fills_log({.rounds = 9}, kStage));
+}
+
+class DefaultLog : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(StandardAndFull, DefaultLog, testing::Bool());
+
+TEST_P(DefaultLog, IsLargeEnoughWhereverItIsRead) {
+  const CompareOptions options{.full = GetParam()};
   for (const Stage& stage : stages_of(options)) {
     if (std::ranges::none_of(cases_of(options, stage), &Case::reads_log)) continue;
     const std::uint64_t bytes = options.log_bytes_at(stage.partitions);
@@ -38,7 +51,7 @@ TEST(Cases, TheDefaultLogIsLargeEnoughWhereverItIsRead) {
 
 TEST(Cases, TheStagesThatNeedAWarmJvmAreAdjacent) {
   std::string order;
-  for (const Stage& stage : stages_of({})) order += stage.needs_warm_jvm() ? 'w' : 'c';
+  for (const Stage& stage : stages_of({.full = true})) order += stage.needs_warm_jvm() ? 'w' : 'c';
   EXPECT_EQ(order, "cwwwwwcc");
 }
 

@@ -8,16 +8,23 @@
 #include "tools/bench/compare/description.h"
 #include "tools/bench/compare/preflight.h"
 #include "tools/bench/compare/stage_run.h"
+#include "tools/bench/host/machine_load.h"
 #include "tools/bench/report/comparison_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
 namespace {
 
+std::string reason_for_host_network(const CompareOptions& options) {
+  if (options.host_network) return "--host-network was given";
+  return options.port != 0 ? "--port asks for ports of the host" : "";
+}
+
 class Comparison {
  public:
-  Comparison(const CompareOptions& options, std::vector<BrokerPorts> ports, const Notify& notify)
+  Comparison(const CompareOptions& options, Loopback loopback, std::vector<BrokerPorts> ports, const Notify& notify)
       : options_(options),
+        loopback_(std::move(loopback)),
         ports_(std::move(ports)),
         notify_(notify),
         time_limit_(options.time_limit_seconds),
@@ -25,6 +32,9 @@ class Comparison {
 
   Outcome<Results> run() {
     TRY(results_, describe_comparison(options_, ports_));
+    results_.loopback = loopback_;
+    results_.foreign_cores = measure_foreign_cores();
+    results_.load_warning = load_warning(results_.foreign_cores, foreign_cores_max());
     const std::vector<Stage> stages = stages_of(options_);
     for (const Stage& stage : stages) cases_total_ += cases_of(options_, stage).size();
     progress(fmt::format("comparing {} brokers, with temporary data in {}", ports_.size(), options_.data_parent()));
@@ -68,7 +78,8 @@ class Comparison {
   }
 
   Outcome<> run_stage(const Stage& stage) {
-    StageRun run(options_, stage, time_limit_, results_, [this](const std::string& line) { progress(line); });
+    StageRun run(options_, stage, time_limit_, results_, directory_,
+                 [this](const std::string& line) { progress(line); });
     for (const auto& broker : brokers_) run.add_broker(*broker);
     // A broker that cannot start even once is misconfigured, and the user should not wait for a report without it.
     if (const Outcome<> started = run.start_brokers(); started.has_error() && cases_begun_ == 0) return started.error();
@@ -83,6 +94,7 @@ class Comparison {
 
   Outcome<> write_report() {
     results_.seconds = seconds_now() - begin_;
+    results_.written_bytes = number_of(read_text("/proc/self/io"), "\nwrite_bytes");  // includes ended children
     results_.complete = cases_begun_ == cases_total_;
     results_.warnings = warnings_about(results_);
     TRY_DO(write_text(options_.out + "/results.json", comparison_json(results_)));
@@ -95,6 +107,7 @@ class Comparison {
   }
 
   const CompareOptions& options_;
+  const Loopback loopback_;
   const std::vector<BrokerPorts> ports_;
   const Notify& notify_;
   const Deadline time_limit_;
@@ -119,8 +132,10 @@ Outcome<Results> run_comparison(CompareOptions options, const Notify& notify) {
     options.sample = std::make_shared<const TrafficSample>(std::move(sample));
     if (stages_of(options).empty()) return Failure{"like-retention needs topics that differ in their retention"};
   }
+  // The source of --like has been read by now. It cannot be reached from a network namespace.
+  Loopback loopback = prepare_loopback(reason_for_host_network(options));
   TRY(std::vector<BrokerPorts> ports, preflight(options));
-  return Comparison(options, std::move(ports), notify).run();
+  return Comparison(options, std::move(loopback), std::move(ports), notify).run();
 }
 
 }  // namespace braid::bench

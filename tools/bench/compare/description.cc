@@ -35,6 +35,8 @@ std::string source_options_text(const SourceOptions& source) {
 std::string equivalent_command(const CompareOptions& options) {
   const CompareOptions defaults;
   std::string text = options.quick ? "braid compare --quick" : "braid compare";
+  if (options.full) text += " --full";
+  if (options.host_network) text += " --host-network";
   if (options.sample) text += source_options_text(options.like);
   if (options.simulated_disk != nullptr) text += fmt::format(" --simulate-disk {}", options.simulated_disk->name);
   if (!options.partitions.empty()) text += fmt::format(" --partitions {}", fmt::join(options.partitions, ","));
@@ -42,7 +44,7 @@ std::string equivalent_command(const CompareOptions& options) {
     text += fmt::format(" --lifecycle-partitions {}", fmt::join(options.lifecycle_partitions, ","));
   if (options.rounds != defaults.rounds) text += fmt::format(" --rounds {}", options.rounds);
   if (options.has_given_seconds) text += fmt::format(" --seconds {}", options.quota.seconds);
-  if (options.quota.bytes != defaults.quota.bytes) text += " --bytes " + size_option_text(options.quota.bytes);
+  if (options.quota.bytes != options.default_quota().bytes) text += " --bytes " + size_option_text(options.quota.bytes);
   if (options.log_bytes != 0) text += " --log-bytes " + size_option_text(options.log_bytes);
   if (options.cell_seconds != defaults.cell_seconds) text += fmt::format(" --cell-seconds {}", options.cell_seconds);
   if (!options.cases.empty()) text += fmt::format(" --cases {}", fmt::join(options.cases, ","));
@@ -73,25 +75,18 @@ Outcome<BrokerDescription> describe_broker(const CompareOptions& options, std::s
 }
 
 /// The medians of a column in all metrics whose id ends with `suffix`.
-std::vector<double> medians_of(const Results& results, std::string_view suffix, std::size_t column, bool with_marked) {
+std::vector<double> medians_of(const Results& results, std::string_view suffix, std::size_t column) {
   std::vector<double> medians;
   for (const auto& [id, series] : results.series)
     for (const auto& [partitions, cells] : series)
-      if (id.ends_with(suffix) && cells[column].measured() && (with_marked || cells[column].mark != kTooSmall))
+      if (id.ends_with(suffix) && cells[column].measured() && cells[column].mark != kTooSmall)
         medians.push_back(cells[column].median());
   return medians;
 }
 
 void warn_of_caches(const Results& results, std::size_t column, std::vector<std::string>& warnings) {
-  constexpr double kColdAmplificationMin = 0.5;
   constexpr double kCachedPercentMax = 75;
-  const std::vector<double> amplifications = medians_of(results, "_read_amplification", column, true);
-  if (!amplifications.empty() && std::ranges::min(amplifications) < kColdAmplificationMin)
-    warnings.push_back(
-        fmt::format("Some cold reads of {} took less than half their bytes from the disk, so they may have been served "
-                    "from a cache.",
-                    kColumnNames[column]));
-  const std::vector<double> cached = medians_of(results, "_cached", column, false);
+  const std::vector<double> cached = medians_of(results, "_cached", column);
   if (!cached.empty() && std::ranges::max(cached) > kCachedPercentMax)
     warnings.push_back(fmt::format(
         "The page cache held up to {} % of the log of {} instead of 50 %, which may favour its replays. Pages that a "
@@ -124,6 +119,11 @@ std::vector<std::string> warnings_about(const Results& results) {
           "Kafka's rate of {} had not levelled off after {} s of warm-up, so its results may be too low. Raise "
           "--jvm-warm-up.",
           warm_up.load, number_text(warm_up.seconds)));
+  if (!results.load_warning.empty()) warnings.push_back(results.load_warning);
+  if (!results.loopback.fallback_reason.empty()) warnings.push_back(results.loopback.text());
+  if (!results.probe_failure.empty())
+    warnings.push_back(
+        fmt::format("Some rounds were not checked for changes of the machine: {}.", results.probe_failure));
   if (results.machine.file_system == "tmpfs") {
     warnings.emplace_back(
         "The data is on tmpfs, where fsyncs are free and no read is cold. Choose a disk with --data.");

@@ -1,9 +1,11 @@
 #include "tools/bench/compare/jvm_warm_up.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
-#include <array>
 #include <numeric>
-#include <utility>
+
+#include "tools/bench/compare/trial.h"
 
 namespace braid::bench {
 
@@ -15,14 +17,13 @@ bool has_stopped_rising(std::span<const double> rates) {
   return sum(rates.last(kWindow)) <= kRiseMax * sum(rates.last(2 * kWindow).first(kWindow));
 }
 
-Outcome<> repeat_until_steady(Trial& trial, const std::string& load, double seconds_max,
-                              const std::function<Outcome<std::vector<double>>(const Quota&)>& turn) {
-  const Quota quota{.seconds = std::min(seconds_max / 4, 1.0), .bytes = std::min(trial.options.quota.bytes, 64 * kMiB)};
+Outcome<WarmUp> repeat_until_steady(const std::string& load, double seconds_max,
+                                    const std::function<Outcome<std::vector<double>>(double)>& turn) {
   const double begin = seconds_now();
   WarmUp warm_up{.load = load};
   std::vector<std::vector<double>> rates;  // by workload
   while (!warm_up.steady && seconds_now() < begin + seconds_max) {
-    TRY(const std::vector<double> latest, turn(quota));
+    TRY(const std::vector<double> latest, turn(std::min(seconds_max / 4, 1.0)));
     rates.resize(latest.size());
     for (std::size_t i = 0; i < latest.size(); ++i) rates[i].push_back(latest[i]);
     warm_up.rates.push_back(latest.front());
@@ -30,33 +31,45 @@ Outcome<> repeat_until_steady(Trial& trial, const std::string& load, double seco
         std::ranges::all_of(rates, [](const std::vector<double>& each) { return has_stopped_rising(each); });
   }
   warm_up.seconds = seconds_now() - begin;
-  trial.warm_ups.push_back(std::move(warm_up));
-  return {};
+  return warm_up;
 }
 
-Outcome<> warm_up_jvm(Trial& trial) {
-  // The compiler counts calls, so the first workload's requests are small and many.
+Outcome<WarmUp> warm_up_jvm(Admin& admin, std::int16_t replication_factor, double seconds_max,
+                            const Deadline& deadline) {
+  // The compiler counts calls and not bytes, so the requests are small and many. That also spares the disk.
   constexpr Workload kSmallBatches{
-      .mode = Mode::kTail,
-      .produce = {.batch = {.record_bytes = 128, .batch_bytes = 512}, .batches_per_request = 4, .acks = 1}};
+      .mode = Mode::kTail, .produce = {.batch = {.record_bytes = 16, .batch_bytes = 64}, .batches_per_request = 4}};
   constexpr std::int32_t kWarmUpPartitions = 16;
-  TRY(const Topic buffered, trial.broker.create_topic("warm-up", kWarmUpPartitions, false, {}, trial.deadline));
-  TRY(const Topic durable, trial.broker.create_topic("warm-up", kWarmUpPartitions, true, {}, trial.deadline));
-  const auto turn = [&](const Quota& quota) -> Outcome<std::vector<double>> {
-    std::vector<double> rates;
-    for (const Workload& workload : {kSmallBatches, kDurableWorkload, kTailWorkload}) {
-      // An fsync would otherwise wait for the pages that the other workloads have dirtied.
-      if (workload.durable) {
-        TRY_DO(sync_file_system(trial.broker.data_directory()));
-      }
-      TRY(Traffic traffic, Traffic::begin(trial.broker.admin(), workload.durable ? durable : buffered, trial.deadline));
-      TRY(const WorkloadResult result, traffic.run(workload, quota, trial.deadline));
-      rates.push_back(result.produced->records_per_second());
-    }
-    return rates;
+  const auto create = [&](std::string_view name, const Settings& configs) {
+    return admin.create_topic(
+        {fmt::format("warm-up-{}-{}", name, wall_time_ms()), kWarmUpPartitions, configs, replication_factor}, deadline);
   };
-  TRY_DO(repeat_until_steady(trial, "records", trial.options.jvm_warm_up_seconds, turn));
-  return trial.broker.delete_topics(trial.deadline);
+  TRY(const Topic buffered, create("buffered", {}));
+  TRY(const Topic durable, create("durable", {{"flush.messages", "1"}}));
+  TRY(const Topic stored, create("stored", {}));
+  TRY(Traffic backlog, Traffic::begin(admin, stored, deadline));
+  TRY_DO(backlog.produce({}, {.seconds = seconds_max / 4, .bytes = 32 * kMiB}, deadline));
+  const auto write = [&](const Topic& topic, const Workload& workload, const Quota& quota) -> Outcome<double> {
+    TRY(Traffic traffic, Traffic::begin(admin, topic, deadline));
+    TRY(const WorkloadResult result, traffic.run(workload, quota, deadline));
+    return result.produced->records_per_second();
+  };
+  const auto turn = [&](double seconds) -> Outcome<std::vector<double>> {
+    TRY(const double small_rate, write(buffered, kSmallBatches, {.seconds = seconds}));
+    TRY(const double durable_rate, write(durable, kDurableWorkload, {.seconds = seconds / 6}));
+    TRY_DO(write(buffered, kTailWorkload, {.seconds = seconds, .bytes = 4 * kMiB}));  // too short to have a rate
+    Transfer read;
+    while (read.seconds < seconds / 5) {
+      TRY(const Transfer pass, backlog.consume({}, deadline));
+      add_transfer(read, pass);
+    }
+    return std::vector{small_rate, durable_rate, read.mib_per_second()};
+  };
+  TRY(WarmUp warm_up, repeat_until_steady("records", seconds_max, turn));
+  for (const Topic* topic : {&buffered, &durable, &stored}) {
+    TRY_DO(admin.delete_own_topic(topic->name, deadline));
+  }
+  return warm_up;
 }
 
 }  // namespace braid::bench

@@ -31,9 +31,7 @@ struct Launch {
   std::vector<std::string> restart_command = {};
   Settings durable_topic = {};   // topic configs that make acknowledgements wait for an fsync
   Settings buffered_topic = {};  // and those that undo it
-  Settings wide_topic = {};      // topic configs from `wide_from_partitions` on
-  std::int32_t wide_from_partitions = 0;
-  Settings notes = {};  // other facts for the report
+  Settings notes = {};           // other facts for the report
 
   /// The content of kPropertiesFile.
   std::string properties() const;

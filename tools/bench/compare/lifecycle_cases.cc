@@ -5,25 +5,32 @@
 
 #include "tools/bench/compare/disk_usage.h"
 #include "tools/bench/compare/minimum_size.h"
+#include "tools/bench/report/queue_format.h"
 
 namespace braid::bench {
 namespace {
+
+constexpr std::size_t kTinyRecordsPerBatch = 1000;
+constexpr Workload kTinyCompressedRecords{
+    .produce = {.batch = {.record_bytes = 2, .batch_bytes = 2 * kTinyRecordsPerBatch, .codec = protocol::Codec::kZstd},
+                .acks = 1}};
 
 Outcome<Traffic> traffic_on_new_topic(Trial& trial, const std::string& prefix, Settings configs) {
   TRY(const Topic topic, trial.new_topic(prefix, false, std::move(configs)));
   return Traffic::begin(trial.broker.admin(), topic, trial.deadline);
 }
 
-/// Writes the volume in slices that are smaller than a CommitLog file, so that every file gets some kept records.
+/// Writes the volume to `kept`, and twice as much to `expiring`. The slices are smaller than a CommitLog file, so every
+/// file gets some kept records. Less than half of it stays alive, which makes the cleaner relocate them.
 Outcome<> write_interleaved(Trial& trial, Traffic& expiring, Traffic& kept) {
-  constexpr std::uint64_t kKeptBatches = 4;
-  constexpr std::uint64_t kExpiringBatches = 19 * kKeptBatches;
+  constexpr std::uint64_t kKeptBatches = 16;
+  constexpr std::uint64_t kExpiringBatches = 2 * kKeptBatches;
   Producers to_expiring(expiring.topic(), kBulkWorkload.produce, expiring.ledger());
   Producers to_kept(kept.topic(), kBulkWorkload.produce, kept.ledger());
   Load load;
   TRY_DO(to_expiring.connect(load, trial.deadline));
   TRY_DO(to_kept.connect(load, trial.deadline));
-  while (expiring.ledger().bytes() + kept.ledger().bytes() < trial.options.quota.bytes) {
+  while (kept.ledger().bytes() < trial.options.quota.bytes) {
     to_expiring.start({.bytes = 0, .batches_min = kExpiringBatches});
     to_kept.start({.bytes = 0, .batches_min = kKeptBatches});
     TRY_DO(load.run_until([&] { return to_expiring.finished() && to_kept.finished(); }, trial.deadline));
@@ -65,6 +72,26 @@ double index_percent(const Trial& trial, const IndexedTopic& topic) {
   return 100 * ratio(index_bytes(trial, topic), topic.data_bytes);
 }
 
+/// Writes tiny records with the default format of queues. If that is `auto`, it waits for their conversion, after which
+/// they take as much as those of `compact`.
+Outcome<IndexedTopic> write_with_default_queues(Trial& trial, std::uint64_t bytes, const IndexedTopic& compact) {
+  constexpr double kConversionSecondsMax = 90;
+  TRY(const std::uint64_t before, queue_bytes(trial));
+  TRY(IndexedTopic topic, write_indexed(trial, "tiny", kTinyCompressedRecords, bytes));
+  const QueueShape shape{.records = ratio(topic.records, static_cast<std::uint64_t>(trial.partitions)),
+                         .records_per_batch = static_cast<double>(kTinyRecordsPerBatch),
+                         .bytes_per_record = ratio(topic.data_bytes, topic.records)};
+  if (!has_automatic_queues(trial) || !becomes_compact(shape)) return topic;
+  const double end = seconds_now() + std::min(kConversionSecondsMax, trial.deadline.seconds_left() / 2);
+  const auto is_converted = [&]() -> Outcome<bool> {
+    TRY(const std::uint64_t now, queue_bytes(trial));
+    topic.queue_bytes = std::max(now, before) - before;
+    return topic.queue_bytes <= 2 * compact.queue_bytes || seconds_now() > end;
+  };
+  TRY_DO(trial.deadline.poll("the queues to be converted", is_converted));
+  return topic;
+}
+
 }  // namespace
 
 Outcome<Samples> measure_retention(Trial& trial) {
@@ -74,24 +101,26 @@ Outcome<Samples> measure_retention(Trial& trial) {
   TRY_DO(write_interleaved(trial, expiring, kept));
   // Retention is shortened only now, so that the same records expire at once however fast the broker wrote them.
   TRY_DO(expire_records(trial, {&expiring.topic(), 1}));
-  trial.require(to_mib(expiring.ledger().bytes() + kept.ledger().bytes()), kVolumeMibMin, "MiB written");
-  TRY(const std::uint64_t usage, stable_disk_usage(trial));
+  trial.require(to_mib(kept.ledger().bytes()), kKeptMibMin, "MiB kept");
+  TRY_DO(stable_disk_usage(trial));
   const std::uint64_t written = trial.broker.process().statistics().written_bytes - written_before;
+  Samples samples{{"retention_shared_space", to_mib(bytes_outside_segments(trial))},
+                  {"retention_write_amplification", ratio(written, expiring.ledger().bytes() + kept.ledger().bytes())}};
+  TRY(const std::uint64_t usage, disk_usage_at_rest(trial));
+  samples.emplace_back("retention_space", to_mib(usage));
+  TRY_DO(trial.broker.admin().offsets(kept.topic(), Admin::Position::kLatest, trial.deadline));
   TRY_DO(kept.consume({}, trial.deadline));
-  return Samples{{"retention_space", to_mib(usage)},
-                 {"retention_shared_space", to_mib(bytes_outside_segments(trial))},
-                 {"retention_write_amplification", ratio(written, expiring.ledger().bytes() + kept.ledger().bytes())}};
+  trial.data_set = std::move(kept);  // the case "relocated" need not write its own
+  return samples;
 }
 
 Outcome<> prepare_relocated(Trial& trial) {
-  const std::uint64_t earlier =
-      relocated_bytes(trial);  // the cleaner may move some records as soon as they are written
-  TRY_DO(trial.create_data_set(trial.options.quota.bytes));
+  TRY_DO(trial.complete_data_set(trial.options.quota.bytes));
   if (trial.broker.column() != kCommitLogColumn) return {};
-  const std::uint64_t expected = earlier + trial.data_set->ledger().bytes();
-  TRY_DO(trial.broker.admin().set_configs(trial.data_set->topic(), {{"commitlog.relocate.after.ms", "1"}},
-                                          trial.deadline));
-  TRY_DO(trial.deadline.poll("records to be relocated", [&] { return relocated_bytes(trial) >= expected; }));
+  const Topic& topic = trial.data_set->topic();
+  const auto is_relocated = [&] { return relocated_bytes(trial) >= trial.data_set->ledger().bytes(); };
+  TRY_DO(trial.broker.admin().set_configs(topic, {{"commitlog.relocate.after.ms", "1"}}, trial.deadline));
+  TRY_DO(trial.deadline.poll("records to be relocated", is_relocated));
   TRY_DO(stable_disk_usage(trial));
   TRY_DO(trial.data_set->consume({}, trial.deadline));
   return {};
@@ -106,20 +135,28 @@ Outcome<Samples> measure_relocated(Trial& trial) {
 }
 
 Outcome<Samples> measure_indexes(Trial& trial) {
-  constexpr Workload kTinyRecords{
-      .produce = {.batch = {.record_bytes = 2, .batch_bytes = 2000, .codec = protocol::Codec::kZstd}, .acks = 1}};
-  TRY(const IndexedTopic plain, write_indexed(trial, "plain", kBulkWorkload, trial.options.quota.bytes));
-  TRY(const IndexedTopic tiny, write_indexed(trial, "tiny", kTinyRecords, trial.options.quota.bytes / 8));
-  IndexedTopic compact = tiny;  // segments have only one kind of index
+  const std::uint64_t tiny_bytes = trial.options.quota.bytes / 4;
+  const auto write_tiny = [&](const std::string& format) {
+    return write_indexed(trial, format, kTinyCompressedRecords, tiny_bytes, {{"consumequeue.format", format}});
+  };
+  TRY(const IndexedTopic plain, write_indexed(trial, "plain", kBulkWorkload, trial.options.quota.bytes / 2));
+  IndexedTopic rocketmq;
+  IndexedTopic compact;
+  IndexedTopic tiny;
   if (trial.broker.column() == kCommitLogColumn) {
-    TRY(compact, write_indexed(trial, "compact", kTinyRecords, trial.options.quota.bytes / 8,
-                               {{"consumequeue.format", "compact"}}));
+    TRY(rocketmq, write_tiny("rocketmq"));
+    TRY(compact, write_tiny("compact"));
+    TRY(tiny, write_with_default_queues(trial, tiny_bytes, compact));
+  } else {  // segments have only one kind of index
+    TRY(tiny, write_indexed(trial, "tiny", kTinyCompressedRecords, tiny_bytes));
+    rocketmq = compact = tiny;
   }
   TRY_DO(trial.broker.process().stop(trial.deadline));
   return Samples{{"index_size", index_percent(trial, plain)},
                  {"index_per_record", ratio(index_bytes(trial, plain), plain.records)},
                  {"tiny_index_per_record", ratio(index_bytes(trial, tiny), tiny.records)},
                  {"tiny_index_size", index_percent(trial, tiny)},
+                 {"rocketmq_index_size", index_percent(trial, rocketmq)},
                  {"compact_index_size", index_percent(trial, compact)}};
 }
 

@@ -71,10 +71,10 @@ Outcome<> LocalBroker::wait_until_serving(const Deadline& deadline) {
   });
 }
 
-Outcome<Topic> LocalBroker::create_topic(const std::string& prefix, std::int32_t partitions, bool durable,
-                                         Settings configs, const Deadline& deadline) {
-  for (const auto& [key, value] : durable ? launch_.durable_topic : launch_.buffered_topic) configs[key] = value;
-  if (partitions >= launch_.wide_from_partitions) configs.insert(launch_.wide_topic.begin(), launch_.wide_topic.end());
+Outcome<Topic> LocalBroker::create_topic(const std::string& prefix, std::int32_t partitions,
+                                         std::optional<bool> durable, Settings configs, const Deadline& deadline) {
+  if (durable.has_value())
+    for (const auto& [key, value] : *durable ? launch_.durable_topic : launch_.buffered_topic) configs[key] = value;
   return admin_.create_topic({fmt::format("{}{}", prefix, ++topics_created_), partitions, std::move(configs)},
                              deadline);
 }

@@ -29,9 +29,9 @@ class LocalBroker {
   /// Fails with the end of the broker's log if the process has exited.
   Outcome<> require_running();
 
-  /// Creates a topic whose name begins with `prefix`.
-  Outcome<Topic> create_topic(const std::string& prefix, std::int32_t partitions, bool durable, Settings configs,
-                              const Deadline& deadline);
+  /// Creates a topic whose name begins with `prefix`. Without `durable`, it has the broker's default durability.
+  Outcome<Topic> create_topic(const std::string& prefix, std::int32_t partitions, std::optional<bool> durable,
+                              Settings configs, const Deadline& deadline);
   /// Returns once the change has taken effect.
   Outcome<> set_durable(std::span<const Topic> topics, bool durable, const Deadline& deadline);
   /// Deletes the topics of create_topic(), and waits until their files are gone.

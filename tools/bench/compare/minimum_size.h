@@ -16,10 +16,14 @@ inline constexpr std::uint64_t kRoundCommitsMin = 48;
 inline constexpr std::string_view kTransactionMinimum = "0.5 s and 48 commits per round";
 
 inline constexpr std::uint64_t kVolumeMibMin = 128;
-inline constexpr std::string_view kVolumeMinimum = "128 MiB written";
 inline constexpr std::uint64_t kWrittenBatchesMin = 8;
 inline constexpr std::string_view kBulkMinimum = "128 MiB, and 8 batches in each partition, per round";
 inline constexpr std::string_view kEitherMinimum = "128 MiB per round, or 0.5 s and 250 requests";
+
+inline constexpr std::uint64_t kRestartMibMin = 64;
+inline constexpr std::string_view kRestartMinimum = "64 MiB written";
+inline constexpr std::uint64_t kKeptMibMin = 128;
+inline constexpr std::string_view kRetentionMinimum = "128 MiB kept";
 
 inline constexpr std::uint64_t kReadBatchesMin = 64;
 inline constexpr std::uint64_t kLogMibMin = 512;

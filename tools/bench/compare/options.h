@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "storage/env/disk_model.h"
@@ -11,6 +12,11 @@
 #include "tools/bench/workload/workload.h"
 
 namespace braid::bench {
+
+/// With these rounds, the standard cases write less than 10 GB to three brokers. Some disks slow down after that.
+inline constexpr Quota kStandardQuota{.seconds = 0.6, .bytes = 128 * kMiB};
+inline constexpr Quota kFullQuota{.seconds = 1.5, .bytes = 256 * kMiB};
+inline constexpr std::string_view kCustomCase = "custom";
 
 /// The options of `braid compare`. `braid compare --help` describes them.
 struct CompareOptions {
@@ -21,12 +27,15 @@ struct CompareOptions {
   std::string kafka_home = {};  // empty: no Kafka column
   std::uint16_t port = 0;       // 0: free ports
 
+  bool host_network = false;
+
   bool quick = false;
+  bool full = false;
   std::vector<std::string> cases = {};        // empty: the standard ones
   std::vector<std::int32_t> partitions = {};  // empty: each case has its own counts
   std::vector<std::int32_t> lifecycle_partitions = {48};
   int rounds = 3;
-  Quota quota = {.seconds = 1.5, .bytes = 256 * kMiB};
+  Quota quota = kStandardQuota;
   bool has_given_seconds = false;
   std::uint64_t log_bytes = 0;  // 0: it depends on the partition count
   double jvm_warm_up_seconds = 90;
@@ -44,15 +53,26 @@ struct CompareOptions {
 
   const std::string& data_parent() const { return data.empty() ? out : data; }
 
+  /// The user's own workload or traffic has few cases, so it gets the longer rounds.
+  Quota default_quota() const {
+    const bool is_own = !like.bootstrap_servers.empty() || std::ranges::count(cases, kCustomCase) > 0;
+    return full || is_own ? kFullQuota : kStandardQuota;
+  }
+
   /// For the cases whose minimum size is a volume. A slow broker gets more time, unless the user has limited it.
-  Quota volume_quota() const { return {.seconds = has_given_seconds ? quota.seconds : 15, .bytes = quota.bytes}; }
+  /// The volume counts only the values of the 16 KiB batches, so a round never ends just below it.
+  Quota volume_quota() const {
+    return {.seconds = has_given_seconds ? quota.seconds : 15,
+            .bytes = quota.bytes,
+            .batches_min = std::max<std::uint64_t>(1, quota.bytes / (16 * kKiB))};
+  }
 
   /// The size of the log that the read cases share.
   std::uint64_t log_bytes_at(std::int32_t count) const {
     constexpr std::uint64_t kBytesPerPartition =
         1792 * kKiB;  // a ConsumeQueue is written out from 103 batches of 16 KiB
     if (log_bytes != 0) return log_bytes;
-    return std::clamp(static_cast<std::uint64_t>(count) * kBytesPerPartition, 1024 * kMiB, 2048 * kMiB);
+    return std::clamp(static_cast<std::uint64_t>(count) * kBytesPerPartition, 4 * default_quota().bytes, 2048 * kMiB);
   }
 };
 

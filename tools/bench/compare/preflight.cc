@@ -24,7 +24,7 @@ std::uint64_t disk_bytes_per_broker(const CompareOptions& options) {
     if (std::ranges::any_of(cases, &Case::reads_log)) bytes += options.log_bytes_at(stage.partitions);
     for (const Case& each : cases)
       if (!each.reads_log)
-        bytes += volume * (each.writes_each_round ? static_cast<std::uint64_t>(options.rounds) + 1 : 2);
+        bytes += volume * (each.writes_each_round ? static_cast<std::uint64_t>(options.rounds) + 1 : 3);
     most = std::max(most, bytes);
   }
   return most + kPreallocatedBytes + tail_displacement_bytes(options);

@@ -29,7 +29,8 @@ Outcome<> move_queues_to_files(Trial& trial) {
   constexpr std::uint64_t kTinyBatches = 1800;
   constexpr std::uint64_t kQueueBytesPerRecord = 20;
   constexpr double kWriteOutSecondsMax = 10;
-  TRY(const Topic other, trial.broker.create_topic("filler", 1, false, {}, trial.deadline));
+  TRY(const Topic other,
+      trial.broker.create_topic("filler", 1, false, {{"consumequeue.format", "rocketmq"}}, trial.deadline));
   TRY(Traffic filler, Traffic::begin(trial.broker.admin(), other, trial.deadline));
   TRY_DO(filler.produce(kTinyRecords, {.bytes = 0, .batches_min = kTinyBatches}, trial.deadline));
   const std::string folder = "/consumequeue/" + trial.data_set->topic().name + "/";
@@ -64,8 +65,9 @@ Outcome<Transfer> consume_beside(Trial& trial, Producers& producers) {
 }  // namespace
 
 Outcome<> use_shared_log(Trial& trial) {
-  if (trial.data_set) return {};
-  TRY_DO(trial.create_data_set(trial.options.log_bytes_at(trial.partitions)));
+  if (trial.has_shared_log) return {};
+  TRY_DO(trial.complete_data_set(trial.options.log_bytes_at(trial.partitions)));
+  trial.has_shared_log = true;
   require_large_log(trial);
   if (trial.broker.column() != kCommitLogColumn || !trial.shortfall.empty()) return {};
   return move_queues_to_files(trial);
@@ -92,10 +94,12 @@ Outcome<Samples> measure_lagging(Trial& trial) {
 
 Outcome<Samples> measure_warm(Trial& trial) {
   require_large_log(trial);
-  const double before = trial.broker.process().cpu_seconds();
+  const ProcessStatistics before = trial.broker.process().statistics();
   TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
+  const ProcessStatistics after = trial.broker.process().statistics();
+  trial.disk_bytes_per_byte = ratio(after.read_bytes - before.read_bytes, read.bytes);
   return Samples{{"warm_rate", read.mib_per_second()},
-                 {"warm_cpu", cpu_per_gb(trial.broker.process().cpu_seconds() - before, read)}};
+                 {"warm_cpu", cpu_per_gb(after.cpu_seconds - before.cpu_seconds, read)}};
 }
 
 Outcome<Samples> measure_cold_one(Trial& trial) {
@@ -130,7 +134,7 @@ Outcome<Samples> measure_replay(Trial& trial) {
   TRY(const auto fsyncs_after, trial.broker.fsync_count(trial.deadline));
   TRY_DO(live.consume({}, trial.deadline));
   const Transfer& written = producers.transfer();
-  trial.require(static_cast<double>(written.requests), kReplayWritesMin, "writes during the replay");
+  trial.require_pace(written.requests, kReplayWritesMin, "writes during the replay");
   Samples samples{{"replay_rate", read.transfer.mib_per_second()},
                   {"replay_p99", written.latencies.percentile_ms(99)},
                   {"replay_read_amplification", read.amplification},

@@ -1,10 +1,12 @@
 #include "tools/bench/compare/sample_cases.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "tools/bench/compare/disk_usage.h"
 #include "tools/bench/compare/minimum_size.h"
+#include "tools/bench/report/queue_format.h"
 #include "tools/bench/sample/sample_replay.h"
 
 namespace braid::bench {
@@ -15,10 +17,16 @@ constexpr const char* kSampleTopicPrefix = "sampled";
 
 Outcome<std::vector<Topic>> create_sample_topics(Trial& trial, bool durable) {
   std::vector<Topic> topics;
+  // A replay is smaller and shorter than the source, so each topic gets the format that `auto` would end up with.
+  std::set<std::string> compact;
+  for (const TopicSummary& topic : trial.options.sample->summary().topics)
+    if (becomes_compact(topic)) compact.insert(topic.name);
   trial.creation_failed = true;
   for (const SampledTopic& sampled : trial.options.sample->topics) {
     Settings configs = trial.options.topic_configs;
     configs.merge(sampled.replay_configs());
+    if (has_automatic_queues(trial))
+      configs.insert_or_assign("consumequeue.format", compact.contains(sampled.name) ? "compact" : "rocketmq");
     const auto partitions = static_cast<std::int32_t>(sampled.partitions.size());
     TRY(topics.emplace_back(),
         trial.broker.create_topic(kSampleTopicPrefix, partitions, durable, std::move(configs), trial.deadline));
@@ -154,10 +162,12 @@ Outcome<Samples> measure_sample_retention(Trial& trial) {
   for (const std::size_t index : trial.options.sample->topics_that_expire_first())
     expiring.push_back(trial.replayed[index].topic());
   TRY_DO(expire_records(trial, expiring));
-  TRY(const std::uint64_t usage, stable_disk_usage(trial));
+  TRY_DO(stable_disk_usage(trial));
   const std::uint64_t to_disk = trial.broker.process().statistics().written_bytes - written_before;
+  const std::uint64_t shared = bytes_outside_segments(trial);
+  TRY(const std::uint64_t usage, disk_usage_at_rest(trial));
   return Samples{{"like_retention_space", to_mib(usage)},
-                 {"like_retention_shared_space", to_mib(bytes_outside_segments(trial))},
+                 {"like_retention_shared_space", to_mib(shared)},
                  {"like_retention_write_amplification", ratio(to_disk, written.bytes)}};
 }
 

@@ -18,11 +18,17 @@ constexpr const char* kTimeLimitReached = "the --time-limit was reached";
 }  // namespace
 
 StageRun::StageRun(const CompareOptions& options, const Stage& stage, const Deadline& time_limit, Results& results,
-                   Notify notify)
-    : options_(options), stage_(stage), time_limit_(time_limit), results_(results), notify_(std::move(notify)) {}
+                   std::string probe_directory, Notify notify)
+    : options_(options),
+      stage_(stage),
+      time_limit_(time_limit),
+      results_(results),
+      probe_directory_(std::move(probe_directory)),
+      notify_(std::move(notify)) {}
 
 void StageRun::add_broker(LocalBroker& broker) {
   entrants_.push_back(std::make_unique<Entrant>(Entrant{.trial = {options_, stage_.partitions, broker}}));
+  entrants_.back()->trial.bulk_fills_log = bulk_fills_log(options_, stage_);
 }
 
 Deadline StageRun::step_deadline(double expected_seconds) const {
@@ -52,7 +58,9 @@ Outcome<> StageRun::start(Trial& trial) {
     TRY_DO(trial.broker.set_up(trial.deadline));
     TRY_DO(trial.broker.start(trial.deadline));
     if (warms_up) {
-      TRY_DO(warm_up_jvm(trial));
+      TRY(WarmUp warm_up, warm_up_jvm(trial.broker.admin(), 1, options_.jvm_warm_up_seconds, trial.deadline));
+      trial.warm_ups.push_back(std::move(warm_up));
+      TRY_DO(trial.broker.wait_for_deletions(trial.deadline));
       collect_warm_ups(trial);
     }
   }
@@ -72,7 +80,10 @@ void StageRun::run_case(const Case& experiment) {
   for (const auto& entrant : entrants_) {
     entrant->error = entrant->retired.empty() ? "" : "skipped: " + entrant->retired;
     entrant->seconds = entrant->foreign_cpu_seconds = 0;
+    entrant->repeats = 0;
+    entrant->wrong_source.clear();
     entrant->trial.shortfall.clear();
+    entrant->trial.pace_shortfall.clear();
     if (experiment.prepare == nullptr) continue;
     attempt(*entrant, [&]() -> Outcome<> {
       TRY_DO(experiment.prepare(entrant->trial));
@@ -80,27 +91,66 @@ void StageRun::run_case(const Case& experiment) {
       return entrant->trial.broker.settle(entrant->trial.deadline);
     });
   }
-  for (int round = 0; round < rounds_of(options_, experiment, stage_); ++round) {
-    for (std::size_t turn = 0; turn < entrants_.size(); ++turn) {
-      // The order is A B, B A, A B, so that a drift in the machine's speed affects all brokers alike.
-      Entrant& entrant = *entrants_[round % 2 == 0 ? turn : entrants_.size() - 1 - turn];
-      if (round > 0 && (entrant.seconds > options_.cell_seconds || time_limit_.seconds_left() <= 0)) continue;
-      const ForeignLoad load = ForeignLoad::read();
-      const double begin = seconds_now();
-      attempt(entrant, [&] { return run_round(experiment, entrant.trial); });
-      entrant.seconds += seconds_now() - begin;
-      entrant.foreign_cpu_seconds += ForeignLoad::read().cpu_seconds_since(load);
+  std::set<std::size_t> marked_rounds;
+  std::optional<Probe> before = probe(experiment);
+  for (int round = 0; round < rounds_of(options_, experiment, stage_) && run_round(experiment, round); ++round) {
+    const std::optional<Probe> after = probe(experiment);
+    if (before && after) {
+      const auto index = static_cast<std::size_t>(round);
+      results_.rounds.push_back(
+          {experiment.name, stage_.partitions, index, *before, *after, machine_change(*before, *after)});
+      if (!results_.rounds.back().change.empty()) marked_rounds.insert(index);
     }
+    before = after;
   }
-  if (interrupt_signal() == 0) report(experiment);
+  if (interrupt_signal() == 0) report(experiment, marked_rounds);
 }
 
-Outcome<> StageRun::run_round(const Case& experiment, Trial& trial) {
-  TRY(const Samples samples, experiment.measure(trial));
-  for (const auto& [id, value] : samples)
-    results_.series[id][stage_.partitions][trial.broker.column()].samples.push_back(value);
-  if (experiment.stops_broker) return {};
-  return trial.broker.settle(trial.deadline);
+std::optional<Probe> StageRun::probe(const Case& experiment) {
+  if (!experiment.is_timed || interrupt_signal() != 0 || time_limit_.seconds_left() <= 0) return std::nullopt;
+  const Outcome<Probe> probed = probe_machine(probe_directory_);
+  if (probed.has_value()) return *probed;
+  results_.probe_failure = probed.error().message;
+  return std::nullopt;
+}
+
+bool StageRun::run_round(const Case& experiment, int round) {
+  bool has_run = false;
+  for (std::size_t turn = 0; turn < entrants_.size(); ++turn) {
+    // The order is A B C, C B A, so the two brokers of each verdict are neighbours and a drift affects both alike.
+    Entrant& entrant = *entrants_[round % 2 == 0 ? turn : entrants_.size() - 1 - turn];
+    if (!entrant.error.empty()) continue;
+    if (round > 0 && (entrant.seconds > options_.cell_seconds || time_limit_.seconds_left() <= 0)) continue;
+    const ForeignLoad load = ForeignLoad::read();
+    const double begin = seconds_now();
+    attempt(entrant, [&] { return take_turn(experiment, entrant); });
+    entrant.seconds += seconds_now() - begin;
+    entrant.foreign_cpu_seconds += ForeignLoad::read().cpu_seconds_since(load);
+    has_run = true;
+  }
+  return has_run;
+}
+
+Outcome<> StageRun::take_turn(const Case& experiment, Entrant& entrant) {
+  Trial& trial = entrant.trial;
+  // Once the cell is marked, further repeats would not give it a verdict.
+  for (int number = entrant.wrong_source.empty() ? 1 : kRoundAttemptsMax;; ++number) {
+    TRY(const Samples samples, experiment.measure(trial));
+    const RoundDecision decision = decide_round(experiment.source, trial.disk_bytes_per_byte, number);
+    if (decision == RoundDecision::kRepeat) {
+      ++entrant.repeats;
+      trial.deadline = step_deadline(options_.volume_quota().seconds);
+      continue;
+    }
+    if (decision == RoundDecision::kMark)
+      entrant.wrong_source = fmt::format(
+          "after {} attempts, a read that should come from the {} still took {:.2f} bytes per byte from the disk",
+          kRoundAttemptsMax, experiment.source == ReadSource::kDisk ? "disk" : "page cache", trial.disk_bytes_per_byte);
+    for (const auto& [id, value] : samples)
+      results_.series[id][stage_.partitions][trial.broker.column()].samples.push_back(value);
+    if (experiment.stops_broker) return {};
+    return trial.broker.settle(trial.deadline);
+  }
 }
 
 void StageRun::attempt(Entrant& entrant, const std::function<Outcome<>()>& step) {
@@ -119,13 +169,17 @@ void StageRun::attempt(Entrant& entrant, const std::function<Outcome<>()>& step)
   broker.process().kill();
 }
 
-/// The error and the mark that all cells of a broker's case share.
-Cell StageRun::status_of(const Case& experiment, const Entrant& entrant) const {
+/// A cell without its samples.
+Cell StageRun::status_of(const Metric& metric, const Entrant& entrant) const {
   constexpr double kAccountingErrorSeconds = 0.05;  // the kernel reports CPU time in ticks of 10 ms
   if (!entrant.error.empty()) return {.error = entrant.error};
   if (!entrant.trial.shortfall.empty()) return {.mark = kTooSmall, .mark_reason = entrant.trial.shortfall};
-  if (!experiment.is_timed) return {};
-  if (entrant.foreign_cpu_seconds > foreign_cores_max() * entrant.seconds + kAccountingErrorSeconds)
+  if (!entrant.wrong_source.empty()) return {.mark = kWrongSource, .mark_reason = entrant.wrong_source};
+  const bool was_busy = entrant.foreign_cpu_seconds > foreign_cores_max() * entrant.seconds + kAccountingErrorSeconds;
+  if (!was_busy && !entrant.trial.pace_shortfall.empty())
+    return {.mark = kTooSmall, .mark_reason = entrant.trial.pace_shortfall};
+  if (scale_of(metric) != Scale::kTimed) return {};
+  if (was_busy)
     return {.mark = kBusyMachine,
             .mark_reason = fmt::format("other programs used {:.2f} cores, and the maximum is {:.2f}",
                                        entrant.foreign_cpu_seconds / entrant.seconds, foreign_cores_max())};
@@ -134,17 +188,20 @@ Cell StageRun::status_of(const Case& experiment, const Entrant& entrant) const {
   return {};
 }
 
-void StageRun::report(const Case& experiment) {
+void StageRun::report(const Case& experiment, const std::set<std::size_t>& marked_rounds) {
   if (!experiment.minimum.empty()) results_.minimum_sizes[experiment.name] = experiment.minimum;
   const Metric& headline = *std::ranges::find(all_metrics(), experiment.name, &Metric::case_name);
   const std::string where = fmt::format("{}, {}", partitions_text(stage_.partitions), experiment.name);
   std::string line = fmt::format("{} ({})", where, headline.unit);
   for (std::size_t column = 0; column < entrants_.size(); ++column) {
-    const Cell status = status_of(experiment, *entrants_[column]);
     for (const Metric& metric : all_metrics()) {
       if (metric.case_name != experiment.name) continue;
       Cell& cell = results_.series[metric.id][stage_.partitions][column];
-      cell = {std::move(cell.samples), status.error, status.mark, status.mark_reason};
+      Cell status = status_of(metric, *entrants_[column]);
+      status.samples = std::move(cell.samples);
+      status.repeats = entrants_[column]->repeats;
+      if (scale_of(metric) == Scale::kTimed) status.marked_rounds = marked_rounds;
+      cell = std::move(status);
     }
     const Cell& cell = results_.series[headline.id][stage_.partitions][column];
     line += fmt::format("{} {} {}", column == 0 ? ':' : ',', kColumnNames[column],
@@ -155,6 +212,7 @@ void StageRun::report(const Case& experiment) {
     line += fmt::format(" [{}]", cell.mark);
     results_.marks.push_back(fmt::format("{}, {}: {}: {}", kColumnNames[column], where, cell.mark, cell.mark_reason));
   }
+  if (!marked_rounds.empty()) line += fmt::format("; the machine changed in {} of the rounds", marked_rounds.size());
   notify_(line);
 }
 

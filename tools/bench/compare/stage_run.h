@@ -2,10 +2,13 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "tools/bench/compare/cases.h"
+#include "tools/bench/report/metrics.h"
 #include "tools/bench/report/results.h"
 #include "tools/bench/workload/benchmark.h"
 
@@ -17,7 +20,7 @@ class StageRun {
  public:
   /// The options and the results must outlive this object. No step runs beyond `time_limit`.
   StageRun(const CompareOptions& options, const Stage& stage, const Deadline& time_limit, Results& results,
-           Notify notify);
+           std::string probe_directory, Notify notify);
 
   /// Adds the broker of the next column. It must outlive this object.
   void add_broker(LocalBroker& broker);
@@ -33,20 +36,26 @@ class StageRun {
     std::string error = {};
     double seconds = 0;              // spent on its rounds
     double foreign_cpu_seconds = 0;  // that other programs used meanwhile
+    int repeats = 0;
+    std::string wrong_source = {};  // how a round failed to read from the right place in all attempts
   };
 
   Deadline step_deadline(double expected_seconds) const;
   Outcome<> start(Trial& trial);
-  Outcome<> run_round(const Case& experiment, Trial& trial);
+  /// Gives each broker its turn. False if none has taken one.
+  bool run_round(const Case& experiment, int round);
+  Outcome<> take_turn(const Case& experiment, Entrant& entrant);
+  std::optional<Probe> probe(const Case& experiment);
   void attempt(Entrant& entrant, const std::function<Outcome<>()>& step);
   void collect_warm_ups(Trial& trial);
-  Cell status_of(const Case& experiment, const Entrant& entrant) const;
-  void report(const Case& experiment);
+  Cell status_of(const Metric& metric, const Entrant& entrant) const;
+  void report(const Case& experiment, const std::set<std::size_t>& marked_rounds);
 
   const CompareOptions& options_;
   const Stage stage_;
   const Deadline time_limit_;
   Results& results_;
+  const std::string probe_directory_;
   const Notify notify_;
   std::vector<std::unique_ptr<Entrant>> entrants_;  // by column
 };

@@ -17,16 +17,35 @@ struct MeasuredWrite {
   double amplification() const { return ratio(after.written_bytes - before.written_bytes, transfer.bytes); }
 };
 
-/// Writes for one round and then verifies. The statistics include deferred work, but not the verification.
-Outcome<MeasuredWrite> measure_write(Trial& trial, const ProduceShape& shape, const Quota& quota) {
-  TRY(Traffic traffic, trial.begin_traffic());
+/// The statistics include deferred work.
+Outcome<MeasuredWrite> measure_append(Trial& trial, Traffic& traffic, const ProduceShape& shape, const Quota& quota) {
   MeasuredWrite write;
   write.before = trial.broker.process().statistics();
   TRY(write.transfer, traffic.produce(shape, quota, trial.deadline));
   TRY_DO(trial.broker.settle(trial.deadline));
   write.after = trial.broker.process().statistics();
+  return write;
+}
+
+/// Writes for one round, and verifies the records after the measurement.
+Outcome<MeasuredWrite> measure_write(Trial& trial, const Topic& topic, const ProduceShape& shape, const Quota& quota) {
+  TRY(Traffic traffic, Traffic::begin(trial.broker.admin(), topic, trial.deadline));
+  TRY(MeasuredWrite write, measure_append(trial, traffic, shape, quota));
   TRY_DO(traffic.consume({}, trial.deadline));
   return write;
+}
+
+Outcome<MeasuredWrite> measure_bulk_round(Trial& trial) {
+  const Quota quota = trial.options.volume_quota();
+  if (!trial.bulk_fills_log) return measure_write(trial, *trial.topic, kBulkWorkload.produce, quota);
+  // Their first read must come later, because it is the one that the case "lagging" measures.
+  Outcome<MeasuredWrite> write = measure_append(trial, *trial.data_set, kBulkWorkload.produce, quota);
+  if (write.has_error()) trial.data_set.reset();
+  return write;
+}
+
+Quota rehearsal_quota(const CompareOptions& options) {
+  return {.seconds = options.quota.seconds / 4, .bytes = options.quota.bytes / 4};
 }
 
 struct MeasuredRound {
@@ -36,7 +55,7 @@ struct MeasuredRound {
 
 Outcome<MeasuredRound> run_round(Trial& trial, const Workload& workload, const Quota& quota) {
   TRY(Traffic traffic, trial.begin_traffic());
-  prefault_free_memory(quota.bytes);
+  prefault_free_memory(trial.options.quota.bytes);
   const double before = trial.broker.process().cpu_seconds();
   TRY(WorkloadResult result, traffic.run(workload, quota, trial.deadline));
   return MeasuredRound{std::move(result), trial.broker.process().cpu_seconds() - before};
@@ -55,9 +74,21 @@ std::uint64_t file_count(const Trial& trial) { return list_files(trial.broker.da
 Outcome<> rehearse(Trial& trial, const Workload& workload) {
   TRY_DO(trial.use_topic(workload.durable));
   TRY(Traffic traffic, trial.begin_traffic());
-  TRY_DO(traffic.run(workload, {.seconds = trial.options.quota.seconds / 2, .bytes = trial.options.quota.bytes / 2},
-                     trial.deadline));
+  TRY_DO(traffic.run(workload, rehearsal_quota(trial.options), trial.deadline));
   return {};
+}
+
+Outcome<> prepare_default_writes(Trial& trial) {
+  TRY(trial.default_topic, trial.new_topic("defaults", std::nullopt));
+  TRY_DO(measure_write(trial, *trial.default_topic, kDurableWorkload.produce, rehearsal_quota(trial.options)));
+  return {};
+}
+
+Outcome<> prepare_bulk_writes(Trial& trial) {
+  TRY_DO(rehearse(trial, kBulkWorkload));
+  if (!trial.bulk_fills_log) return {};
+  TRY_DO(trial.begin_data_set());
+  return trial.fill(*trial.data_set, 0);  // the first write to a partition creates its files
 }
 
 Outcome<Samples> measure_creation(Trial& trial) {
@@ -76,10 +107,10 @@ Outcome<Samples> measure_creation(Trial& trial) {
 
 Outcome<Samples> measure_durable_writes(Trial& trial) {
   TRY(const auto fsyncs_before, trial.broker.fsync_count(trial.deadline));
-  TRY(const MeasuredWrite write, measure_write(trial, kDurableWorkload.produce, trial.options.quota));
+  TRY(const MeasuredWrite write, measure_write(trial, *trial.topic, kDurableWorkload.produce, trial.options.quota));
   TRY(const auto fsyncs_after, trial.broker.fsync_count(trial.deadline));
   trial.require(write.transfer.seconds, kRoundSecondsMin, "s per round");
-  trial.require(static_cast<double>(write.transfer.requests), kRoundRequestsMin, "requests");
+  trial.require_pace(write.transfer.requests, kRoundRequestsMin, "requests");
   Samples samples{{"durable_rate", write.transfer.records_per_second()},
                   {"durable_p99", write.transfer.latencies.percentile_ms(99)},
                   {"durable_cpu", cpu_microseconds_each(write.cpu_seconds(), write.transfer.requests)},
@@ -89,9 +120,22 @@ Outcome<Samples> measure_durable_writes(Trial& trial) {
   return samples;
 }
 
+Outcome<Samples> measure_default_writes(Trial& trial) {
+  TRY(const auto fsyncs_before, trial.broker.fsync_count(trial.deadline));
+  TRY(const MeasuredWrite write,
+      measure_write(trial, *trial.default_topic, kDurableWorkload.produce, trial.options.quota));
+  TRY(const auto fsyncs_after, trial.broker.fsync_count(trial.deadline));
+  trial.require_time_or_volume(write.transfer);
+  Samples samples{{"defaults_rate", write.transfer.records_per_second()},
+                  {"defaults_cpu", cpu_microseconds_each(write.cpu_seconds(), write.transfer.requests)}};
+  if (fsyncs_before)
+    samples.emplace_back("defaults_fsyncs", ratio(*fsyncs_after - *fsyncs_before, write.transfer.requests));
+  return samples;
+}
+
 Outcome<Samples> measure_bulk_writes(Trial& trial) {
   prefault_free_memory(trial.options.quota.bytes);
-  TRY(const MeasuredWrite write, measure_write(trial, kBulkWorkload.produce, trial.options.volume_quota()));
+  TRY(const MeasuredWrite write, measure_bulk_round(trial));
   require_bulk_volume(trial, write.transfer);
   return Samples{{"bulk_rate", write.transfer.mib_per_second()},
                  {"bulk_write_amplification", write.amplification()},
@@ -125,8 +169,9 @@ Outcome<Samples> measure_custom(Trial& trial) {
 }
 
 Outcome<Samples> measure_restart(Trial& trial) {
-  TRY(Traffic traffic, trial.fill(*trial.topic, trial.options.quota.bytes));
-  trial.require(to_mib(traffic.ledger().bytes()), kVolumeMibMin, "MiB written");
+  TRY(Traffic traffic, trial.begin_traffic());
+  TRY_DO(trial.fill(traffic, trial.options.full ? trial.options.quota.bytes : trial.options.quota.bytes / 2));
+  trial.require(to_mib(traffic.ledger().bytes()), kRestartMibMin, "MiB written");
   trial.broker.process().kill();
   const double begin = seconds_now();
   TRY_DO(trial.broker.restart(trial.deadline));

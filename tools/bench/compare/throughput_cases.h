@@ -9,8 +9,12 @@ namespace braid::bench {
 /// Sets the topic's durability, and runs a shorter round of the workload without measuring it.
 Outcome<> rehearse(Trial& trial, const Workload& workload);
 
+Outcome<> prepare_default_writes(Trial& trial);
+Outcome<> prepare_bulk_writes(Trial& trial);
+
 Outcome<Samples> measure_creation(Trial& trial);
 Outcome<Samples> measure_durable_writes(Trial& trial);
+Outcome<Samples> measure_default_writes(Trial& trial);
 Outcome<Samples> measure_bulk_writes(Trial& trial);
 Outcome<Samples> measure_tail(Trial& trial);
 Outcome<Samples> measure_custom(Trial& trial);

@@ -16,13 +16,18 @@ void Trial::require(double actual, double minimum, std::string_view unit) {
     shortfall = fmt::format("{} {}, and the minimum is {}", number_text(actual), unit, number_text(minimum));
 }
 
+void Trial::require_pace(std::uint64_t actual, std::uint64_t minimum, std::string_view unit) {
+  if (actual < minimum && pace_shortfall.empty())
+    pace_shortfall = fmt::format("{} {}, and the minimum is {}", actual, unit, minimum);
+}
+
 void Trial::require_time_or_volume(const Transfer& transfer) {
   if (to_mib(transfer.bytes) >= kVolumeMibMin) return;
   require(transfer.seconds, kRoundSecondsMin, "s per round");
-  require(static_cast<double>(transfer.requests), kRoundRequestsMin, "requests");
+  require_pace(transfer.requests, kRoundRequestsMin, "requests");
 }
 
-Outcome<Topic> Trial::new_topic(const std::string& prefix, bool durable, Settings configs) {
+Outcome<Topic> Trial::new_topic(const std::string& prefix, std::optional<bool> durable, Settings configs) {
   configs.insert(options.topic_configs.begin(), options.topic_configs.end());
   Outcome<Topic> created = broker.create_topic(prefix, partitions, durable, std::move(configs), deadline);
   creation_failed = created.has_error();
@@ -50,16 +55,16 @@ Outcome<> Trial::use_topic(bool durable) {
 
 Outcome<Traffic> Trial::begin_traffic() { return Traffic::begin(broker.admin(), *topic, deadline); }
 
-Outcome<Traffic> Trial::fill(const Topic& target, std::uint64_t bytes) {
-  TRY(Traffic traffic, Traffic::begin(broker.admin(), target, deadline));
+Outcome<> Trial::fill(Traffic& traffic, std::uint64_t bytes) const {
   const std::uint64_t batches =
       std::max(bytes / kBulkWorkload.produce.batch.batch_bytes, static_cast<std::uint64_t>(partitions));
   TRY_DO(traffic.produce(kBulkWorkload.produce, {.bytes = 0, .batches_min = batches}, deadline));
-  return traffic;
+  return {};
 }
 
 Outcome<> Trial::displace_tail() {
   // Braid serves its newest records from memory, whatever is in the page cache.
+  if (broker.column() == kKafkaColumn) return {};
   constexpr ProduceShape kFiller{.batch = {.record_bytes = 64 * kKiB, .batch_bytes = 256 * kKiB}, .acks = 1};
   TRY(const Topic other, broker.create_topic("filler", 1, false, {}, deadline));
   TRY(Traffic filler, Traffic::begin(broker.admin(), other, deadline));
@@ -67,12 +72,20 @@ Outcome<> Trial::displace_tail() {
   return {};
 }
 
-Outcome<> Trial::create_data_set(std::uint64_t bytes) {
+Outcome<> Trial::begin_data_set() {
+  if (data_set) return {};
   TRY(const Topic target, new_topic("log", false));
-  TRY(Traffic filled, fill(target, bytes));
-  TRY_DO(displace_tail());
-  data_set = std::move(filled);
+  TRY(data_set, Traffic::begin(broker.admin(), target, deadline));
   return {};
+}
+
+Outcome<> Trial::complete_data_set(std::uint64_t bytes) {
+  TRY_DO(begin_data_set());
+  const std::uint64_t present = data_set->ledger().records() * kBulkWorkload.produce.batch.record_bytes;
+  if (present < bytes) {
+    TRY_DO(fill(*data_set, bytes - present));
+  }
+  return displace_tail();
 }
 
 Outcome<ColdRead> Trial::read_cold(std::uint64_t log_bytes, const std::function<Outcome<Transfer>()>& read) {
@@ -87,6 +100,7 @@ Outcome<ColdRead> Trial::read_cold(std::uint64_t log_bytes, const std::function<
   if (const auto reads = device_read_count(directory); reads && reads_before)
     cold.disk_reads_per_mib = ratio(*reads - *reads_before, cold.transfer.bytes) * kMiB;
   cold.amplification = ratio(broker.process().statistics().read_bytes - bytes_before, cold.transfer.bytes);
+  disk_bytes_per_byte = cold.amplification;
   cold.cached_percent_max = 100 * ratio(limit.stop(), log_bytes);
   return cold;
 }

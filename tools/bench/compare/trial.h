@@ -40,20 +40,27 @@ struct Trial {
   Deadline deadline{0};  // of the current step
   std::optional<Topic> topic = {};
   bool topic_is_durable = true;
-  bool creation_failed = false;          // later cases would only repeat it
-  std::optional<Traffic> data_set = {};  // a topic of its own, whose records have left the broker's memory
-  double queues_in_files_percent = 100;  // of the data set
-  std::vector<Traffic> replayed = {};    // with --like, one for each sampled topic
-  std::string shortfall = {};            // how a round of the current case fell below its minimum size
-  std::vector<WarmUp> warm_ups = {};     // that the results do not have yet
+  std::optional<Topic> default_topic = {};  // has the broker's default durability
+  bool bulk_fills_log = false;              // the bulk rounds write to `data_set`, and the read cases verify them
+  bool has_shared_log = false;              // `data_set` is ready for the read cases
+  bool creation_failed = false;             // later cases would only repeat it
+  std::optional<Traffic> data_set = {};     // a topic of its own for reads
+  double queues_in_files_percent = 100;     // of the data set
+  std::vector<Traffic> replayed = {};       // with --like, one for each sampled topic
+  std::string shortfall = {};               // how a round of the current case fell below its minimum size
+  std::string pace_shortfall = {};    // the same for a minimum that a busy machine can keep it from reaching in time
+  double disk_bytes_per_byte = 0;     // of the latest measured read
+  std::vector<WarmUp> warm_ups = {};  // that the results do not have yet
 
   /// Notes a shortfall if `actual` is below `minimum`. `unit` follows both numbers in the message.
   void require(double actual, double minimum, std::string_view unit);
+  /// The same for a number of operations within a fixed time.
+  void require_pace(std::uint64_t actual, std::uint64_t minimum, std::string_view unit);
   /// The round moved enough bytes, or else had enough time and requests.
   void require_time_or_volume(const Transfer& transfer);
 
   /// Creates a topic with the stage's partition count and the user's configs.
-  Outcome<Topic> new_topic(const std::string& prefix, bool durable, Settings configs = {});
+  Outcome<Topic> new_topic(const std::string& prefix, std::optional<bool> durable, Settings configs = {});
   /// Creates `topic`, and writes one durable record to each partition.
   Outcome<> create_topic();
   /// Creates `topic` if necessary, and sets its durability.
@@ -61,11 +68,13 @@ struct Trial {
   /// Begins new writes to `topic`.
   Outcome<Traffic> begin_traffic();
   /// Writes this volume in bulk, however long that takes.
-  Outcome<Traffic> fill(const Topic& target, std::uint64_t bytes);
+  Outcome<> fill(Traffic& traffic, std::uint64_t bytes) const;
   /// Writes to another topic until all earlier records have left the broker's memory.
   Outcome<> displace_tail();
-  /// Creates `data_set` with this volume.
-  Outcome<> create_data_set(std::uint64_t bytes);
+  /// Creates an empty `data_set`, unless there is one.
+  Outcome<> begin_data_set();
+  /// Fills `data_set` up to this volume, and pushes it out of the broker's memory.
+  Outcome<> complete_data_set(std::uint64_t bytes);
 
   /// Evicts the broker's files from the page cache, and calls `read` while the cache is limited to half of `log_bytes`.
   Outcome<ColdRead> read_cold(std::uint64_t log_bytes, const std::function<Outcome<Transfer>()>& read);

@@ -59,6 +59,15 @@ double ForeignLoad::cpu_seconds_since(const ForeignLoad& earlier) const {
   return std::max({0.0, visible_seconds_ - earlier.visible_seconds_, user_seconds_ - earlier.user_seconds_});
 }
 
+double measure_foreign_cores() {
+  constexpr double kWatchSeconds = 0.25;
+  const double begin = seconds_now();
+  const ForeignLoad before = ForeignLoad::read();
+  wait_for_events(-1, 0, kWatchSeconds);
+  const double cpu_seconds = ForeignLoad::read().cpu_seconds_since(before);
+  return cpu_seconds / (seconds_now() - begin);
+}
+
 double foreign_cores_max() { return std::max(0.25, 0.1 * static_cast<double>(::sysconf(_SC_NPROCESSORS_ONLN))); }
 
 std::optional<std::uint64_t> device_read_count(const std::string& directory) {

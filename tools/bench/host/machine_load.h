@@ -18,6 +18,9 @@ class ForeignLoad {
   double user_seconds_ = 0;  // the machine's user time less all of ours: a lower bound that also holds in a container
 };
 
+/// Watches the machine for a quarter of a second, and returns how many cores other programs used.
+double measure_foreign_cores();
+
 /// How many cores other programs may use before a measurement counts as disturbed: a tenth of all, at least a quarter
 /// of one.
 double foreign_cores_max();

@@ -1,6 +1,7 @@
 #include "tools/bench/host/socket.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -21,6 +22,26 @@ Outcome<ReservedPort> reserve_port(std::uint16_t port) {
       ::getsockname(socket.number(), reinterpret_cast<sockaddr*>(&local), &size) != 0)
     return system_failure("cannot use port " + std::to_string(port));
   return ReservedPort{std::move(socket), {.port = ntohs(local.sin_port)}};
+}
+
+Outcome<SocketPair> connect_over_loopback() {
+  TRY(const ReservedPort listener, reserve_port(0));
+  SocketPair pair{Descriptor(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0))};
+  sockaddr_in target{};
+  socklen_t size = sizeof target;
+  const timeval patience{.tv_sec = 10, .tv_usec = 0};  // the accepted socket inherits it
+  const int yes = 1;
+  const int listening = listener.socket.number();
+  const int connecting = pair.client.number();
+  if (connecting < 0 || ::setsockopt(listening, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) != 0 ||
+      ::setsockopt(connecting, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) != 0 ||
+      ::setsockopt(connecting, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) != 0 || ::listen(listening, 1) != 0 ||
+      ::getsockname(listening, reinterpret_cast<sockaddr*>(&target), &size) != 0 ||
+      ::connect(connecting, reinterpret_cast<const sockaddr*>(&target), size) != 0)
+    return system_failure("cannot connect over loopback");
+  pair.server = Descriptor(::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC));
+  if (pair.server.number() < 0) return system_failure("cannot accept a connection over loopback");
+  return pair;
 }
 
 Outcome<std::string> exchange_text(const Address& address, std::string_view request, const Deadline& deadline) {

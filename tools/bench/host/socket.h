@@ -18,6 +18,13 @@ struct ReservedPort {
 /// Reserves `port`, or any free port if it is 0. Fails if a server listens on it.
 Outcome<ReservedPort> reserve_port(std::uint16_t port);
 
+/// Both ends of a TCP connection on 127.0.0.1. Blocking calls on them give up after a few seconds.
+struct SocketPair {
+  Descriptor client = {};
+  Descriptor server = {};
+};
+Outcome<SocketPair> connect_over_loopback();
+
 /// Sends a short request, and returns all that the server sends until it closes the connection.
 Outcome<std::string> exchange_text(const Address& address, std::string_view request, const Deadline& deadline);
 

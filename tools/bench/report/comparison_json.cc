@@ -27,6 +27,11 @@ json::object cell_json(const Cell& cell) {
     object["mark"] = cell.mark;
     object["mark_reason"] = cell.mark_reason;
   }
+  if (cell.repeats > 0) object["repeats"] = cell.repeats;
+  if (!cell.marked_rounds.empty()) {
+    json::array& rounds = object["marked_rounds"].emplace_array();
+    for (const std::size_t index : cell.marked_rounds) rounds.emplace_back(index + 1);
+  }
   object["median"] = cell.median();
   object["min"] = cell.minimum();
   object["max"] = cell.maximum();
@@ -37,6 +42,7 @@ json::object verdict_json(const Verdict& verdict) {
   json::object object{{"winner", nullptr}, {"factor", nullptr}, {"text", verdict.text()}};
   if (!verdict.winner.empty()) object["winner"] = verdict.winner;
   if (verdict.factor) object["factor"] = *verdict.factor;
+  if (verdict.disk_share) object["disk_share"] = *verdict.disk_share;
   if (!verdict.mark.empty()) object["mark"] = verdict.mark;
   return object;
 }
@@ -74,6 +80,7 @@ json::object metric_json(const Metric& metric, const Results& results) {
                       {"unit", metric.unit},
                       {"better", metric.better == Metric::Better::kHigher ? "higher" : "lower"},
                       {"explanation", metric.explanation},
+                      {"is_count", scale_of(metric) == Scale::kCount},
                       {"versus", std::move(summaries)},
                       {"causes", std::move(causes)},
                       {"rows", rows_json(metric, series, columns)}};
@@ -90,7 +97,10 @@ json::object recommendation_json(const Recommendation& recommendation) {
   json::array settings;
   for (const auto& [setting, reason] : recommendation.settings)
     settings.push_back(json::object{{"setting", setting}, {"reason", printable(reason)}});
-  json::object object{{"layout", nullptr}, {"statements", std::move(statements)}, {"settings", std::move(settings)}};
+  json::object object{{"layout", nullptr},
+                      {"busy", recommendation.is_busy},
+                      {"statements", std::move(statements)},
+                      {"settings", std::move(settings)}};
   if (!recommendation.layout.empty()) object["layout"] = recommendation.layout;
   return object;
 }
@@ -118,11 +128,9 @@ json::value traffic_json(const std::optional<TrafficSummary>& traffic) {
                                   {"codecs", std::move(codecs)},
                                   {"configs", settings_json(topic.configs)}});
   }
-  return json::object{{"sampled_batches", traffic->sampled_batches},
-                      {"sampled_bytes", traffic->sampled_bytes},
-                      {"stored_bytes", traffic->stored_bytes},
-                      {"bytes_per_second", traffic->bytes_per_second},
-                      {"topics", std::move(topics)}};
+  return json::object{{"sampled_batches", traffic->sampled_batches}, {"sampled_bytes", traffic->sampled_bytes},
+                      {"stored_bytes", traffic->stored_bytes},       {"bytes_per_second", traffic->bytes_per_second},
+                      {"views", lines_json(traffic->views)},         {"topics", std::move(topics)}};
 }
 
 json::value disk_json(const storage::DiskModel* model) {
@@ -141,6 +149,27 @@ json::array warm_ups_json(const std::vector<WarmUp>& warm_ups) {
                                  {"steady", each.steady},
                                  {"rates", json::array(each.rates.begin(), each.rates.end())}});
   return array;
+}
+
+json::object probe_json(const Probe& probe) {
+  return {{"disk", probe.disk}, {"memory", probe.memory}, {"loopback", probe.loopback}};
+}
+
+json::object conditions_json(const Results& results) {
+  json::array rounds;
+  for (const ProbedRound& round : results.rounds)
+    rounds.push_back(json::object{{"case", round.case_name},
+                                  {"partitions", round.partitions},
+                                  {"round", round.index + 1},
+                                  {"before", probe_json(round.before)},
+                                  {"after", probe_json(round.after)},
+                                  {"change", round.change}});
+  return {{"congestion_control", printable(results.loopback.congestion_control)},
+          {"network_namespace", results.loopback.has_own_namespace},
+          {"loopback", printable(results.loopback.text())},
+          {"foreign_cores", results.foreign_cores},
+          {"written_bytes", results.written_bytes},
+          {"rounds", std::move(rounds)}};
 }
 
 json::array brokers_json(const std::vector<BrokerDescription>& brokers) {
@@ -171,6 +200,7 @@ std::string comparison_json(const Results& results) {
                                                        {"memory_bytes", machine.memory_bytes},
                                                        {"kernel", machine.kernel},
                                                        {"file_system", machine.file_system}}},
+                              {"conditions", conditions_json(results)},
                               {"brokers", brokers_json(results.brokers)},
                               {"tie_rule", kTieRule},
                               {"warnings", lines_json(results.warnings)},

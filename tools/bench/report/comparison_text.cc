@@ -28,9 +28,10 @@ std::string paragraph_text(const std::string& paragraph) {
 std::string recommendation_text(const Results& results) {
   const Recommendation recommendation = recommend(results);
   std::string text = "Recommendation\n";
-  for (const auto& statement : recommendation.statements) text += paragraph_text(statement.text);
+  for (const auto& [topic, sentence] : recommendation.statements)
+    text += topic == "choice" ? paragraph_text(sentence) + "\n" : paragraph_text("- " + sentence);
   for (const auto& [setting, reason] : recommendation.settings)
-    text += paragraph_text(fmt::format("Set {} {}.", setting, reason));
+    text += paragraph_text(fmt::format("- Set {} {}.", setting, reason));
   for (const std::string& warning : results.warnings) text += paragraph_text("Warning: " + warning);
   return text + "\n";
 }
@@ -46,6 +47,8 @@ std::string traffic_text(const TrafficSummary& traffic) {
                         number_text(topic.batch_bytes), number_text(topic.records_per_batch),
                         protocol::printable(topic.name));
   }
+  if (!traffic.views.empty())
+    text += fmt::format("Views that were left out, because they store nothing: {}\n", traffic.views.size());
   return text + "\n";
 }
 
@@ -65,7 +68,7 @@ std::string table_text(const Results& results, const Metric& metric) {
   const auto line = [&](const std::string& label, const std::string& values, std::string_view layouts,
                         std::string_view implementations) {
     const std::string text =
-        fmt::format("{:<56}{}   {:<20}{}", label, values, layouts, columns > kKafkaColumn ? implementations : "");
+        fmt::format("{:<56}{}   {:<27}{}", label, values, layouts, columns > kKafkaColumn ? implementations : "");
     return text.substr(0, text.find_last_not_of(' ') + 1) + "\n";
   };
   std::string names;
@@ -78,8 +81,13 @@ std::string table_text(const Results& results, const Metric& metric) {
                  judge(metric, cells, kImplementations).text());
     for (const std::string_view id : metric.causes) {
       if (!results.series.contains(id) || !results.series.at(id).contains(partitions)) continue;
-      text += line(fmt::format("    {} ({})", metric_of(id).title, metric_of(id).unit),
-                   cells_text(results.series.at(id).at(partitions), columns), "", "");
+      const Metric& cause = metric_of(id);
+      const Cells& values = results.series.at(id).at(partitions);
+      const auto verdict = [&](Pairing pairing) {
+        return scale_of(cause) == Scale::kCount ? judge(cause, values, pairing).text() : "";
+      };
+      text += line(fmt::format("    {} ({})", cause.title, cause.unit), cells_text(values, columns), verdict(kLayouts),
+                   verdict(kImplementations));
     }
   }
   return text + "\n";
@@ -87,9 +95,14 @@ std::string table_text(const Results& results, const Metric& metric) {
 
 std::string summaries_text(const Results& results, Pairing pairing, std::string_view meaning) {
   std::string lines;
-  for (const Metric& metric : all_metrics())
-    if (metric.kind == Metric::Kind::kResult && results.series.contains(metric.id))
-      lines += fmt::format("  {:<38}{}\n", metric.title, summarise(metric, results.series.at(metric.id), pairing));
+  for (const Metric& metric : all_metrics()) {
+    if (metric.kind != Metric::Kind::kResult || !results.series.contains(metric.id)) continue;
+    const std::string summary = summarise(metric, results.series.at(metric.id), pairing);
+    lines += fmt::format("  {:<38}{}\n", metric.title, summary);
+    if (const Metric* const count = main_count_of(metric);
+        count != nullptr && results.series.contains(count->id) && summary.find(kBusyMachine) != std::string::npos)
+      lines += fmt::format("    {:<36}{}\n", count->title, summarise(*count, results.series.at(count->id), pairing));
+  }
   return fmt::format("Verdict: {} against {} ({})\n{}\n", kColumnNames[pairing.ours], kColumnNames[pairing.rival],
                      meaning, lines);
 }
@@ -104,7 +117,11 @@ std::string comparison_text(const Results& results) {
     text += summaries_text(results, kImplementations, "what the implementation gives");
   for (const Metric& metric : all_metrics())
     if (metric.kind == Metric::Kind::kResult && results.series.contains(metric.id)) text += table_text(results, metric);
-  text += fmt::format("Values are medians. {}\n", kTieRule);
+  text += fmt::format("Values are medians. {}\n{}\n", kTieRule, protocol::printable(results.loopback.text()));
+  for (const ProbedRound& round : results.rounds)
+    if (!round.change.empty())
+      text += fmt::format("Marked round: {}, {}, round {}: {}\n", partitions_text(round.partitions), round.case_name,
+                          round.index + 1, round.change);
   for (const std::string& mark : results.marks) text += fmt::format("No winner: {}\n", mark);
   for (const std::string& failure : results.failures)
     text += fmt::format("No result: {}\n", protocol::printable(failure));

@@ -21,6 +21,10 @@ constexpr Metric kMetrics[] = {
     {"durable_p99", "durable", kResult, "Durable write latency, p99", "ms", kLower,
      "The time from request to acknowledgement in the durable write case. One request in a hundred takes longer.",
      {"fsyncs_per_ack"}},
+    {"defaults_rate", "defaults", kResult, "Small writes with default durability", "acks/s", kHigher,
+     "The requests of the durable write case, on a topic without settings. The guarantees differ: Braid fsyncs before "
+     "it acknowledges, and Kafka does not.",
+     {"defaults_fsyncs", "defaults_cpu"}},
     {"transaction_rate", "transactions", kResult, "Durable transactions", "commits/s", kHigher,
      "16 producers each write one 1 KiB record to each of 16 partitions and commit. Records, markers and the "
      "transaction log are all fsynced.",
@@ -69,17 +73,17 @@ constexpr Metric kMetrics[] = {
      "other brokers store segments from the start.",
      {"relocated_disk_reads", "relocated_read_amplification"}},
     {"retention_space", "retention", kResult, "Disk space with mixed retention", "MiB", kLower,
-     "95 % of the written bytes expire, interleaved with 5 % that are kept. This is the whole data directory "
-     "afterwards, including preallocated space.",
+     "Two thirds of the written bytes expire, interleaved with a third that is kept. This is the whole data directory "
+     "afterwards, without the preallocated blocks that the shared log releases at a shutdown.",
      {"retention_shared_space", "retention_write_amplification"}},
     {"index_size", "index", kResult, "Index size, 1 KiB records", "% of data", kLower,
      "A ConsumeQueue takes 20 bytes per record, which makes an offset lookup one array access. The indexes of a "
      "segment take at most 20 bytes per 4 KiB of log.",
      {"index_per_record"}},
     {"tiny_index_size", "index", kResult, "Index size, tiny compressed records", "% of data", kLower,
-     "These are 2-byte values in zstd batches of 1,000. The ConsumeQueue still takes 20 bytes per record, so it "
-     "outgrows the log itself.",
-     {"tiny_index_per_record", "compact_index_size"}},
+     "These are 2-byte values in zstd batches of 1,000. A ConsumeQueue in RocketMQ's format outgrows such a log, so "
+     "the default, consumequeue.format=auto, converts it to the compact one. This is the size afterwards.",
+     {"tiny_index_per_record", "rocketmq_index_size", "compact_index_size"}},
     {"custom_rate", "custom", kResult, "Custom workload", "records/s", kHigher,
      "The workload from the command line. It counts consumed records, or produced records in produce mode.",
      {"custom_cpu", "custom_fsyncs"}},
@@ -107,7 +111,7 @@ constexpr Metric kMetrics[] = {
      {"like_index_size", "like_header_size", "like_fixed_space"}},
     {"like_retention_space", "like-retention", kResult, "Your traffic, space after expiry", "MiB", kLower,
      "The traffic is written, and then all topics expire except those with the longest retention. This is the whole "
-     "data directory afterwards.",
+     "data directory afterwards, without the preallocated blocks that the shared log releases at a shutdown.",
      {"like_retention_shared_space", "like_retention_write_amplification"}},
 
     {"fsyncs_per_ack", "durable", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
@@ -119,6 +123,11 @@ constexpr Metric kMetrics[] = {
     {"durable_cpu", "durable", kCause, "CPU per acknowledgement", "µs", kLower,
      "The broker's user and system time. Each write and each fsync is a system call, and often a hand-over between "
      "threads."},
+    {"defaults_fsyncs", "defaults", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
+     "By default Braid waits for an fsync, which the shared log shares among all waiting writes. Kafka leaves its "
+     "writes in the page cache."},
+    {"defaults_cpu", "defaults", kCause, "CPU per acknowledgement", "µs", kLower,
+     "The broker's user and system time."},
     {"fsyncs_per_commit", "transactions", kCause, "fsyncs per transaction", "fsyncs", kLower,
      "On the shared log, the records of a transaction share one fsync, and so do its markers. Separate logs fsync "
      "every partition for both."},
@@ -186,8 +195,8 @@ constexpr Metric kMetrics[] = {
     {"relocated_read_amplification", "relocated", kCause, "Bytes read per byte", "bytes/byte", kLower,
      "Anything above 1 is indexes and read-ahead."},
     {"retention_shared_space", "retention", kCause, "Space outside segments", "MiB", kLower,
-     "CommitLog files, including those that are preallocated or kept for reuse, as well as indexes and metadata. "
-     "Most of it does not grow with the data."},
+     "While the broker runs: CommitLog files, including those that are preallocated or kept for reuse, as well as "
+     "indexes and metadata. Most of it does not grow with the data."},
     {"retention_write_amplification", "retention", kCause, "Bytes written per byte", "bytes/byte", kLower,
      "Separate logs expire records by deleting files. The shared log must first copy the surviving records out of a "
      "file."},
@@ -195,8 +204,11 @@ constexpr Metric kMetrics[] = {
      "A ConsumeQueue has an entry for each record, and a segment index one for each 4 KiB of log or for each larger "
      "batch."},
     {"tiny_index_per_record", "index", kCause, "Index bytes per record", "bytes", kLower,
-     "A ConsumeQueue has an entry for each record, and a segment index one for each 4 KiB of log or for each larger "
-     "batch."},
+     "A compact ConsumeQueue has an entry for each batch, and a segment index one for each 4 KiB of log or for each "
+     "larger batch."},
+    {"rocketmq_index_size", "index", kCause, "With RocketMQ's queue", "% of data", kLower,
+     "The same records with consumequeue.format=rocketmq, which takes 20 bytes per record. With auto, a queue keeps "
+     "this format while it is below 1 MiB, and always on a topic with tags."},
     {"compact_index_size", "index", kCause, "With a compact queue", "% of data", kLower,
      "The same records with consumequeue.format=compact, which takes 32 bytes per batch. The other columns have no "
      "ConsumeQueue and repeat the previous result."},
@@ -222,8 +234,8 @@ constexpr Metric kMetrics[] = {
     {"like_cached", "like-read", kCause, "Page cache used", "% of log", kLower,
      "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
     {"like_index_size", "like-disk", kCause, "Index", "% of data", kLower,
-     "A ConsumeQueue takes 20 bytes per record, which makes an offset lookup one array access. The indexes of a "
-     "segment take at most 20 bytes per 4 KiB of log."},
+     "A ConsumeQueue takes 20 bytes per record, or 32 per batch on the topics that consumequeue.format=auto would "
+     "convert at the source's size. The indexes of a segment take at most 20 bytes per 4 KiB of log."},
     {"like_header_size", "like-disk", kCause, "Entry headers", "% of data", kLower,
      "The shared log stores a header with each batch. Segments store the batches alone."},
     {"like_fixed_space", "like-disk", kCause, "Fixed space", "MiB", kLower,
@@ -239,7 +251,21 @@ constexpr Metric kMetrics[] = {
 
 }  // namespace
 
+Scale scale_of(const Metric& metric) {
+  if (metric.unit.ends_with("/s") || metric.unit == "ms" || metric.unit == "µs" || metric.unit == "s/GB")
+    return Scale::kTimed;
+  if (metric.unit == "% of data") return Scale::kPercentOfData;
+  if (metric.unit == "MiB" && metric.kind == kResult) return Scale::kDisk;
+  return metric.id.ends_with("_space") || metric.id.ends_with("index_per_record") ? Scale::kPartOfDisk : Scale::kCount;
+}
+
 std::span<const Metric> all_metrics() { return kMetrics; }
+
+const Metric* main_count_of(const Metric& result) {
+  for (const std::string_view id : result.causes)
+    if (!id.empty() && scale_of(metric_of(id)) == Scale::kCount) return &metric_of(id);
+  return nullptr;
+}
 
 const Metric& metric_of(std::string_view id) {
   const Metric* const found = std::ranges::find(kMetrics, id, &Metric::id);

@@ -21,8 +21,20 @@ struct Metric {  // NOLINT(clang-analyzer-optin.performance.Padding): in the rea
   std::array<std::string_view, 5> causes = {};  // of a result: ids of its case, the main cause first
 };
 
+/// How the values of a metric are compared.
+enum class Scale {
+  kTimed,          // rates, latencies and CPU time, which other programs disturb
+  kCount,          // needs no clock
+  kDisk,           // all the space that a broker takes
+  kPercentOfData,  // space that a broker adds to the data
+  kPartOfDisk,     // some of the space; without the whole, its ratio says nothing
+};
+Scale scale_of(const Metric& metric);
+
 /// All metrics, in the order of the report.
 std::span<const Metric> all_metrics();
+/// The first cause of a result that is a count, or null.
+const Metric* main_count_of(const Metric& result);
 /// The id must exist.
 const Metric& metric_of(std::string_view id);
 

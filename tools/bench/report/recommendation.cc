@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
+#include <optional>
 #include <span>
 #include <utility>
 
 #include "tools/bench/host/units.h"
+#include "tools/bench/report/queue_format.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -34,13 +37,18 @@ constexpr Subject kSpeeds[] = {{"custom_rate", "your workload"},
                                {"lagging_rate", "lagging consumers"},
                                {"warm_rate", "reads from the page cache"},
                                {"restart_time", "restarts after a crash"},
-                               {"create_time", "topic creation"}};
+                               {"create_time", "topic creation"},
+                               {"defaults_rate", "small writes with default durability"}};
 
-constexpr Subject kCosts[] = {{"index_size", "a larger index for 1 KiB records"},
-                              {"tiny_index_size", "a larger index for tiny compressed records"},
-                              {"retention_space", "more disk space with mixed retention"},
-                              {"like_retention_space", "more disk space after the shorter retentions expire"},
-                              {"create_files", "more files for a new topic"}};
+/// An item of the list names at most this many subjects. The tables have the rest.
+constexpr std::size_t kSubjectsMax = 2;
+/// A layout has room to spare if it is this many times faster than the source's average, which hides its peaks.
+constexpr double kHeadroomMin = 10;
+
+constexpr Subject kCosts[] = {{"index_size", "1 KiB records"},
+                              {"tiny_index_size", "tiny compressed records"},
+                              {"retention_space", "mixed retention"},
+                              {"like_retention_space", "what remains after the shorter retentions"}};
 
 /// A row that has a verdict.
 struct Finding {
@@ -77,18 +85,39 @@ std::string compaction_caveat(const TrafficSummary& traffic) {
       size_text(compacted_bytes / kMiB));
 }
 
+/// For example "fsyncs per acknowledgement: 0.05 against 1".
+std::string count_text(const Metric& count, const Finding& finding) {
+  std::string title(count.title);
+  title.front() = static_cast<char>(std::tolower(static_cast<unsigned char>(title.front())));
+  return fmt::format("{}: {}", title, values_text(*finding.cells, finding.verdict.winner));
+}
+
+std::string short_list_text(std::vector<std::string> parts) {
+  if (const std::size_t count = parts.size(); count > kSubjectsMax) {
+    parts.resize(kSubjectsMax);
+    parts.push_back(fmt::format("{} more", count - kSubjectsMax));
+  }
+  return list_text(parts);
+}
+
+std::string winning_factors_text(std::span<const Finding> wins) {
+  std::vector<double> factors;
+  for (const Finding& finding : wins)
+    if (finding.verdict.factor) factors.push_back(*finding.verdict.factor);
+  return factors.empty() ? "far" : factors_text(factors);
+}
+
 class Adviser {
  public:
   explicit Adviser(const Results& results) : results_(results) {}
 
   Recommendation run() && {
-    const std::string_view decided_by = choose();
-    const bool prefers_partition = advice_.layout == kColumnNames[kPartitionColumn];
-    const std::string_view first = kColumnNames[prefers_partition ? kPartitionColumn : kCommitLogColumn];
-    if (const std::string wins = wins_text(first, kLayouts, decided_by); !wins.empty())
-      say(first, fmt::format("{} is {}better for {}.", first, decided_by.empty() ? "" : "also ", wins));
-    if (const std::string wins = wins_text(other_layout(first), kLayouts); !wins.empty())
-      say(other_layout(first), fmt::format("{} is better for {}.", other_layout(first), wins));
+    choose();
+    const std::string_view first =
+        advice_.layout == kColumnNames[kPartitionColumn] ? advice_.layout : kColumnNames[kCommitLogColumn];
+    for (const std::string_view layout : {first, other_layout(first)})
+      if (const std::string wins = wins_text(layout, kLayouts); !wins.empty() && layout != advice_.layout)
+        say(layout, fmt::format("{} is better for {}.", layout, wins));
     state_costs(first);
     if (results_.traffic) describe_traffic(*results_.traffic);
     compare_implementations();
@@ -115,74 +144,118 @@ class Adviser {
     return all;
   }
 
-  /// " from 48 partitions" if the wins are the highest counts that ran, otherwise " at 1 and 48 partitions".
-  std::string where_text(std::span<const Finding> wins, std::span<const Finding> all) const {
-    if (results_.traffic) return "";
-    if (wins.size() > 1 && wins.back().is_last_row &&
-        wins.front().partitions == all.last(wins.size()).front().partitions)
-      return " from " + partitions_text(wins.front().partitions);
-    std::vector<std::int32_t> counts;
-    counts.reserve(wins.size());
-    for (const Finding& finding : wins) counts.push_back(finding.partitions);
-    return " at " + counts_text(counts);
-  }
-
-  std::string wins_text(std::string_view winner, Pairing pairing, std::string_view except = {}) const {
+  /// The speeds in which `winner` leads. Where other programs disturbed one, its main count stands in.
+  std::string wins_text(std::string_view winner, Pairing pairing) const {
     std::vector<std::string> parts;
     for (const Subject& subject : kSpeeds) {
-      const std::vector<Finding> all = findings(subject.metric_id, pairing);
-      const std::vector<Finding> wins = won_by(winner, all);
-      if (wins.empty() || subject.metric_id == except) continue;
-      std::vector<double> factors;
-      for (const Finding& finding : wins)
-        if (finding.verdict.factor) factors.push_back(*finding.verdict.factor);
-      parts.push_back(fmt::format("{} ({}{})", subject.phrase, factors_text(factors), where_text(wins, all)));
+      if (subject.metric_id == "defaults_rate" && results_.series.contains("durable_rate")) continue;
+      const Metric* const count = main_count_of(metric_of(subject.metric_id));
+      if (const std::vector<Finding> wins = won_by(winner, findings(subject.metric_id, pairing)); !wins.empty()) {
+        parts.push_back(fmt::format("{} ({})", subject.phrase, winning_factors_text(wins)));
+      } else if (count != nullptr && pairing.ours == kCommitLogColumn && is_disturbed(subject.metric_id)) {
+        if (const std::vector<Finding> counted = won_by(winner, findings(count->id)); !counted.empty())
+          parts.push_back(fmt::format("{} ({})", subject.phrase, count_text(*count, counted.back())));
+      }
     }
-    return list_text(parts);
+    return short_list_text(std::move(parts));
   }
 
-  /// Returns the id of the metric that decided, if one did.
-  std::string_view choose() {
-    const std::string scope = fmt::format("{} {}", results_.traffic ? "For this traffic on" : "On",
-                                          results_.simulated_disk == nullptr
-                                              ? "this machine"
-                                              : fmt::format("a simulated {} disk", results_.simulated_disk->name));
+  /// Whether other programs took the verdict from half of the rows, or from any row while no other has a winner.
+  bool is_disturbed(std::string_view id) const {
+    if (!results_.series.contains(id)) return false;
+    const Series& series = results_.series.at(id);
+    std::size_t busy = 0;
+    for (const auto& [partitions, cells] : series)
+      if (cells[kCommitLogColumn].mark == kBusyMachine || cells[kPartitionColumn].mark == kBusyMachine) ++busy;
+    const std::vector<Finding> all = findings(id);
+    if (all.empty() && !results_.load_warning.empty()) return true;
+    return busy > 0 && (2 * busy >= series.size() || won_by(kTie, all).size() == all.size());
+  }
+
+  /// How many times the slower layout exceeds the source's average rate, if that is room to spare. A busy machine can
+  /// only understate it.
+  std::optional<double> headroom() const {
+    if (!results_.traffic || results_.traffic->bytes_per_second <= 0) return std::nullopt;
+    const std::string_view id = results_.series.contains("like_rate") ? "like_rate" : "like_async_rate";
+    if (!results_.series.contains(id)) return std::nullopt;
+    const Cells& cells = results_.series.at(id).begin()->second;
+    for (const std::size_t column : {kCommitLogColumn, kPartitionColumn})
+      if (!cells[column].measured() || cells[column].mark == kTooSmall) return std::nullopt;
+    const double slower = std::min(cells[kCommitLogColumn].median(), cells[kPartitionColumn].median());
+    const double factor = slower * kMiB / results_.traffic->bytes_per_second;
+    return factor >= kHeadroomMin ? std::optional(factor) : std::nullopt;
+  }
+
+  void choose() {
+    const auto was_measured = [&](const Subject& subject) { return results_.series.contains(subject.metric_id); };
+    const Subject* const deciding = std::ranges::find_if(kSpeeds, was_measured);
+    const std::string place = results_.simulated_disk == nullptr
+                                  ? "this machine"
+                                  : fmt::format("a simulated {} disk", results_.simulated_disk->name);
+    if (deciding == std::end(kSpeeds)) {
+      say("choice", "No layout is recommended, because no speed was compared.");
+    } else if (is_disturbed(deciding->metric_id)) {
+      choose_by_counts(metric_of(deciding->metric_id));
+    } else if (const std::optional<double> factor = headroom()) {
+      advice_.layout = "either";
+      say("choice", fmt::format("On {}, both layouts carry this traffic with room to spare: the slower one writes {} "
+                                "the source's average rate.",
+                                place, factors_text({*factor})));
+    } else if (findings(deciding->metric_id).empty()) {
+      say("choice", fmt::format("No layout is recommended, because the deciding result, \"{}\", was too small or "
+                                "failed; see the marks and failures, and run again.",
+                                metric_of(deciding->metric_id).title));
+    } else {
+      choose_by_speed(fmt::format("{} {}", results_.traffic ? "For this traffic on" : "On", place));
+    }
+  }
+
+  void choose_by_counts(const Metric& speed) {
+    advice_.is_busy = true;
+    std::string text = "The machine was busy, so stop other programs and run again to compare speeds";
+    if (const Metric* const count = main_count_of(speed)) {
+      const std::vector<Finding> all = findings(count->id);
+      if (const Finding* const last = last_win(all)) {
+        advice_.layout = last->verdict.winner;
+        text += fmt::format("; the counts favour {} ({})", advice_.layout, count_text(*count, *last));
+      } else if (!all.empty()) {
+        text += "; the counts favour neither layout";
+      }
+    }
+    say("choice", text + ".");
+  }
+
+  void choose_by_speed(const std::string& scope) {
     for (const Subject& subject : kSpeeds) {
       const std::vector<Finding> all = findings(subject.metric_id);
-      if (!all.empty()) advice_.layout = "either";
-      if (advice_.layout.empty() && results_.series.contains(subject.metric_id)) {
-        say("choice", fmt::format("No layout is recommended, because the deciding result, \"{}\", has no verdict.",
-                                  metric_of(subject.metric_id).title));
-        return {};
-      }
-      const auto last =
-          std::find_if(all.rbegin(), all.rend(), [](const Finding& f) { return f.verdict.winner != kTie; });
-      if (last == all.rend()) continue;
+      const Finding* const last = last_win(all);
+      if (last == nullptr) continue;
       advice_.layout = last->verdict.winner;
-      const std::vector<Finding> wins = won_by(advice_.layout, all);
-      say("choice", fmt::format("{}, use {} for {}{}. {}", scope, advice_.layout, subject.phrase, where_text(wins, all),
-                                evidence_text(metric_of(subject.metric_id), wins.front())));
-      if (!results_.traffic) say("crossover", crossover_text(all, wins.front()));
-      return subject.metric_id;
+      std::vector<Finding> wins = won_by(advice_.layout, all);
+      const Finding first_win = wins.front();
+      // "From" claims all higher counts, so it needs a win at each of them.
+      const bool wins_onwards =
+          wins.size() > 1 && last->is_last_row && first_win.partitions == all[all.size() - wins.size()].partitions;
+      if (!wins_onwards) wins = {*last};
+      const std::string where = results_.traffic ? ""
+                                                 : fmt::format(" {} {}", wins_onwards ? "from" : "at",
+                                                               partitions_text(wins.front().partitions));
+      say("choice", fmt::format("{}, use {}:{} it is {} better for {}.", scope, advice_.layout, where,
+                                winning_factors_text(wins), subject.phrase));
+      if (all.size() > 1) say("crossover", crossover_text(all, first_win));
+      return;
     }
-    say("choice", advice_.layout.empty()
-                      ? "No layout is recommended, because no speed was compared."
-                      : scope + ", either layout will do: they tie in every comparison of speed that has a verdict.");
-    return {};
+    advice_.layout = "either";
+    say("choice", scope + ", either layout will do: they tie in every comparison of speed that has a verdict.");
   }
 
-  std::string evidence_text(const Metric& metric, const Finding& win) const {
-    std::string text = fmt::format("At {} it measures {} {}", partitions_text(win.partitions),
-                                   values_text(*win.cells, advice_.layout), metric.unit);
-    const Metric& cause = metric_of(metric.causes.front());
-    for (const Finding& finding : findings(cause.id))
-      if (finding.partitions == win.partitions)
-        text += fmt::format(" ({}: {})", cause.title, values_text(*finding.cells, advice_.layout));
-    return text + ".";
+  static const Finding* last_win(const std::vector<Finding>& all) {
+    const auto last =
+        std::find_if(all.rbegin(), all.rend(), [](const Finding& each) { return each.verdict.winner != kTie; });
+    return last == all.rend() ? nullptr : &*last;
   }
 
   static std::string crossover_text(std::span<const Finding> all, const Finding& first_win) {
-    if (all.size() == 1) return "The crossover is unknown, because only one partition count has a verdict.";
     for (std::size_t i = 1; i < all.size(); ++i) {
       const bool wins_below = all[i - 1].verdict.winner == first_win.verdict.winner;
       if (wins_below == (all[i].verdict.winner == first_win.verdict.winner)) continue;
@@ -199,11 +272,11 @@ class Adviser {
     std::vector<std::string> parts;
     for (const Subject& subject : kCosts) {
       const std::vector<Finding> losses = won_by(other_layout(layout), findings(subject.metric_id));
-      if (losses.empty()) continue;
-      parts.push_back(fmt::format("{} ({} {})", subject.phrase, values_text(*losses.back().cells, layout),
-                                  metric_of(subject.metric_id).unit));
+      if (losses.empty() || !losses.back().verdict.disk_share) continue;
+      parts.push_back(
+          fmt::format("{} less disk for {}", percent_text(*losses.back().verdict.disk_share), subject.phrase));
     }
-    if (!parts.empty()) say("cost", fmt::format("The price of {} is {}.", layout, list_text(parts)));
+    if (!parts.empty()) say("cost", fmt::format("{} needs {}.", other_layout(layout), list_text(parts)));
   }
 
   void describe_traffic(const TrafficSummary& traffic) {
@@ -214,21 +287,27 @@ class Adviser {
                       size_text(traffic.stored_bytes / kMiB), size_text((*disk.cells)[kCommitLogColumn].median()),
                       size_text((*disk.cells)[kPartitionColumn].median()), compaction_caveat(traffic)));
     }
-    say("load", traffic.bytes_per_second > 0
-                    ? fmt::format("The source received about {} MiB/s on average in the last hour.",
-                                  number_text(traffic.bytes_per_second / kMiB))
-                    : "The source received almost nothing in the last hour, so the shares of the topics and partitions "
-                      "are those of the stored records.");
+    if (traffic.bytes_per_second <= 0) {
+      say("load", "The source received almost nothing in the last hour, so the replay follows the stored records.");
+      return;
+    }
+    say("load", fmt::format("The source received about {} MiB/s on average in the last hour{}.",
+                            number_text(traffic.bytes_per_second / kMiB),
+                            advice_.is_busy && headroom() ? ", which both layouts carry with room to spare" : ""));
   }
 
   void compare_implementations() {
-    const std::string ours = wins_text(kColumnNames[kPartitionColumn], kImplementations);
-    const std::string theirs = wins_text(kColumnNames[kKafkaColumn], kImplementations);
-    if (ours.empty() && theirs.empty()) return;
-    std::string text = "Braid's partition layout against Apache Kafka shows what the implementation gives.";
-    if (!theirs.empty()) text += fmt::format(" Kafka is better for {}.", theirs);
-    if (!ours.empty()) text += fmt::format(" Braid is better for {}.", ours);
-    say("implementation", text);
+    std::vector<std::string> parts;
+    for (const auto& [name, column] : {std::pair("Kafka", kKafkaColumn), std::pair("Braid", kPartitionColumn)})
+      if (const std::string wins = wins_text(kColumnNames[column], kImplementations); !wins.empty())
+        parts.push_back(fmt::format("{} is better for {}", name, wins));
+    if (!parts.empty()) say("implementation", fmt::format("With the same layout, {}.", fmt::join(parts, "; ")));
+    for (const Finding& small : findings("defaults_rate", {kCommitLogColumn, kKafkaColumn}))
+      if (small.is_last_row)
+        say("defaults", fmt::format("With default durability, Braid acknowledges {} small writes per second after an "
+                                    "fsync, and Kafka {} without one.",
+                                    number_text((*small.cells)[kCommitLogColumn].median()),
+                                    number_text((*small.cells)[kKafkaColumn].median())));
   }
 
   void state_limits() {
@@ -250,7 +329,7 @@ class Adviser {
   }
 
   void suggest_settings() {
-    if (advice_.layout.empty() || advice_.layout == "either") return;
+    if (advice_.layout.empty() || advice_.layout == "either" || advice_.is_busy) return;
     advice_.settings.push_back({fmt::format("storage.layout={}", advice_.layout), "when a data directory is created"});
     if (advice_.layout != kColumnNames[kCommitLogColumn]) return;
     suggest_compact_queues();
@@ -258,37 +337,24 @@ class Adviser {
       return !won_by(kColumnNames[kPartitionColumn], findings(id)).empty();
     };
     if (!loses("cold_one_rate") && !loses("cold_all_rate") && !loses("like_read_rate")) return;
-    std::string reason = "on topics that are replayed from the disk; it moves records into segments after an hour";
-    if (const std::vector<Finding> relocated = findings("relocated_rate"); !relocated.empty())
-      reason += fmt::format(", from which one partition is read at {} MiB/s",
-                            values_text(*relocated.back().cells, advice_.layout));
-    advice_.settings.push_back({"commitlog.relocate.after.ms=3600000", reason});
+    advice_.settings.push_back({"commitlog.relocate.after.ms=3600000", "on topics that are replayed from the disk"});
   }
 
+  /// Only where the default format does not solve the problem by itself.
   void suggest_compact_queues() {
-    constexpr std::string_view kSetting = "consumequeue.format=compact";
-    if (const std::vector<Finding> compact = findings("compact_index_size"); !compact.empty()) {
-      advice_.settings.push_back(
-          {std::string(kSetting),
-           fmt::format("on topics with many small records per batch; the index of tiny compressed records is then {} % "
-                       "of the data",
-                       number_text((*compact.back().cells)[kCommitLogColumn].median()))});
-    }
+    constexpr const char* kSetting = "consumequeue.format=compact";
+    if (!won_by(kColumnNames[kPartitionColumn], findings("tiny_index_size")).empty())
+      advice_.settings.push_back({kSetting, "on topics with many small records per batch"});
     if (!results_.traffic) return;
-    constexpr double kQueueBytesPerRecord = 20;
-    constexpr std::size_t kNamesMax = 5;
     std::vector<std::string> names;
     for (const TopicSummary& topic : results_.traffic->topics)
-      if (topic.records_per_batch > 2 && kQueueBytesPerRecord * topic.records_per_batch > topic.batch_bytes / 10)
+      if (!topic.has_tags && !becomes_compact(topic) && topic.records_per_batch > 2 &&
+          kRocketMqBytesPerRecord * topic.records_per_batch > topic.batch_bytes / 10)
         names.push_back(topic.name);
-    if (names.empty()) return;
-    if (const std::size_t count = names.size(); count > kNamesMax) {
-      names.resize(kNamesMax);
-      names.push_back(fmt::format("{} more", count - kNamesMax));
-    }
-    advice_.settings.push_back(
-        {std::string(kSetting),
-         fmt::format("on {}, where the default index exceeds 10 % of the data", list_text(names))});
+    if (!names.empty())
+      advice_.settings.push_back(
+          {kSetting, fmt::format("on {}, where the index exceeds 10 % of the data and auto does not convert it",
+                                 short_list_text(std::move(names)))});
   }
 
   const Results& results_;

@@ -11,7 +11,8 @@ namespace braid::bench {
 /// What follows from the results. It rests only on comparisons that have a verdict, so never on a marked cell.
 struct Recommendation {
   struct Statement {
-    std::string_view topic;  // choice, crossover, commitlog, partition, cost, disk, load, implementation or limits
+    std::string_view
+        topic;  // choice, crossover, commitlog, partition, cost, disk, load, implementation, defaults or limits
     std::string text;
   };
   struct Setting {
@@ -19,9 +20,10 @@ struct Recommendation {
     std::string reason;
   };
 
-  std::string_view layout = {};            // "commitlog", "partition", "either", or empty if no speed has a verdict
-  std::vector<Statement> statements = {};  // the first is always the choice
+  std::string_view layout = {};            // "commitlog", "partition", "either", or empty
+  std::vector<Statement> statements = {};  // the first is the choice: one sentence with at most three numbers
   std::vector<Setting> settings = {};
+  bool is_busy = false;  // other programs disturbed the speeds, so `layout` rests on counts
 };
 
 Recommendation recommend(const Results& results);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tools/bench/report/comparison_output.h"
+#include "tools/bench/report/queue_format.h"
 
 namespace braid::bench::recommendation_test {
 
@@ -21,7 +22,9 @@ Results typical_results() {
       {"cold_one_rate", {{48, row(100, 200, 210)}, {1024, row(50, 200, 400)}}},
       {"create_time", {{48, row(1, 8)}}},
       {"tiny_index_size", {{48, row(500, 0.1)}}},
-      {"compact_index_size", {{48, row(0.8, 0.1)}}},
+      {"index_size", {{48, row(1.9, 0.05)}}},
+      {"defaults_rate", {{48, row(300, 100, 200)}}},
+      {"cold_one_disk_reads", {{48, row(64, 2)}}},
   };
   return results;
 }
@@ -32,6 +35,21 @@ std::string said(const Results& results, std::string_view topic) {
   return "";
 }
 
+/// Also checks that it is one sentence with at most three numbers.
+std::string headline(const Results& results) {
+  const std::string text = said(results, "choice");
+  int numbers = 0;
+  for (std::size_t i = 1; i < text.size(); ++i)
+    if (text[i - 1] == ' ' && text[i] >= '0' && text[i] <= '9') ++numbers;
+  EXPECT_LE(numbers, 3) << text;
+  EXPECT_TRUE(text.ends_with('.') && text.find(". ") == std::string::npos) << text;
+  return text;
+}
+
+void mark_busy(Results& results, std::string_view id) {
+  for (auto& [partitions, cells] : results.series.at(id)) cells[kPartitionColumn].mark = kBusyMachine;
+}
+
 std::vector<std::string> settings_of(const Results& results) {
   std::vector<std::string> settings;
   for (const auto& each : recommend(results).settings) settings.push_back(each.setting);
@@ -40,25 +58,55 @@ std::vector<std::string> settings_of(const Results& results) {
 
 TEST(Recommendation, NamesTheLayoutTheCrossoverTheLossesTheCostAndTheSettings) {
   const Results results = typical_results();
-  EXPECT_EQ(said(results, "choice"),
-            "On this machine, use commitlog for writes that wait for an fsync from 48 partitions. At 48 partitions it "
-            "measures 300 against 100 acks/s (fsyncs per acknowledgement: 0.05 against 1).");
+  EXPECT_EQ(headline(results),
+            "On this machine, use commitlog: from 48 partitions it is 3.0× to 4.0× better for writes that wait for an "
+            "fsync.");
   EXPECT_EQ(said(results, "crossover"), "The crossover lies between 1 and 48 partitions: at 1, the layouts tie.");
-  EXPECT_EQ(said(results, "commitlog"), "commitlog is also better for topic creation (8.0× at 48 partitions).");
   EXPECT_EQ(said(results, "partition"),
-            "partition is better for replaying single partitions from the disk (2.0× to 4.0× from 48 partitions).");
-  EXPECT_EQ(said(results, "cost"),
-            "The price of commitlog is a larger index for tiny compressed records (500 against 0.1 % of data).");
+            "partition is better for replaying single partitions from the disk (2.0× to 4.0×).");
+  EXPECT_EQ(said(results, "cost"), "partition needs 83 % less disk for tiny compressed records.");
+  EXPECT_EQ(said(results, "defaults"),
+            "With default durability, Braid acknowledges 300 small writes per second after an fsync, and Kafka 200 "
+            "without one.");
+  EXPECT_EQ(recommend(results).statements.size(), 6U);
   EXPECT_EQ(settings_of(results), (std::vector<std::string>{"storage.layout=commitlog", "consumequeue.format=compact",
                                                             "commitlog.relocate.after.ms=3600000"}));
   EXPECT_TRUE(comparison_text(results).starts_with("Recommendation\n  On this machine, use commitlog"));
 }
 
 TEST(Recommendation, CreditsTheImplementationOnlyWithPartitionAgainstKafka) {
-  EXPECT_TRUE(
-      said(typical_results(), "implementation")
-          .ends_with("Kafka is better for replaying single partitions from the disk (2.0× at 1,024 partitions). "
-                     "Braid is better for writes that wait for an fsync (2.0× to 11.0× from 1 partition)."));
+  EXPECT_EQ(said(typical_results(), "implementation"),
+            "With the same layout, Kafka is better for replaying single partitions from the disk (2.0×); Braid is "
+            "better for writes that wait for an fsync (2.0× to 11.0×).");
+}
+
+TEST(Recommendation, KeepsItsItemsShortAndAsksForNoFormatThatTheDefaultChooses) {
+  Results results = typical_results();
+  for (const std::string_view id : {"bulk_rate", "tail_rate", "warm_rate"}) results.series[id] = {{48, row(1, 2)}};
+  results.series["tiny_index_size"] = {{48, row(0.8, 0.1)}};
+  EXPECT_EQ(said(results, "partition"), "partition is better for bulk writes (2.0×), tail reads (2.0×) and 2 more.");
+  EXPECT_EQ(said(results, "cost"), "");
+  EXPECT_EQ(settings_of(results).size(), 2U);
+}
+
+TEST(Recommendation, OnABusyMachineSaysWhatToDoAndJudgesTheCounts) {
+  Results results = typical_results();
+  mark_busy(results, "durable_rate");
+  mark_busy(results, "cold_one_rate");
+  EXPECT_EQ(headline(results),
+            "The machine was busy, so stop other programs and run again to compare speeds; the counts favour commitlog "
+            "(fsyncs per acknowledgement: 0.05 against 1).");
+  EXPECT_EQ(said(results, "partition"),
+            "partition is better for replaying single partitions from the disk (disk reads per MiB: 2 against 64).");
+  EXPECT_EQ(recommend(results).layout, "commitlog");
+  EXPECT_TRUE(recommend(results).is_busy);
+  EXPECT_NE(comparison_text(results).find("commitlog wins by 20.0× at 48 partitions"), std::string::npos);
+
+  results.series["durable_rate"][1] = row(100, 101);
+  EXPECT_TRUE(recommend(results).is_busy) << "one quiet tie does not make the layouts equal";
+  results.series["durable_rate"][48] = row(300, 100);
+  EXPECT_FALSE(recommend(results).is_busy);
+  EXPECT_EQ(said(results, "limits"), "Results that were left out: 3 marked \"busy machine\".");
 }
 
 TEST(Recommendation, FollowsTheFiguresWhenSeparateLogsWin) {
@@ -69,48 +117,67 @@ TEST(Recommendation, FollowsTheFiguresWhenSeparateLogsWin) {
   EXPECT_EQ(settings_of(results), std::vector<std::string>{"storage.layout=partition"});
 }
 
-TEST(Recommendation, IgnoresMarkedCells) {
-  Results results;
-  results.series["durable_rate"] = {{48, row(300, 100)}};
-  results.series["durable_rate"][48][kPartitionColumn].mark = kBusyMachine;
-  EXPECT_EQ(recommend(results).layout, "");
-  EXPECT_EQ(said(results, "limits"), "Results that were left out: 1 marked \"busy machine\".");
-  results.series["durable_rate"][1] = row(100, 101);
-  EXPECT_EQ(recommend(results).layout, "either");
-  EXPECT_TRUE(settings_of(results).empty());
-}
-
 TEST(Recommendation, LetsNoLesserResultDecideIfTheMainOneHasNoVerdict) {
   Results results;
   results.series = {{"durable_rate", {{48, row(300, 100)}}}, {"create_time", {{48, row(1, 8)}}}};
-  results.series["durable_rate"][48][kPartitionColumn].mark = kBusyMachine;
+  results.series["durable_rate"][48][kPartitionColumn].mark = kTooSmall;
   EXPECT_EQ(recommend(results).layout, "");
-  EXPECT_EQ(said(results, "choice"),
-            "No layout is recommended, because the deciding result, \"Durable writes\", has no verdict.");
-  EXPECT_EQ(said(results, "commitlog"), "commitlog is better for topic creation (8.0× at 48 partitions).");
+  EXPECT_TRUE(
+      headline(results).starts_with("No layout is recommended, because the deciding result, \"Durable writes\""));
+  EXPECT_EQ(said(results, "commitlog"), "commitlog is better for topic creation (8.0×).");
   EXPECT_TRUE(settings_of(results).empty());
 }
 
 TEST(Recommendation, ClaimsNothingForPartitionCountsWithoutAResult) {
   Results results = typical_results();
   results.series["durable_rate"][10'000][kPartitionColumn].error = "the --time-limit was reached";
-  EXPECT_TRUE(said(results, "choice")
-                  .starts_with("On this machine, use commitlog for writes that wait for an fsync at 48 and 1,024 "));
+  EXPECT_TRUE(headline(results).starts_with("On this machine, use commitlog: at 1,024 partitions it is 4.0× better"));
   EXPECT_EQ(said(results, "limits"), "Results that were left out: 1 that failed or did not run.");
+}
+
+TEST(Recommendation, SaysWhenBothLayoutsHaveRoomToSpare) {
+  Results results;
+  results.traffic = TrafficSummary{.bytes_per_second = 1 << 20};
+  results.series = {{"like_rate", {{60, row(90, 30)}}}};
+  EXPECT_EQ(headline(results),
+            "On this machine, both layouts carry this traffic with room to spare: the slower one writes 30.0× the "
+            "source's average rate.");
+  EXPECT_EQ(recommend(results).layout, "either");
+  EXPECT_EQ(said(results, "commitlog"), "commitlog is better for writes that wait for an fsync (3.0×).");
+
+  results.traffic->bytes_per_second *= 10;
+  EXPECT_EQ(headline(results),
+            "For this traffic on this machine, use commitlog: it is 3.0× better for writes that wait for an fsync.");
+  mark_busy(results, "like_rate");
+  EXPECT_FALSE(said(results, "load").ends_with("with room to spare."));
+  results.traffic->bytes_per_second /= 10;
+  EXPECT_TRUE(said(results, "load").ends_with("with room to spare."));
+}
+
+TEST(Recommendation, PredictsWhichQueuesTheDefaultFormatConverts) {
+  TopicSummary topic{.partitions = 4, .stored_bytes = 1e8, .batch_bytes = 1000, .records_per_batch = 100};
+  EXPECT_TRUE(becomes_compact(topic));
+  topic.has_tags = true;
+  EXPECT_FALSE(becomes_compact(topic));
+  EXPECT_FALSE(becomes_compact(QueueShape{50'000, 100, 10})) << "below 1 MiB";
+  EXPECT_FALSE(becomes_compact(QueueShape{1e6, 100, 100})) << "below a quarter of the data";
+  EXPECT_FALSE(becomes_compact(QueueShape{1e6, 3, 30})) << "it would not halve";
 }
 
 TEST(Recommendation, AnswersWhichLayoutAndHowMuchDiskForSampledTraffic) {
   Results results;
   results.simulated_disk = storage::find_disk_model("hdd");
-  results.traffic = TrafficSummary{.topics = {{.name = "clicks", .batch_bytes = 1000, .records_per_batch = 100},
-                                              {.name = "images", .batch_bytes = 100'000, .records_per_batch = 10}},
-                                   .stored_bytes = 10.0 * (1 << 30)};
+  results.traffic =
+      TrafficSummary{.topics = {{.name = "clicks", .partitions = 1, .batch_bytes = 1000, .records_per_batch = 100},
+                                {.name = "images", .partitions = 1, .batch_bytes = 100'000, .records_per_batch = 10}},
+                     .stored_bytes = 10.0 * (1 << 30)};
   results.series = {{"like_rate", {{60, row(90, 30)}}}, {"like_disk", {{60, row(12'288, 10'240)}}}};
   EXPECT_TRUE(said(results, "choice").starts_with("For this traffic on a simulated hdd disk, use commitlog"));
   EXPECT_EQ(
       said(results, "disk"),
       "One replica of the 10 GiB that the source retains needs about 12 GiB on commitlog and 10 GiB on partition.");
-  EXPECT_EQ(recommend(results).settings.back().reason, "on clicks, where the default index exceeds 10 % of the data");
+  EXPECT_EQ(recommend(results).settings.back().reason,
+            "on clicks, where the index exceeds 10 % of the data and auto does not convert it");
 
   results.traffic->topics[1].configs["cleanup.policy"] = "compact";
   results.traffic->topics[1].stored_bytes = 4.0 * (1 << 30);

@@ -5,12 +5,15 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "storage/env/disk_model.h"
+#include "tools/bench/host/loopback.h"
 #include "tools/bench/host/machine.h"
+#include "tools/bench/host/probe.h"
 #include "tools/bench/sample/traffic_summary.h"
 
 namespace braid::bench {
@@ -25,13 +28,16 @@ inline constexpr std::array<std::string_view, 3> kColumnNames = {"commitlog", "p
 inline constexpr std::string_view kTooSmall = "too small";
 inline constexpr std::string_view kBusyMachine = "busy machine";
 inline constexpr std::string_view kColdJvm = "cold JVM";
+inline constexpr std::string_view kWrongSource = "wrong source";
 
 /// One metric of one broker at one partition count. With neither samples nor an error, it is not measurable there.
 struct Cell {
   std::vector<double> samples = {};  // one per round
   std::string error = {};
-  std::string_view mark = {};  // one of the three above, or empty
+  std::string_view mark = {};  // one of those above, or empty
   std::string mark_reason = {};
+  std::set<std::size_t> marked_rounds = {};  // indexes of the samples during which the machine's speed changed
+  int repeats = 0;                           // of reads that came from the wrong place
 
   bool measured() const { return !samples.empty() && error.empty(); }
   // These three need at least one sample.
@@ -57,6 +63,16 @@ struct WarmUp {
   std::vector<double> rates = {};  // per second, in each turn
 };
 
+/// The machine before and after one round of all brokers.
+struct ProbedRound {
+  std::string_view case_name = {};
+  std::int32_t partitions = 0;
+  std::size_t index = 0;
+  Probe before = {};
+  Probe after = {};
+  std::string change = {};  // empty if the round is not marked
+};
+
 /// Everything that a comparison reports.
 struct Results {
   std::string started_at = {};
@@ -73,6 +89,12 @@ struct Results {
   std::vector<WarmUp> warm_ups = {};
   const storage::DiskModel* simulated_disk = nullptr;
   std::optional<TrafficSummary> traffic = {};  // with --like
+  Loopback loopback = {};
+  double foreign_cores = 0;       // that other programs used at the start
+  std::string load_warning = {};  // empty unless that was too much
+  std::vector<ProbedRound> rounds = {};
+  std::string probe_failure = {};
+  std::uint64_t written_bytes = 0;  // by the brokers that have ended, and by the probes
 };
 
 }  // namespace braid::bench

@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <cmath>
+#include <limits>
 #include <vector>
 
 namespace braid::bench {
@@ -12,14 +14,29 @@ std::string factor_text(double factor) {
   return factor < 100 ? fmt::format("{:.1f}×", factor) : number_text(factor) + "×";
 }
 
-/// These cases count bytes that do not depend on timing, so their single round has no noise.
-bool is_exact(const Metric& metric) { return metric.case_name == "index" || metric.case_name == "like-disk"; }
+/// The ratios between the two cells in each round, sorted. `offset` is added to both values.
+std::vector<double> round_ratios(const Cell& ours, const Cell& theirs, double offset, bool with_marked) {
+  std::vector<double> ratios;
+  for (std::size_t round = 0; round < std::min(ours.samples.size(), theirs.samples.size()); ++round) {
+    if (!with_marked && (ours.marked_rounds.contains(round) || theirs.marked_rounds.contains(round))) continue;
+    const double dividend = ours.samples[round] + offset;
+    const double divisor = theirs.samples[round] + offset;
+    if (divisor > 0)
+      ratios.push_back(dividend / divisor);
+    else
+      ratios.push_back(dividend > 0 ? std::numeric_limits<double>::infinity() : 1);
+  }
+  std::ranges::sort(ratios);
+  return ratios;
+}
 
 }  // namespace
 
 std::string Verdict::text() const {
   if (winner.empty()) return mark.empty() ? "-" : std::string(mark);
-  return winner == kTie || !factor ? std::string(winner) : fmt::format("{} {}", winner, factor_text(*factor));
+  if (winner == kTie || !factor) return std::string(winner);
+  if (disk_share) return fmt::format("{}, {} less disk", winner, percent_text(*disk_share));
+  return fmt::format("{} {}", winner, factor_text(*factor));
 }
 
 Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing) {
@@ -28,15 +45,22 @@ Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing) {
   if (!ours.measured() || !theirs.measured()) return {};
   if (!ours.mark.empty() || !theirs.mark.empty())
     return {.winner = {}, .mark = ours.mark.empty() ? theirs.mark : ours.mark};
-  const bool ours_is_higher = ours.median() > theirs.median();
-  const Cell& high = ours_is_higher ? ours : theirs;
-  const Cell& low = ours_is_higher ? theirs : ours;
-  Verdict verdict{.winner = kTie};
-  if (low.median() > 0) verdict.factor = high.median() / low.median();
+  const Scale scale = scale_of(metric);
+  const bool is_size = scale != Scale::kTimed && scale != Scale::kCount;
+  const double offset = scale == Scale::kPercentOfData ? 100 : 0;
+  const std::vector<double> all = round_ratios(ours, theirs, offset, true);
+  const std::vector<double> unmarked = round_ratios(ours, theirs, offset, false);
+  const std::vector<double>& ratios = unmarked.size() >= 2 ? unmarked : all;
 
-  const bool knows_noise = is_exact(metric) || std::min(ours.samples.size(), theirs.samples.size()) >= 3;
+  Verdict verdict{.winner = kTie};
+  const double median = std::sqrt(ratios[(ratios.size() - 1) / 2] * ratios[ratios.size() / 2]);
+  if (median > 0 && std::isfinite(median) && scale != Scale::kPartOfDisk) verdict.factor = std::max(median, 1 / median);
+  if (verdict.factor && is_size) verdict.disk_share = 1 - 1 / *verdict.factor;
+
+  const bool knows_noise = is_size || (all.size() >= 3 && unmarked.size() >= 2);
   const double margin = knows_noise ? 1.1 : 1.5;  // see kTieRule
-  if (high.minimum() > low.maximum() && high.median() > low.median() * margin)
+  const bool ours_is_higher = ratios.front() > margin;
+  if (ours_is_higher || ratios.back() < 1 / margin)
     verdict.winner =
         kColumnNames[ours_is_higher == (metric.better == Metric::Better::kHigher) ? pairing.ours : pairing.rival];
   return verdict;
@@ -46,19 +70,24 @@ std::string summarise(const Metric& metric, const Series& series, Pairing pairin
   constexpr std::string_view kNotMeasured = "not measured";
   std::string text;
   for (const std::string_view outcome : {kColumnNames[pairing.rival], kColumnNames[pairing.ours], kTie, kTooSmall,
-                                         kBusyMachine, kColdJvm, kNotMeasured}) {
+                                         kBusyMachine, kColdJvm, kWrongSource, kNotMeasured}) {
     std::vector<std::int32_t> counts;
     std::vector<double> factors;
+    std::vector<std::string> shares;
     for (const auto& [partitions, cells] : series) {
       const Verdict verdict = judge(metric, cells, pairing);
       const std::string_view no_winner = verdict.mark.empty() ? kNotMeasured : verdict.mark;
       if ((verdict.winner.empty() ? no_winner : verdict.winner) != outcome) continue;
       counts.push_back(partitions);
       if (verdict.factor) factors.push_back(*verdict.factor);
+      if (verdict.disk_share) shares.push_back(percent_text(*verdict.disk_share));
     }
     if (counts.empty()) continue;
     text.append(text.empty() ? "" : "; ").append(outcome);
-    if (std::ranges::count(kColumnNames, outcome) > 0)
+    const bool is_win = std::ranges::count(kColumnNames, outcome) > 0;
+    if (is_win && !shares.empty())
+      text += fmt::format(" needs {} less disk", list_text(shares));
+    else if (is_win)
       text.append(factors.empty() ? " wins" : " wins by ").append(factors_text(factors));
     text.append(" at ").append(counts_text(counts));
   }
@@ -71,6 +100,8 @@ std::string factors_text(const std::vector<double>& factors) {
   const std::string most = factor_text(std::ranges::max(factors));
   return least == most ? least : fmt::format("{} to {}", least, most);
 }
+
+std::string percent_text(double share) { return fmt::format("{:.0f} %", 100 * share); }
 
 std::string list_text(const std::vector<std::string>& parts) {
   std::string text;

@@ -12,8 +12,9 @@
 namespace braid::bench {
 
 inline constexpr std::string_view kTieRule =
-    "A difference is a tie if the ranges overlap or the medians are within 10 % (within 50 % with fewer than three "
-    "rounds, except for index sizes and the disk estimate). A marked cell gets no winner.";
+    "A factor is the median of the ratios between neighbouring turns. A winner must lead by 10 % in every round, or by "
+    "50 % with fewer than three rounds. Rounds in which the machine changed are left out if two others remain; "
+    "otherwise 50 % applies too. Sizes are compared as whole disk usage. A marked cell gets no winner.";
 inline constexpr std::string_view kTie = "tie";
 
 /// Two columns to compare.
@@ -27,10 +28,11 @@ inline constexpr Pairing kImplementations{kPartitionColumn, kKafkaColumn};  // t
 /// How the columns of a pairing compare in one row.
 struct Verdict {
   std::string_view winner;            // a column name, "tie", or empty if a cell is missing or marked
-  std::optional<double> factor = {};  // the larger median divided by the smaller, unless that is 0
+  std::optional<double> factor = {};  // at least 1; none against 0, and for a part of the disk usage
   std::string_view mark = {};
+  std::optional<double> disk_share = {};  // for sizes: the part of the larger disk usage that the smaller one saves
 
-  /// For example "commitlog 3.2×".
+  /// For example "commitlog 3.2×" or "partition, 40 % less disk".
   std::string text() const;
 };
 
@@ -47,6 +49,8 @@ std::string partitions_text(std::int32_t count);
 std::string counts_text(const std::vector<std::int32_t>& counts);
 /// "2.0×" or "2.0× to 9.1×"; empty without factors.
 std::string factors_text(const std::vector<double>& factors);
+/// "40 %" for 0.4.
+std::string percent_text(double share);
 /// "a, b and c".
 std::string list_text(const std::vector<std::string>& parts);
 

@@ -11,23 +11,54 @@ Cells cells(std::vector<double> commitlog, std::vector<double> partition) {
 std::string rate_verdict(const Cells& rates) { return judge(metric_of("bulk_rate"), rates, kLayouts).text(); }
 
 TEST(Verdict, FollowsTheDirectionOfTheMetric) {
-  const Cells values = cells({90, 29, 30}, {9, 10, 11});
+  const Cells values = cells({90, 29, 33}, {9, 10, 11});
   EXPECT_EQ(rate_verdict(values), "commitlog 3.0×");
   EXPECT_EQ(judge(metric_of("restart_time"), values, kLayouts).text(), "partition 3.0×");
 }
 
 TEST(Verdict, CallsNoiseATie) {
-  EXPECT_EQ(rate_verdict(cells({11, 30, 31}, {9, 10, 12})), "tie") << "the ranges overlap";
+  EXPECT_EQ(rate_verdict(cells({9, 30, 31}, {9, 10, 12})), "tie") << "one round has no lead";
   EXPECT_EQ(rate_verdict(cells({109, 109, 109}, {100, 100, 100})), "tie");
   EXPECT_EQ(rate_verdict(cells({140, 140, 140}, {100, 100, 100})), "commitlog 1.4×");
   EXPECT_EQ(rate_verdict(cells({140, 140, 140}, {100})), "tie") << "one round shows no noise";
 }
 
-TEST(Verdict, NeedsOnlyOneRoundOfAnExactSize) {
-  for (const std::string_view id : {"like_disk", "index_size"}) {
-    EXPECT_EQ(judge(metric_of(id), cells({140}, {100}), kLayouts).text(), "partition 1.4×") << id;
-    EXPECT_EQ(judge(metric_of(id), cells({109}, {100}), kLayouts).text(), "tie") << id;
+TEST(Verdict, ComparesNeighbouringRoundsWhileTheMachineDrifts) {
+  EXPECT_EQ(rate_verdict(cells({1300, 130, 520}, {1000, 100, 400})), "commitlog 1.3×") << "the ranges overlap";
+  EXPECT_EQ(rate_verdict(cells({200, 200, 900}, {100, 400, 100})), "tie") << "the medians differ twofold";
+}
+
+TEST(Verdict, LeavesOutMarkedRoundsIfTwoOthersRemain) {
+  Cells values = cells({130, 20, 130}, {100, 100, 100});
+  EXPECT_EQ(rate_verdict(values), "tie");
+  values[kCommitLogColumn].marked_rounds = {1};
+  EXPECT_EQ(rate_verdict(values), "commitlog 1.3×");
+
+  for (const auto& [rate, verdict] : {std::pair(130.0, "tie"), std::pair(300.0, "commitlog 3.0×")}) {
+    values = cells({rate, rate, rate}, {100, 100, 100});
+    values[kPartitionColumn].marked_rounds = {0, 1};
+    EXPECT_EQ(rate_verdict(values), verdict);
   }
+}
+
+TEST(Verdict, JudgesSizesByTheirShareOfTheDisk) {
+  const auto verdict = [](std::string_view id, double commitlog, double partition) {
+    return judge(metric_of(id), cells({commitlog}, {partition}), kLayouts).text();
+  };
+  EXPECT_EQ(verdict("index_size", 1.93, 0.0483), "tie");
+  EXPECT_EQ(verdict("tiny_index_size", 506, 0.103), "partition, 83 % less disk");
+  EXPECT_EQ(verdict("like_disk", 125, 100), "partition, 20 % less disk");
+  EXPECT_EQ(verdict("retention_space", 109, 100), "tie");
+  EXPECT_EQ(verdict("tiny_index_per_record", 20, 0.004), "partition") << "a part has no meaningful factor";
+  EXPECT_EQ(summarise(metric_of("like_disk"), {{48, cells({100}, {200})}}, kLayouts),
+            "commitlog needs 50 % less disk at 48 partitions");
+}
+
+TEST(Verdict, KnowsWhichMetricsNeedAClock) {
+  for (const std::string_view id : {"durable_rate", "durable_p99", "durable_cpu", "warm_cpu", "restart_time"})
+    EXPECT_EQ(scale_of(metric_of(id)), Scale::kTimed) << id;
+  for (const std::string_view id : {"fsyncs_per_ack", "cold_one_disk_reads", "create_files", "lagging_disk_reads"})
+    EXPECT_EQ(scale_of(metric_of(id)), Scale::kCount) << id;
 }
 
 TEST(Verdict, HasNoFactorAgainstZero) {

@@ -34,6 +34,11 @@ constexpr std::array kReplayedConfigs = {"cleanup.policy",
                                          "max.compaction.lag.ms",
                                          "min.cleanable.dirty.ratio"};
 
+std::string value_in(const client::TopicConfigs& configs, const char* key) {
+  const auto found = configs.find(key);
+  return found == configs.end() ? "" : found->second.value.value_or("");
+}
+
 /// The source may have changed its limits since it stored a batch, and older brokers allow smaller segments.
 void admit_largest_batch(SampledTopic& topic) {
   std::uint64_t largest = kMiB;
@@ -51,13 +56,23 @@ class SourceSampler {
 
   Outcome<TrafficSample> run() {
     TRY_DO(connect());
-    TRY(std::vector<client::TopicMetadata> matching, find_topics());
+    TRY(std::vector<client::TopicMetadata> found, find_topics());
     TrafficSample sample;
-    std::vector<client::PartitionOffsets> ends(matching.size());
-    for (std::size_t i = 0; i < matching.size(); ++i) {
-      show_progress("describing", i, matching.size());
-      TRY(sample.topics.emplace_back(), describe(matching[i], ends[i]));
+    std::vector<client::TopicMetadata> matching;
+    std::vector<client::PartitionOffsets> ends;
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      show_progress("describing", i, found.size());
+      TRY(const client::TopicConfigs configs, client::describe_topic_configs(cluster_, found[i].name, deadline()));
+      if (!value_in(configs, "view.source").empty()) {  // its records are those of its source
+        sample.views.push_back(found[i].name);
+        continue;
+      }
+      matching.push_back(std::move(found[i]));
+      TRY(sample.topics.emplace_back(), describe(matching.back(), configs, ends.emplace_back()));
     }
+    if (matching.empty())
+      return Failure{
+          fmt::format("only views match {}, and they store nothing; select their source topics", options_.topics)};
     auto topics_left = static_cast<std::uint64_t>(std::ranges::count_if(sample.topics, has_offsets));
     std::int64_t recent_offsets = 0;
     for (std::size_t i = 0; i < matching.size(); ++i) {
@@ -117,14 +132,11 @@ class SourceSampler {
     return topics;
   }
 
-  Outcome<SampledTopic> describe(const client::TopicMetadata& metadata, client::PartitionOffsets& ends) {
-    SampledTopic topic{.name = metadata.name};
-    TRY(const client::TopicConfigs configs, client::describe_topic_configs(cluster_, topic.name, deadline()));
-    for (const char* const key : kReplayedConfigs) {
-      const auto found = configs.find(key);
-      if (found != configs.end() && !found->second.value.value_or("").empty())
-        topic.configs[key] = *found->second.value;
-    }
+  Outcome<SampledTopic> describe(const client::TopicMetadata& metadata, const client::TopicConfigs& configs,
+                                 client::PartitionOffsets& ends) {
+    SampledTopic topic{.name = metadata.name, .has_tags = !value_in(configs, "tag.header").empty()};
+    for (const char* const key : kReplayedConfigs)
+      if (std::string value = value_in(configs, key); !value.empty()) topic.configs[key] = std::move(value);
     const std::vector<std::int32_t> all = metadata.all_partitions();
     const auto offsets_at = [&](std::int64_t timestamp) {
       return client::list_offsets(cluster_, topic.name, all, {.timestamp = timestamp}, deadline());

@@ -22,8 +22,10 @@ double retention_ms_of(const SampledTopic& topic) {
 }
 
 TopicSummary describe_batches(const SampledTopic& topic) {
-  TopicSummary summary{
-      .name = topic.name, .partitions = static_cast<std::int32_t>(topic.partitions.size()), .configs = topic.configs};
+  TopicSummary summary{.name = topic.name,
+                       .partitions = static_cast<std::int32_t>(topic.partitions.size()),
+                       .configs = topic.configs,
+                       .has_tags = topic.has_tags};
   std::uint64_t records = 0;
   std::uint64_t uncompressed_bytes = 0;
   for (const ReplayableBatch& batch : topic.batches) {
@@ -104,7 +106,7 @@ std::vector<std::size_t> TrafficSample::topics_that_expire_first() const {
 }
 
 TrafficSummary TrafficSample::summary() const {
-  TrafficSummary all;
+  TrafficSummary all{.views = views};
   for (const SampledTopic& topic : topics) {
     all.topics.push_back(describe_batches(topic));
     all.sampled_batches += topic.batches.size();

@@ -34,6 +34,7 @@ struct SampledTopic {
   Settings configs = {};
   std::vector<SampledPartition> partitions = {};
   std::vector<ReplayableBatch> batches = {};
+  bool has_tags = false;
 
   /// `configs`, but without compaction if the sample has null keys, which a compacted topic rejects. A topic still
   /// stores those that it got before it became compacted.
@@ -52,7 +53,8 @@ struct PartitionShare {
 /// Batches from another cluster, and the sizes of its partitions. It exists only in memory.
 struct TrafficSample {
   std::vector<SampledTopic> topics = {};
-  bool has_recent_traffic = false;  // false: Mix::kTraffic is the same as Mix::kStored
+  bool has_recent_traffic = false;      // false: Mix::kTraffic is the same as Mix::kStored
+  std::vector<std::string> views = {};  // matching topics that were left out
 
   std::int32_t partition_count() const;
   /// The partitions that have records in this mix. They borrow from this object.

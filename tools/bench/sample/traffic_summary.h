@@ -21,6 +21,7 @@ struct TopicSummary {
   double compression_ratio = 0;
   std::set<std::string_view> codecs = {};
   std::map<std::string, std::string> configs = {};  // those that the replay applies
+  bool has_tags = false;
 };
 
 struct TrafficSummary {
@@ -28,7 +29,8 @@ struct TrafficSummary {
   std::uint64_t sampled_batches = 0;
   std::uint64_t sampled_bytes = 0;
   double stored_bytes = 0;
-  double bytes_per_second = 0;  // in the last hour; 0 if the shares are those of the stored records instead
+  double bytes_per_second = 0;          // in the last hour; 0 if the shares are those of the stored records instead
+  std::vector<std::string> views = {};  // matching topics that were left out, because they store nothing
 };
 
 }  // namespace braid::bench

@@ -14,15 +14,17 @@ namespace {
 
 constexpr double kPauseSecondsMax = 3600;
 
-/// Returns after a line or the end of standard input.
-Outcome<> pause_for_input(const Notify& notify) {
-  notify("paused: press Enter to continue");
+/// Returns after a line or the end of standard input. False if the user asked to stop.
+Outcome<bool> pause_for_input(const Notify& notify) {
+  notify("paused: press Enter to continue, or q and Enter to skip the remaining reads");
   const Deadline deadline(kPauseSecondsMax);
+  bool continues = true;
   for (char typed = 0; typed != '\n';) {
     TRY_DO(deadline.check("a line on standard input"));
     if (wait_for_events(STDIN_FILENO, POLLIN, kWaitSliceSeconds) && ::read(STDIN_FILENO, &typed, 1) != 1) break;
+    if (typed == 'q') continues = false;
   }
-  return {};
+  return continues;
 }
 
 Outcome<WorkloadResult> write_and_reread(Traffic& traffic, const BenchOptions& options, const Notify& notify) {
@@ -31,7 +33,8 @@ Outcome<WorkloadResult> write_and_reread(Traffic& traffic, const BenchOptions& o
   WorkloadResult result;
   for (int done = 0;; ++done) {
     if (options.pause) {
-      TRY_DO(pause_for_input(notify));
+      TRY(const bool continues, pause_for_input(notify));
+      if (!continues && done > 0) break;  // the first read verifies the records
     }
     if (done == options.reads) break;
     TRY(Transfer read, traffic.consume(options.workload.consume, Deadline(step_seconds)));

@@ -1,18 +1,21 @@
 // Renders the results that are embedded in report.html. Medians and verdicts are computed by `braid compare`, not here.
 
 /**
- * @typedef {{samples: number[], median?: number, min?: number, max?: number, error?: string, mark?: string, mark_reason?: string}} Cell
+ * @typedef {{samples: number[], median?: number, min?: number, max?: number, error?: string, mark?: string, mark_reason?: string,
+ *   marked_rounds?: number[]}} Cell
  * @typedef {{winner: string | null, factor: number | null, text: string, mark?: string}} Verdict
  * @typedef {{partitions: number, cells: Record<string, Cell>, versus: Record<string, Verdict>, implementation?: Verdict}} Row
- * @typedef {{id: string, kind: string, title: string, unit: string, better: string, explanation: string, minimum_size?: string,
+ * @typedef {{id: string, kind: string, title: string, unit: string, better: string, explanation: string, minimum_size?: string, is_count: boolean,
  *   versus: Record<string, string>, implementation?: string, causes: string[], rows: Row[]}} Metric
  * @typedef {{layout: string | null, statements: {topic: string, text: string}[], settings: {setting: string, reason: string}[]}} Recommendation
  * @typedef {{name: string, partitions: number, traffic_share: number, busiest_partition_share: number, stored_bytes: number,
  *   batch_bytes: number, records_per_batch: number, compression_ratio: number, codecs: string[], configs: Record<string, string>}} Topic
- * @typedef {{sampled_batches: number, sampled_bytes: number, topics: Topic[]}} Traffic
+ * @typedef {{sampled_batches: number, sampled_bytes: number, views: string[], topics: Topic[]}} Traffic
  * @typedef {{id: string, version: string, settings: Record<string, string>}} Broker
  * @typedef {{cpu: string, cores: number, memory_bytes: number, kernel: string, file_system: string}} Machine
- * @typedef {{started_at: string, seconds: number, complete: boolean, command: string, machine: Machine, brokers: Broker[],
+ * @typedef {{loopback: string, congestion_control: string, foreign_cores: number, written_bytes: number,
+ *   rounds: {case: string, partitions: number, round: number, change: string}[]}} Conditions
+ * @typedef {{started_at: string, seconds: number, complete: boolean, command: string, machine: Machine, conditions: Conditions, brokers: Broker[],
  *   tie_rule: string, warnings: string[], failures: string[], marks: string[], metrics: Metric[], recommendation: Recommendation,
  *   traffic: Traffic | null, simulated_disk: {name: string, fsync_latency_ms: number, iops: number} | null,
  *   jvm_warm_ups: {load: string, seconds: number, rates: number[]}[]}} Results
@@ -164,7 +167,7 @@ function describeRetention({ configs }) {
 }
 
 /** @param {Traffic} traffic */
-function showTraffic({ sampled_batches, sampled_bytes, topics }) {
+function showTraffic({ sampled_batches, sampled_bytes, views, topics }) {
   const shown = topics.slice(0, 30);
   const rows = shown.map((topic) => ({
     label: topic.name,
@@ -183,11 +186,17 @@ function showTraffic({ sampled_batches, sampled_bytes, topics }) {
   const more = shown.length < topics.length ? ` These are the ${shown.length} busiest of ${topics.length} topics; results.json has all.` : "";
   byId("traffic").append(
     element("p", { class: "muted" }, `The replay used ${formatNumber(sampled_batches)} sampled batches (${formatBytes(sampled_bytes)}).${more}`),
+    views.length > 0 ? element("p", { class: "muted" }, `Views that were left out, because they store nothing: ${views.join(", ")}.`) : "",
     element("article", { class: "card" }, table(columns, rows, "stack")),
   );
 }
 
 // The verdict.
+
+/** @param {Metric} metric */
+function causesOf(metric) {
+  return metric.causes.flatMap((id) => results.metrics.filter((each) => each.id === id));
+}
 
 /** @param {Verdict | undefined} verdict Undefined where the case does not run at that partition count. */
 function verdictCell(verdict) {
@@ -198,16 +207,21 @@ function verdictCell(verdict) {
 }
 
 /**
+ * A result that other programs disturbed is followed by its main count, which needs no clock.
  * @param {string} title
  * @param {string} meaning
  * @param {(row: Row) => Verdict | undefined} verdictOf
  */
 function verdictCard(title, meaning, verdictOf) {
   const counts = [...new Set(resultMetrics.flatMap((metric) => metric.rows.map((row) => row.partitions)))].sort((a, b) => a - b);
-  const rows = resultMetrics.map((metric) => ({
-    label: element("a", { href: `#${metric.id}` }, metric.title),
-    cells: counts.map((count) => metric.rows.find((row) => row.partitions === count)).map((row) => verdictCell(row && verdictOf(row))),
-  }));
+  const cellsOf = (/** @type {Metric} */ metric) =>
+    counts.map((count) => metric.rows.find((row) => row.partitions === count)).map((row) => verdictCell(row && verdictOf(row)));
+  const rows = resultMetrics.flatMap((metric) => {
+    const result = { label: element("a", { href: `#${metric.id}` }, metric.title), cells: cellsOf(metric) };
+    const count = causesOf(metric).find((cause) => cause.is_count && cause.rows.some((row) => verdictOf(row)?.winner));
+    if (!count || !metric.rows.some((row) => verdictOf(row)?.mark === "busy machine")) return [result];
+    return [result, { label: element("span", {}, count.title), cells: cellsOf(count), kind: "count" }];
+  });
   const grid = table(["", ...counts.map(formatPartitions)], rows, "stack");
   return element("article", { class: "card" }, element("h3", {}, title), element("p", { class: "muted" }, meaning), grid);
 }
@@ -293,7 +307,8 @@ function drawChart(metric) {
 function valueCell(cell) {
   if (cell.median === undefined) return element("td", { class: "muted" }, cell.error ? "no result" : "-");
   const mark = cell.mark ? element("small", { class: "mark", title: cell.mark_reason ?? "" }, cell.mark) : "";
-  return element("td", {}, formatNumber(cell.median), element("small", {}, formatRange(cell)), mark);
+  const rounds = cell.marked_rounds ? element("small", { class: "mark" }, `machine changed in round ${cell.marked_rounds.join(", ")}`) : "";
+  return element("td", {}, formatNumber(cell.median), element("small", {}, formatRange(cell)), mark, rounds);
 }
 
 /**
@@ -315,7 +330,7 @@ function valuesTable(metric, causes) {
 
 /** @param {Metric} metric */
 function metricCard(metric) {
-  const causes = metric.causes.flatMap((id) => results.metrics.filter((each) => each.id === id));
+  const causes = causesOf(metric);
   const fact = (/** @type {string} */ label, /** @type {string} */ text) => element("p", {}, element("strong", {}, `${label}: `), text);
   return element(
     "article",
@@ -346,9 +361,22 @@ function factsCard(heading, facts) {
 function showSetup() {
   const { cpu, cores, kernel, file_system, memory_bytes } = results.machine;
   const memory = `${formatNumber(memory_bytes / 2 ** 30)} GiB`;
-  byId("subtitle").append(`Measured on ${results.started_at.slice(0, 10)} with ${cores} cores, ${memory} of memory and ${file_system}.`);
+  const { congestion_control, loopback, foreign_cores, written_bytes } = results.conditions;
+  byId("subtitle").append(
+    `Measured on ${results.started_at.slice(0, 10)} with ${cores} cores, ${memory} of memory, ${file_system} and TCP ${congestion_control}.`,
+  );
   byId("command").append(results.command);
-  const machine = { CPU: cpu, cores: String(cores), memory, kernel, "file system": file_system, "run time": `${formatNumber(results.seconds)} s` };
+  const machine = {
+    CPU: cpu,
+    cores: String(cores),
+    memory,
+    kernel,
+    "file system": file_system,
+    network: loopback,
+    "other programs at the start": `${foreign_cores.toFixed(2)} cores`,
+    written: formatBytes(written_bytes),
+    "run time": `${formatNumber(results.seconds)} s`,
+  };
   const warmUps = results.jvm_warm_ups.map(({ load, seconds, rates }) => [
     `warm-up with ${load}`,
     `${formatNumber(seconds)} s, from ${formatNumber(rates[0] ?? 0)} to ${formatNumber(rates[rates.length - 1] ?? 0)} per second`,
@@ -377,6 +405,9 @@ function showNotices() {
   // The first warning of a run on a simulated disk says so, and belongs above the recommendation.
   warnings.forEach((text, i) => byId(results.simulated_disk && i === 0 ? "simulation" : "notices").append(element("p", { class: "notice" }, text)));
   showList("marks", "Marked measurements, which get no winner", results.marks);
+  const changed = results.conditions.rounds.filter((round) => round.change);
+  const describe = (/** @type {Conditions["rounds"][0]} */ each) => `${formatPartitions(each.partitions)}, ${each.case}, round ${each.round}: ${each.change}`;
+  showList("rounds", "Rounds in which the machine changed", changed.map(describe));
   showList("failures", "Measurements without a result", results.failures);
 }
 
