@@ -22,7 +22,8 @@ HOUR_MS = 3_600_000
 class OneBroker(CliCase):
     @classmethod
     def setUpClass(cls):
-        cls.bootstrap = f"127.0.0.1:{cls.enterClassContext(Broker(FAST_GROUPS | {'log.retention.ms': -1})).port}"
+        cls.broker = cls.enterClassContext(Broker(FAST_GROUPS | {"log.retention.ms": -1, "storage.layout": "commitlog"}))
+        cls.bootstrap = f"127.0.0.1:{cls.broker.port}"
 
     def write(self, topic, records):
         self.braid(f"topic produce {topic} --json", stdin="".join(json.dumps(record) + "\n" for record in records).encode())
@@ -61,7 +62,8 @@ class Produce(OneBroker):
         return [(each["key"], each["value"]) for each in self.records(topic)]
 
     def test_line_ends_and_byte_order_marks_are_not_data(self):
-        for number, text in enumerate((b"a:1\r\nb:NULL\r\n", BOM + b"a:1\r\nb:NULL", b"a:1\rb:NULL\r", BOM + b"a:1\n" + BOM + b"b:NULL\n")):
+        for number, text in enumerate((b"a:1\r\nb:NULL\r\n", BOM + b"a:1\r\nb:NULL", b"a:1\rb:NULL\r", BOM + b"a:1\n" + BOM + b"b:NULL\n",
+                                       b"a:1\n \nb:NULL\n\n")):
             self.assertEqual(self.stored(f"saved{number}", "-K : --null-marker NULL", text), [("a", "1"), ("b", None)], text)
         self.assertEqual(self.stored("exact", "-K : --raw", BOM + b"a:1\r2\r\n"), [("\N{BYTE ORDER MARK}a", "1\r2\r")])
 
@@ -96,6 +98,12 @@ class Produce(OneBroker):
         self.braid("topic produce narrow --json --ignore-fields partition,timestamp -H extra=1", stdin=dump)
         self.assertEqual([(each["timestamp"] > 10**12, each["headers"][-1]["key"]) for each in contents("narrow")], [(True, "extra")] * 36)
 
+    def test_timestamps_that_the_topic_would_not_keep_get_a_warning(self):
+        for topic, config, warning in (("short", "retention.ms=86400000", "line 1 is from 2023-11-14.*retention.ms"),
+                                       ("stamped", "message.timestamp.type=LogAppendTime", "replaces timestamps"), ("kept", "retention.ms=-1", r"\A\Z")):
+            self.braid(f"topic create {topic} --config {config}")
+            self.assert_fails(f"topic produce {topic} --json", warning, code=0, stdin=b'{"value":"v","timestamp":1700000000000}')
+
     def test_other_json_is_refused_with_its_line(self):
         for line, cause in (("{", "is not a JSON object"), ('{"id":1}', "lacks a member value"), ('{"value":{}}', "has a value that is neither"),
                             ('{"value":"","kye":""}', "has the unknown member 'kye'"), ('{"value_hex":"f"}', "has a value_hex that is not"),
@@ -109,6 +117,9 @@ class Consume(OneBroker):
         self.assert_fails("topic consume three --offset 99", "offset 99 is beyond the end of three-0, which is 3", code=0)
         self.assertEqual(self.attempt("topic consume three --offset 3").stderr, b"")
         self.assert_fails("topic consume three --offset=-2", "--last", code=2)
+        self.bootstrap = ""
+        for listing in (f"consumequeue {self.broker.directory} three 0", f"commitlog {self.broker.directory}"):
+            self.assert_fails(f"inspect {listing} --from 999999999", "no entry was found from 999999999 on", code=0)
 
     def test_the_last_records_are_the_newest_of_all_partitions(self):
         self.braid("topic create spread --partitions 4")

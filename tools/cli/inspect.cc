@@ -222,6 +222,8 @@ int run(const InspectOptions& options) {
   const storage::InspectSummary summary = options.subject == Subject::kRebuild
                                               ? rebuild(**files, reach, format, output)
                                               : look(options, **files, reach.path, format, output);
+  if (options.from > 0 && options.limit > 0 && summary.rows == 0 && summary.findings == 0)
+    output.note("no entry was found from " + std::to_string(options.from) + " on");
   if (!output.flush()) return kExitFailure;
   return summary.findings == 0 ? kExitOk : kExitFailure;
 }

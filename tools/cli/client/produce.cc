@@ -12,7 +12,9 @@
 #include <utility>
 
 #include "broker/client/partitioner.h"
+#include "broker/client/topics.h"
 #include "broker/config/text_encoding.h"
+#include "broker/config/time_text.h"
 #include "broker/config/value.h"
 #include "protocol/base/utf8.h"
 #include "tools/cli/client/record_text.h"
@@ -69,7 +71,7 @@ class LineProducer {
       const auto line = lines_.next();
       if (line.has_error()) return reject_input(line.error().message);
       if (!*line) return {};
-      if (options_.json_input && trimmed(**line).empty()) continue;
+      if (is_blank_filler(**line)) continue;
       auto record = options_.json_input ? json_record(**line) : text_record(**line);
       if (record.has_error()) return reject_input(fmt::format("line {} {}", lines_.count(), record.error().message));
       producer_.add(*std::move(record));
@@ -77,6 +79,13 @@ class LineProducer {
         TRY_DO(flush());
       }
     }
+  }
+
+  /// A blank line is a record only where every line is one.
+  bool is_blank_filler(std::string_view line) const {
+    if (!trimmed(line).empty() || options_.raw) return false;
+    return options_.json_input ||
+           (options_.key_separator && line.find(*options_.key_separator) == std::string_view::npos);
   }
 
   Outcome<client::OutgoingRecord> text_record(std::string_view line) const {
@@ -95,6 +104,7 @@ class LineProducer {
   Outcome<client::OutgoingRecord> json_record(std::string_view line) {
     TRY(client::OutgoingRecord record, parse_record_json(line));
     if (!options_.keeps_timestamps) record.timestamp.reset();
+    if (record.timestamp) warn_of_timestamp(*record.timestamp);
     if (!options_.keeps_partitions || options_.producer.partition) record.partition.reset();
     if (!record.partition) return record;
     const std::int32_t count = producer_.partition_count();
@@ -111,6 +121,30 @@ class LineProducer {
           lines_.count(), *record.partition));
     }
     return record;
+  }
+
+  /// Warns once if the topic would replace a timestamp, or delete a record for its age. A user who may not describe the
+  /// topic's configuration gets no warning.
+  void warn_of_timestamp(std::int64_t timestamp) {
+    if (!expired_before_) {
+      expired_before_ = 0;
+      auto configs = client::describe_topic_configs(session_.cluster, options_.producer.topic, session_.deadline());
+      if (configs.has_error()) return;
+      const auto setting = [&configs](const std::string& key) { return (*configs)[key].value.value_or(""); };
+      const std::int64_t retention_ms = parse_integer(setting("retention.ms")).value_or(-1);
+      if (setting("message.timestamp.type") == "LogAppendTime") {
+        session_.note("warning: the topic replaces timestamps, because its message.timestamp.type is LogAppendTime");
+      } else if (retention_ms >= 0 && setting("cleanup.policy").find("delete") != std::string::npos) {
+        expired_before_ = client::wall_time_ms() - retention_ms;
+      }
+    }
+    if (timestamp < 0 || timestamp >= *expired_before_) return;
+    expired_before_ = 0;
+    session_.note(
+        fmt::format("warning: line {} is from {}, which is beyond the topic's retention.ms, so it may be deleted at "
+                    "once; raise that "
+                    "key, or add --ignore-fields timestamp",
+                    lines_.count(), format_time_ms(timestamp)));
   }
 
   std::optional<std::string> unless_null(std::string_view text) const {
@@ -141,6 +175,7 @@ class LineProducer {
   client::Producer producer_;
   LineSplitter lines_;
   bool warned_of_partitions_ = false;
+  std::optional<std::int64_t> expired_before_;  // none until the configuration is read; 0 if no warning is left to give
   double flushed_at_ = client::seconds_now();
   double noted_at_ = flushed_at_;
 };
