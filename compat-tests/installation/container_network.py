@@ -65,7 +65,7 @@ class ContainerNetwork:
         for volume in volumes:
             (self.folder / name / pathlib.Path(volume).relative_to("/var/lib") / "lost+found").mkdir(parents=True)
         self.containers[name] = Container(self.folder / name, arguments)
-        self.containers[name].environment = {**environment, "TMPDIR": str(self.folder)}
+        self.containers[name].environment = {**environment, "TMPDIR": "/no/such/folder"}
 
     def start(self):
         for container in self.containers.values():

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import urllib.parse
 
@@ -221,7 +222,53 @@ class Pod:
         return all(http_get(self.host, ports[probe["port"]], probe["path"])[0] == 200 for probe in probes)
 
 
+# Runs `kubectl exec POD -- COMMAND` in the pod's namespace, and prints any other command for the test to carry out.
+KUBECTL = 'kubectl() { if [ "$1" = exec ]; then pod=$2; shift 3; ip netns exec "$pod" "$@" >&2; else echo "$@"; fi; }'
+
+
 class Kubernetes(unittest.TestCase):
+    def test_every_service_reaches_pods_that_are_not_ready(self):
+        self.assertEqual([name for (kind, name), each in OBJECTS.items() if kind == "Service" and not each["spec"].get("publishNotReadyAddresses")], [])
+
+    def test_the_manuals_recipe_replaces_an_etcd_member_that_lost_its_volume(self):
+        recipe = re.search(r"## Replacing an etcd member.*?```sh\n(.*?)```", (HERE.parents[1] / "docs/deployment.md").read_text(), re.DOTALL)[1]
+        members = [Pod("braid-etcd", index) for index in range(3)]
+        with ContainerNetwork() as network:
+            for pod in members:
+                pod.add_to(network)
+            network.start()
+            for pod in members:
+                eventually(pod.passes_probes, f"the probes of {pod.name}")
+            connected_at = time.monotonic()
+            output("ip", "netns", "exec", "braid-etcd-0", "etcdctl", "put", "key", "kept")
+            lost = network.containers["braid-etcd-1"]
+            lost.kill()
+            shutil.rmtree(lost.directory / "etcd/data")
+            lost.start(wait=False)
+            eventually(lambda: not lost.running, "the member to exit")
+            self.assertIn("has already been bootstrapped", lost.log())
+            # etcd refuses a change of members until the others have been connected for five seconds.
+            eventually(lambda: time.monotonic() > connected_at + 6, "etcd to settle")
+
+            config_maps = {}
+            for line in output("bash", "-ec", f"{KUBECTL}\n{recipe}").splitlines():
+                match line.split():
+                    case ["create", "configmap", name, literal]:
+                        config_maps[name] = dict([literal.removeprefix("--from-literal=").split("=")])
+                    case ["delete", "pvc/data-braid-etcd-1", "pod/braid-etcd-1"]:
+                        shutil.rmtree(lost.directory / "etcd/data", ignore_errors=True)
+                        lost.environment |= config_maps[members[1].container["envFrom"][0]["configMapRef"]["name"]]
+                        lost.start()
+                    case ["rollout", "status", "statefulset/braid-etcd"]:
+                        eventually(members[1].passes_probes, "the new member")
+                    case ["delete", "configmap", name]:
+                        del config_maps[name]
+                    case _:
+                        self.fail(f"the test does not know `kubectl {line}`")
+            network.containers["braid-etcd-0"].kill()
+            eventually(members[1].passes_probes, "a quorum with the new member")
+            self.assertEqual(output("ip", "netns", "exec", "braid-etcd-1", "etcdctl", "get", "key", "--command-timeout=60s"), "key\nkept\n")
+
     def test_the_pods_form_a_cluster_and_survive_a_rolling_restart_and_an_etcd_outage(self):
         members, brokers = ([Pod(name, index) for index in range(OBJECTS["StatefulSet", name]["spec"]["replicas"])] for name in ("braid-etcd", "braid"))
         servers = ",".join(f"{pod.host}:9092" for pod in brokers)

@@ -214,6 +214,22 @@ class Packages(unittest.TestCase):
 
 
 class Health(unittest.TestCase):
+    def test_the_container_is_healthy_if_only_its_disk_is_full(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        for name, target in (("braid", pathlib.Path(PROGRAM).resolve()), ("run", ROOT / "packaging/docker-run"), ("health", ROOT / "packaging/docker-health")):
+            (folder / name).symlink_to(target)
+        server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        server.settimeout(PATIENCE_SECONDS)
+        environment = clean_environment({"PATH": f"{folder}:/usr/bin:/bin", "TMPDIR": "/no/such/folder", "BRAID_CONFIG": "/dev/null",
+                                         "KAFKA_HTTP_LISTENER": f"127.0.0.1:{server.getsockname()[1]}"})
+        for reasons, code in ((["the disk is full"], 0), (["the broker is fenced", "the disk is full"], 1), (["replicas are catching up"], 1)):
+            body = json.dumps({"ready": False, "reasons": reasons}, separators=(",", ":"))
+            with subprocess.Popen(["sh", folder / "health"], env=environment, stdout=subprocess.PIPE, text=True) as check, server.accept()[0] as connection:
+                connection.recv(4096)
+                connection.sendall(f"HTTP/1.1 503 Unavailable\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+                self.assertIn(reasons[0], check.communicate(timeout=PATIENCE_SECONDS)[0])
+                self.assertEqual(check.returncode, code)
+
     def reason(self, server, timeout_ms):
         result = run("health", "--address", f"127.0.0.1:{server.getsockname()[1]}", "--timeout-ms", str(timeout_ms), "--format", "json")
         self.assertEqual((result.returncode, json.loads(result.stdout)["ready"]), (10, False))

@@ -2,8 +2,9 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: braid  # for bootstrapping: it selects ready brokers only
+  name: braid  # for bootstrapping
 spec:
+  publishNotReadyAddresses: true  # a broker with a full disk is not ready, and clients must reach it to free space
   selector: {app.kubernetes.io/name: braid}
   ports:
     - {name: kafka, port: 9092}
@@ -166,6 +167,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+          envFrom:
+            - configMapRef: {name: braid-etcd-rejoin, optional: true}  # exists only while a member is replaced
           command:
             - etcd
             - --name=$(POD_NAME)
