@@ -89,7 +89,7 @@ braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(metadata cluster/model cluster/controller metadata directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(simulation COLD directories/testing)
-braid_unit(assembly COLD http http/explorer .)
+braid_unit(assembly COLD api/group_reports http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
 set(foundation_folders logging runtime config metrics transport security/sasl client)
@@ -112,7 +112,7 @@ set(folders
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   share/state share/members share/delivery
   mirror
-  api api/cluster api/configs api/data api/groups api/replicas api/security api/share api/topics api/transactions
+  api api/cluster api/configs api/data api/group_reports api/groups api/replicas api/security api/share api/topics api/transactions
   net
   http http/explorer)
 braid_library(braid_broker

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/api/group_report_api.h"
 #include "broker/api/handlers.h"
 #include "broker/coordinator/transactions/transaction_check.h"
 #include "broker/mirror/mirror_report.h"
@@ -132,12 +133,16 @@ std::span<const ServedApi> private_apis() {
   static const protocol::Api kMirror{.key = static_cast<ApiKey>(kMirrorApiKey), .name = "Mirror"};
   static const protocol::Api kCheckTransactions{.key = static_cast<ApiKey>(kCheckTransactionsApiKey),
                                                 .name = "CheckTransactions"};
+  static const protocol::Api kGroupReport{.key = static_cast<ApiKey>(kGroupReportApiKey), .name = "GroupReport"};
   static const std::array kServed = {
       ServedApi{
           .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror},
       ServedApi{.api = &kCheckTransactions,
                 .access = needs(AclOperation::kClusterAction, ResourceType::kCluster),
-                .handler = answer_check_transactions}};
+                .handler = answer_check_transactions},
+      ServedApi{.api = &kGroupReport,
+                .access = needs(AclOperation::kClusterAction, ResourceType::kCluster),
+                .handler = answer_group_report}};
   return kServed;
 }
 

@@ -1,8 +1,6 @@
 """The group coordinator moves with the leadership of its partition, and reports only what is replicated."""
 
 import unittest
-import urllib.error
-import urllib.request
 
 from harness.cluster import Cluster
 from harness.consumer_member import ConsumerMember
@@ -63,9 +61,7 @@ class GroupCoordinator(unittest.TestCase):
             member_id, generation, _ = client.join("classic", "", LONG_MS, LONG_MS)
             client.sync("classic", generation, member_id, {member_id: b"all"})
             client.commit("quiet", "t", {0: 7})
-        with self.assertRaises(urllib.error.HTTPError) as elsewhere:
-            urllib.request.urlopen(f"http://127.0.0.1:{self.others(first)[0].http_port}/api/v1/offsets?group=quiet")
-        self.assertIn(f"is coordinated by broker {offsets_partition(first)['leader_id']}", elsewhere.exception.read().decode())
+        self.assertIn('"committed_offset":7', self.others(first)[0].http_get("/api/v1/offsets?group=quiet"))
         first.kill()
 
         second = self.coordinator()

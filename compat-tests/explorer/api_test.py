@@ -175,6 +175,7 @@ class EitherLayout:
         member = self.broker.join("workers", "jobs", range(30), instance="pod-1")
         page = self.broker.api("groups", topic="jobs")
         self.assertEqual([(each["name"], each["members"], each["lag"]) for each in page["items"]], [("idle", 0, 1), ("workers", 1, 0)])
+        self.assertEqual([each["partitions_uncommitted"] for each in page["items"]], [29, 30])
         self.assertEqual((page["other_coordinators"], page["coordinator_offline"]), ([], False))
         self.assertEqual([each["name"] for each in self.broker.api("groups", topic="orders")["items"]], ["billing"])
         group = self.broker.api("offsets", group="workers")["classic"]
@@ -209,7 +210,8 @@ class EitherLayout:
 
     def test_groups_report_members_and_lag(self):
         self.assertEqual(self.broker.api("groups", filter="bill")["items"],
-                         [{"name": "billing", "state": "Empty", "type": "classic", "members": 0, "topics": 1, "lag": 7, "partitions_unavailable": 0}])
+                         [{"name": "billing", "state": "Empty", "type": "classic", "members": 0, "topics": 1, "lag": 7, "partitions_unavailable": 0,
+                           "partitions_uncommitted": 0}])
         self.assertEqual([(each["committed_offset"], each["lag"]) for each in self.broker.api("offsets", group="billing")["items"]], [(5, 7), (99, 0)])
         with GroupClient(self.broker.port) as client:
             client.join("joining", "", 60_000, 60_000)

@@ -9,7 +9,7 @@ import sys
 import unittest
 
 from explored_broker import NOW, ExploredBroker, batch
-from harness.broker import PATIENCE_SECONDS, eventually
+from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.transaction_calls import GROUP, Session
@@ -186,6 +186,17 @@ class Pages(unittest.TestCase):
         self.expect("t" * 249)
         self.assertLessEqual(self.evaluate("document.documentElement.scrollWidth"), 390)
 
+    def test_the_topic_list_needs_no_scrolling_on_a_phone(self) -> None:
+        fill_shop(self.start())
+        self.broker.create("com.example.payments.settlement.requested.v2-dead-letters", 12)
+        self.emulate(390, "light")
+        self.open("topics")
+        self.expect("shipments", "narrow_topics")
+        self.assertLessEqual(self.evaluate("Math.max(...[...document.querySelectorAll('td')].map(node => node.getBoundingClientRect().right))"), 390)
+        self.assertEqual(self.evaluate("[...document.querySelectorAll('td')].filter(node => node.scrollWidth > node.clientWidth).length"), 0)
+        self.open("records?topic=orders&partition=0&offset=9999")
+        self.expect("Offset 9999 is beyond the last record of orders-0")
+
     def test_the_tail_follows_new_records_and_their_transactions(self):
         self.start().create("ledger", 2)
         self.broker.produce("ledger", 0, batch([(None, b"first", None)]))
@@ -252,14 +263,16 @@ class Pages(unittest.TestCase):
         self.assertEqual(Admin(self.broker.port).create("__consumer_offsets", on=[[3]]), 0)
         with contextlib.closing(Session(self.broker.port)) as session:
             session.call((GROUP, "billing"), "offset_commit", 8, group_id="billing", topics=[{"name": "orders", "partitions": [{}]}])
-        eventually(lambda: json.loads(self.broker.http_get("/api/v1/groups"))["other_coordinators"] == [3], "the coordinator")
         self.open("groups")
-        self.expect("Any others are in the explorer of broker 3.", "groups_elsewhere")
-        self.assertEqual(self.texts(".empty"), ["This broker has no groups to show."])
+        self.expect("at least 0", "groups_elsewhere")
+        self.assertEqual(self.count(".notice"), 0)
+        self.click("billing")
+        self.expect("leaves out 2 partitions without a committed offset")
         self.open("cluster")
         self.expect(MARKUP)
         cluster.brokers[2].stop()
         self.expect("2 · offline", "cluster")
+        self.assertEqual(len(set(self.evaluate("[...document.querySelectorAll('.stats a span')].map(node => getComputedStyle(node).color)"))), 2)
         self.click(".stats a[href$=under_replicated]", By.CSS_SELECTOR)
         self.expect("Partitions that are under-replicated")
         self.assertEqual(self.texts(".card:last-child td:first-child").count("orders"), 2)
@@ -281,7 +294,8 @@ class Pages(unittest.TestCase):
         self.open("groups")
         self.expect("at least 0")
         self.click("billing")
-        self.expect("leave out 1 unavailable partition.")
+        self.expect("leave out 1 unavailable partition.", "unavailable")
+        self.assertEqual(self.count(".notice.warning"), 1)
         self.assertEqual(self.texts(".empty"), ["None of this group's partitions is available."])
 
     def test_the_mirror_page_shows_why_a_topic_has_stopped(self):

@@ -39,7 +39,7 @@ ORDER = {
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
                "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",
-               "net", "http", "http/explorer", ""],
+               "api/group_reports", "net", "http", "http/explorer", ""],
     "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/open_shard", "commitlog/maintenance", "commitlog", "partition", "layout",

@@ -15,7 +15,8 @@ std::vector<ShareProgress> initialized_partitions(const ShareGroup& group) {
 }
 
 boost::asio::awaitable<void> load_share_progress(const Node& node, std::string_view group_id,
-                                                 std::vector<ShareProgress>& partitions) {
+                                                 std::vector<ShareProgress>& partitions,
+                                                 std::optional<protocol::Instant> deadline) {
   using protocol::ErrorCode;
   const auto image = node.metadata.image();
   if (image->find(kShareStateTopic) == nullptr) co_return;  // no group has state, and a read should not create it
@@ -31,7 +32,8 @@ boost::asio::awaitable<void> load_share_progress(const Node& node, std::string_v
     asked.push_back(&each);
     names.insert(each.topic);
   }
-  co_await node.share_coordinator.submit_all(calls, node.share_coordinator.deadline());
+  if (!deadline) deadline = node.share_coordinator.deadline();
+  co_await node.share_coordinator.submit_all(calls, *deadline);
   HighWatermarks watermarks(node);
   co_await watermarks.load(names);
   for (std::size_t i = 0; i < calls.size(); ++i) {

@@ -2,6 +2,7 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,9 @@ struct ShareProgress {
 std::vector<ShareProgress> initialized_partitions(const ShareGroup& group);
 
 /// Asks the share coordinators and the partitions' leaders about the entries that have a topic id and no error. Lane.
+/// Without a deadline, it waits for the coordinators as long as a write does.
 boost::asio::awaitable<void> load_share_progress(const Node& node, std::string_view group_id,
-                                                 std::vector<ShareProgress>& partitions);
+                                                 std::vector<ShareProgress>& partitions,
+                                                 std::optional<protocol::Instant> deadline = std::nullopt);
 
 }  // namespace braid::broker

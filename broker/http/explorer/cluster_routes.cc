@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "broker/cluster/model/cluster_image.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/replication_figures.h"
 #include "broker/partition/hosted_replica.h"
+#include "broker/runtime/pacer.h"
 
 namespace braid::broker {
 namespace {

@@ -110,6 +110,7 @@ Explorer::Explorer(const ExplorerSources& sources, bool on_loopback)
 ExplorerSources Explorer::sources_for(std::string principal, const HttpRequest& request) const {
   ExplorerSources sources = sources_;
   sources.principal = std::move(principal);
+  sources.address = request.address;
   sources.node.authorizer.refresh(sources.permissions, sources.node.metadata.image()->security->acls, sources.principal,
                                   request.address, "Explorer");
   return sources;

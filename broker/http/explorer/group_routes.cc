@@ -6,321 +6,155 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/high_watermarks.h"
-#include "broker/api/share/share_progress.h"
-#include "broker/coordinator/groups/embedded_protocol.h"
-#include "broker/coordinator/groups/group.h"
+#include "broker/api/group_reports/remote_group_report.h"
 #include "broker/coordinator/groups/group_coordinator.h"
-#include "broker/coordinator/streams/streams_group.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
-#include "broker/share/members/share_assignor.h"
+#include "broker/metadata/features.h"
+#include "broker/runtime/pacer.h"
+#include "broker/runtime/together.h"
 
 namespace braid::broker {
 namespace {
 
-constexpr std::size_t kMembersShownMax = 1'000;
-constexpr std::size_t kMemberPartitionsShownMax = 20;
-/// Bytes of a classic group's assignments that the lane decodes for one response.
-constexpr std::size_t kDecodedAssignmentBytesMax = 256 << 10;
-
-/// Which topics a group's summary covers, and where its partitions are listed.
-struct SummaryScope {
-  std::optional<std::string> topic = {};  // none: all
-  ListPage* offsets = nullptr;
-
-  bool covers(const ExplorerSources& sources, std::string_view name) const {
-    return (!topic || *topic == name) && sources.may_describe(topic_resource(name));
-  }
+/// One broker's part of a list of groups.
+struct CoordinatorCall {
+  std::int32_t broker = 0;
+  GroupQuery query = {};
+  std::optional<json::object> report = {};  // none: the broker cannot be reached
 };
 
-struct GroupTotals {
-  std::size_t topics = 0;
-  std::int64_t lag = 0;
-  std::int64_t partitions_unavailable = 0;  // their lag is unknown
+boost::asio::awaitable<void> call_coordinator(const ExplorerSources& sources, CoordinatorCall& call) {
+  const Node& node = sources.node;
+  if (call.broker == node.metadata.image()->node_id) {
+    call.report = co_await report_local_groups(node, sources.permissions, call.query);
+    co_return;
+  }
+  const GroupViewer viewer{sources.principal, sources.address};
+  call.report = co_await report_remote_groups(node, call.broker, viewer, call.query);
+}
+
+boost::asio::awaitable<void> call_coordinators(const ExplorerSources& sources, std::vector<CoordinatorCall>& calls) {
+  const auto call = [&](std::size_t i) { return call_coordinator(sources, calls[i]); };
+  co_await together(sources.node.lane.loop(), calls.size(), call);
+}
+
+bool can_ask_other_coordinators(const ExplorerSources& sources) {
+  return all_brokers_support(*sources.node.metadata.image(), FeatureLevel::kScheduling);
+}
+
+/// The first names of all coordinators.
+struct GroupNames {
+  std::map<std::string, std::int32_t> brokers = {};  // by name
+  std::int64_t total = 0;
+  bool loading = false;
 };
 
-/// Adds one topic to `totals`, and its partitions to `page` if there is one.
-void add_topic_lag(const ExplorerSources& sources, const HighWatermarks& watermarks, const std::string& name,
-                   const DurableGroups::Partitions& offsets, ListPage* page, GroupTotals& totals) {
-  ++totals.topics;
-  const auto image = sources.node.metadata.image();
-  const TopicImage* const topic = image->find_stored(name);
-  if (topic == nullptr) return;
-  for (const auto& [index, committed] : offsets) {
-    const std::optional<std::int64_t> known = watermarks.find(*topic, index);
-    if (!known && index >= 0 && index < topic->partition_count) ++totals.partitions_unavailable;
-    if (!known) continue;
-    const std::int64_t end = *known;
-    const std::int64_t lag = end - std::clamp<std::int64_t>(committed.offset, 0, end);  // clients can commit any number
-    totals.lag += lag;
-    if (page != nullptr && page->selects_next())
-      page->add({{"topic", name},
-                 {"partition", index},
-                 {"committed_offset", committed.offset},
-                 {"high_watermark", end},
-                 {"lag", lag}});
-  }
-}
-
-json::object group_json(const std::string& name, const ListedGroup& group, const GroupTotals& totals) {
-  return {{"name", name},
-          {"state", name_of(group.state)},
-          {"type", name_of(group.type)},
-          {"members", group.member_count},
-          {"topics", totals.topics},
-          {"lag", totals.lag},
-          {"partitions_unavailable", totals.partitions_unavailable}};
-}
-
-/// The start offsets of a share group take the place of committed offsets.
-boost::asio::awaitable<json::object> summarize_share_group(const ExplorerSources& sources, const ShareGroup& group,
-                                                           const SummaryScope& scope) {
-  const ListedGroup summary = group.summary();  // the group may be deleted during the load
-  std::vector<ShareProgress> partitions = initialized_partitions(group);
-  std::erase_if(partitions, [&](const ShareProgress& each) { return !scope.covers(sources, each.topic); });
-  co_await load_share_progress(sources.node, summary.group_id, partitions);
-  std::set<std::string_view> topics;
-  GroupTotals totals;
-  for (const ShareProgress& each : partitions) {
-    if (topics.insert(each.topic).second) ++totals.topics;
-    if (each.error != protocol::ErrorCode::kNone || (each.start_offset >= 0 && each.end_offset < 0))
-      ++totals.partitions_unavailable;
-    if (each.lag < 0) continue;
-    totals.lag += each.lag;
-    if (scope.offsets != nullptr && scope.offsets->selects_next())
-      scope.offsets->add({{"topic", each.topic},
-                          {"partition", each.partition},
-                          {"committed_offset", each.start_offset},
-                          {"high_watermark", each.end_offset},
-                          {"lag", each.lag}});
-  }
-  co_return group_json(summary.group_id, summary, totals);
-}
-
-/// The group is looked up again for each topic, because it may be deleted during a yield.
-boost::asio::awaitable<json::object> summarize_group(const ExplorerSources& sources, const HighWatermarks& watermarks,
-                                                     GroupMachine& machine, const std::string& name, Pacer& pacer,
-                                                     const SummaryScope& scope) {
-  if (const ShareGroup* const share = machine.groups().find_as<ShareGroup>(name))
-    co_return co_await summarize_share_group(sources, *share, scope);
-  GroupTotals totals;
-  std::string topic;
-  while (true) {
-    const DurableGroups::DurableGroup* const group = machine.durable().find(name);
-    if (group == nullptr) break;
-    const auto next = group->offsets.upper_bound(topic);
-    if (next == group->offsets.end()) break;
-    topic = next->first;
-    if (!scope.covers(sources, topic)) continue;
-    add_topic_lag(sources, watermarks, topic, next->second, scope.offsets, totals);
-    if (pacer.due(next->second.size())) co_await pacer.yield();
-  }
-  co_return group_json(name, machine.groups().summarize(name), totals);
-}
-
-/// The epochs of a consumer group, and how far its first members are from their targets.
-json::object reconciliation_json(const ConsumerGroup& group) {
-  json::array members;
-  for (const auto& [id, member] : group.stored().members) {
-    if (members.size() == kMembersShownMax) break;
-    members.push_back(
-        json::object{{"id", id},
-                     {"client_id", member.profile.client_id},
-                     {"type", name_of(member.profile.classic ? GroupType::kClassic : GroupType::kConsumer)},
-                     {"epoch", member.current.epoch},
-                     {"assigned", member.current.assigned.size()},
-                     {"revoking", member.current.revoking.size()},
-                     {"target", member.target.size()}});
-  }
-  return {{"group_epoch", group.stored().epoch},
-          {"assignment_epoch", group.stored().target_epoch},
-          {"assignor", group.assignor().name},
-          {"members", std::move(members)}};
-}
-
-/// The same for a streams group, in active tasks. The status names topics, so it needs the right to describe them.
-json::object reconciliation_json(const ExplorerSources& sources, StreamsGroup& group) {
-  const StoredStreamsGroup& stored = group.stored();
-  json::array members;
-  for (const auto& [id, member] : stored.members) {
-    if (members.size() == kMembersShownMax) break;
-    members.push_back(json::object{{"id", id},
-                                   {"client_id", member.profile.client_id},
-                                   {"type", name_of(GroupType::kStreams)},
-                                   {"epoch", member.current.epoch},
-                                   {"assigned", member.current.assigned.active.size()},
-                                   {"revoking", member.current.revoking.active.size()},
-                                   {"target", member.target.active.size()},
-                                   {"standby", member.current.assigned.standby.size()}});
-  }
-  json::object result{{"group_epoch", stored.epoch},
-                      {"assignment_epoch", stored.target_epoch},
-                      {"assignor", kStickyAssignorName},
-                      {"members", std::move(members)}};
-  const TopologyPlan& plan = group.plan();
-  const auto is_visible = [&](std::string_view topic) { return sources.may_describe(topic_resource(topic)); };
-  if (!plan.is_ready() && std::ranges::all_of(stored.topology.topics(), is_visible))
-    result["status"] = plan.obstacle ? plan.obstacle->detail : plan.defect;
-  return result;
-}
-
-/// The same for a share group, whose members revoke nothing.
-json::object reconciliation_json(const StoredShareGroup& group) {
-  json::array members;
-  for (const auto& [id, member] : group.members) {
-    if (members.size() == kMembersShownMax) break;
-    members.push_back(json::object{{"id", id},
-                                   {"client_id", member.profile.client_id},
-                                   {"type", name_of(GroupType::kShare)},
-                                   {"epoch", member.epoch},
-                                   {"assigned", member.assigned.size()},
-                                   {"revoking", 0},
-                                   {"target", member.target.size()}});
-  }
-  return {{"group_epoch", group.epoch},
-          {"assignment_epoch", group.target_epoch},
-          {"assignor", kShareAssignorName},
-          {"members", std::move(members)}};
-}
-
-/// Adds the partitions that a classic consumer was assigned, unless its assignment is malformed.
-void add_assignment(const ExplorerSources& sources, const GroupMember& member, json::object& shown) {
-  const GroupEnvironment& environment = sources.node.groups.environment();
-  const auto assignment = decode_assignment(member.assignment, environment);
-  if (assignment.has_error()) return;
-  json::array partitions;
-  std::size_t count = 0;
-  std::optional<SubscribableTopic> topic;
-  bool is_visible = false;
-  for (const ConsumedPartition& each : assignment->partitions) {
-    if (!topic || topic->id != each.topic) {
-      topic = environment.find_topic(each.topic);
-      is_visible = topic && sources.may_describe(topic_resource(topic->name));
+boost::asio::awaitable<GroupNames> merge_group_names(const std::vector<CoordinatorCall>& calls) {
+  GroupNames names;
+  Pacer pacer;
+  for (const CoordinatorCall& call : calls) {
+    if (!call.report) continue;
+    names.total += call.report->at("total").get_int64();
+    names.loading = names.loading || call.report->at("loading").get_bool();
+    for (const json::value& name : call.report->at("items").get_array()) {
+      // Two brokers may list a group while its coordinator moves.
+      if (!names.brokers.emplace(std::string(name.get_string()), call.broker).second) --names.total;
+      if (pacer.due()) co_await pacer.yield();
     }
-    if (topic && is_visible && ++count <= kMemberPartitionsShownMax)
-      partitions.emplace_back(json::object{{"topic", topic->name}, {"partition", each.index}});
   }
-  shown["partition_count"] = count;
-  shown["partitions"] = std::move(partitions);
+  co_return names;
 }
 
-json::value optional_json(const std::optional<std::string>& text) { return text ? json::value(*text) : json::value(); }
-
-json::object classic_json(const ExplorerSources& sources, const Group& group) {
-  json::array members;
-  std::size_t assignment_bytes = 0;
-  for (const GroupMember& member : group.members()) {
-    if (members.size() == kMembersShownMax) break;
-    json::object shown{{"id", member.id},
-                       {"instance_id", optional_json(member.instance_id)},
-                       {"client_id", member.client_id},
-                       {"client_host", member.client_host},
-                       {"leader", group.is_leader(member.id)},
-                       {"partition_count", nullptr},
-                       {"partitions", nullptr}};
-    assignment_bytes += member.assignment.size();
-    if (group.uses_consumer_protocol() && assignment_bytes <= kDecodedAssignmentBytesMax)
-      add_assignment(sources, member, shown);
-    members.emplace_back(std::move(shown));
+/// One call for each coordinator of a group on the page.
+std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const GroupQuery& listing) {
+  std::map<std::int32_t, std::vector<std::string>> groups;
+  std::int64_t index = 0;
+  for (const auto& [name, broker] : names.brokers) {
+    if (index == listing.end) break;
+    if (index++ >= listing.begin) groups[broker].push_back(name);
   }
-  return {{"generation", group.generation()},
-          {"protocol_type", optional_json(group.protocol_type())},
-          {"protocol", optional_json(group.protocol_name())},
-          {"members", std::move(members)}};
+  std::vector<CoordinatorCall> calls;
+  calls.reserve(groups.size());
+  for (auto& [broker, own] : groups)
+    calls.push_back({broker, {.kind = GroupQuery::Kind::kSummaries, .topic = listing.topic, .groups = std::move(own)}});
+  return calls;
 }
 
-/// Whether the group has offsets for the topic, or members that subscribe to it.
-bool consumes_topic(const GroupMachine& machine, const std::string& name, const std::string& topic) {
-  const DurableGroups::DurableGroup* const durable = machine.durable().find(name);
-  if (durable != nullptr && durable->offsets.contains(topic)) return true;
-  if (const ShareGroup* const share = machine.groups().find_as<ShareGroup>(name))
-    return std::ranges::any_of(share->stored().initialized,
-                               [&](const auto& each) { return each.second.name == topic; });
-  // With an unknown subscription, is_subscribed() would be true for every topic.
-  if (const Group* const classic = machine.groups().find_as<Group>(name))
-    return classic->subscribed_topics() && classic->subscribed_topics()->contains(topic);
-  const LiveGroup* const group = machine.groups().find(name);
-  return group != nullptr && group->is_subscribed(topic);
-}
-
-bool groups_are_loading(const ExplorerSources& sources) {
-  return !std::ranges::all_of(sources.node.groups.logs(), &GroupLog::is_loaded);
-}
-
-/// Only a group's coordinator knows whether it exists.
-HttpReply missing_group_response(const MetadataImage& image, const std::string& name) {
-  const std::string group = "group '" + name + "'";
-  const TopicImage* const topic = image.find(kOffsetsTopic);
-  const std::int32_t coordinator =
-      topic == nullptr ? image.node_id : image.leader(*topic, coordinator_partition(name, topic->partition_count));
-  if (coordinator == image.node_id) return error_response(HttpStatus::kNotFound, group + " does not exist");
-  if (coordinator < 0) return error_response(HttpStatus::kUnavailable, group + " has no coordinator; try again");
-  return error_response(HttpStatus::kNotFound, group + " is coordinated by broker " + std::to_string(coordinator));
+json::array sorted_summaries(std::vector<CoordinatorCall>& calls) {
+  std::map<std::string, json::value*> by_name;
+  for (CoordinatorCall& call : calls) {
+    if (!call.report) continue;
+    for (json::value& item : call.report->at("items").get_array())
+      by_name[std::string(item.at("name").get_string())] = &item;
+  }
+  json::array items;
+  for (const auto& [name, item] : by_name) items.push_back(std::move(*item));
+  return items;
 }
 
 }  // namespace
 
+// The coordinators first list names, so that only the groups of one page need their lag computed.
 boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, UrlQuery query) {
-  ListPage page(query);
-  const std::string filter = query.text("filter").value_or("");
-  const SummaryScope scope{.topic = query.text("topic")};
-  if (const auto rejection = sources.validate(query, scope.topic)) co_return *rejection;
+  const ListPage page(query);
+  const GroupQuery listing{.filter = query.text("filter").value_or(""),
+                           .topic = query.text("topic"),
+                           .begin = page.begin(),
+                           .end = page.end()};
+  if (const auto rejection = sources.validate(query, listing.topic)) co_return *rejection;
 
-  HighWatermarks watermarks(sources.node);
-  co_await watermarks.load();
   json::object body = coordinators_json(sources, kOffsetsTopic);
-  body["loading"] = groups_are_loading(sources);
-  std::map<std::string, GroupMachine*> groups;
-  Pacer pacer;
-  const auto logs = sources.node.groups.logs();
-  for (const auto& group_log : logs) {
-    if (!group_log->is_loaded()) continue;
-    auto listed = group_log->machine().groups().list();
-    for (ListedGroup& group : listed)
-      if (group.group_id.find(filter) != std::string::npos && sources.may_describe(group_resource(group.group_id)) &&
-          (!scope.topic || consumes_topic(group_log->machine(), group.group_id, *scope.topic)))
-        groups.emplace(std::move(group.group_id), &group_log->machine());
-    if (pacer.due(listed.size())) co_await pacer.yield();
+  const bool asks_others = can_ask_other_coordinators(sources);
+  std::vector<CoordinatorCall> listings;
+  listings.push_back({sources.node.metadata.image()->node_id, listing});
+  if (asks_others) {
+    for (const json::value& broker : body["other_coordinators"].get_array())
+      listings.push_back({static_cast<std::int32_t>(broker.get_int64()), listing});
   }
-  for (const auto& group : groups) {
-    if (!page.selects_next()) continue;
-    json::object summary = co_await summarize_group(sources, watermarks, *group.second, group.first, pacer, scope);
-    page.add(std::move(summary));
-  }
-  co_return page.finish(std::move(body));
+  co_await call_coordinators(sources, listings);
+  const GroupNames names = co_await merge_group_names(listings);
+  std::vector<CoordinatorCall> summaries = summary_calls(names, listing);
+  co_await call_coordinators(sources, summaries);
+
+  std::set<std::int32_t> unreachable;
+  for (const CoordinatorCall& call : listings)
+    if (!call.report) unreachable.insert(call.broker);
+  for (const CoordinatorCall& call : summaries)
+    if (!call.report) unreachable.insert(call.broker);
+  body["unreachable_brokers"] = json::array(unreachable.begin(), unreachable.end());
+  if (asks_others) body["other_coordinators"] = json::array(unreachable.begin(), unreachable.end());
+  body["loading"] = names.loading;
+  body["total"] = names.total;
+  body["items"] = sorted_summaries(summaries);
+  co_return page.finish_selected(std::move(body));
 }
 
 boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, UrlQuery query) {
-  ListPage page(query);
+  const ListPage page(query);
   const std::string name = query.text("group").value_or("");  // the empty string is a valid group id
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
   if (const auto denied = sources.denial(AclOperation::kDescribe, group_resource(name))) co_return *denied;
 
-  HighWatermarks watermarks(sources.node);
-  co_await watermarks.load();
-  const auto logs = sources.node.groups.logs();
-  for (const auto& group_log : logs) {
-    if (!group_log->is_loaded() || group_log->machine().groups().summarize(name).state == GroupState::kDead) continue;
-    Pacer pacer;
-    const SummaryScope scope{.offsets = &page};
-    json::object summary = co_await summarize_group(sources, watermarks, group_log->machine(), name, pacer, scope);
-    json::object body;
-    body["group"] = std::move(summary);
-    if (const Group* const group = group_log->machine().groups().find_as<Group>(name))
-      body["classic"] = classic_json(sources, *group);
-    if (const ConsumerGroup* const group = group_log->machine().find_consumer_group(name))
-      body["reconciliation"] = reconciliation_json(*group);
-    if (const ShareGroup* const group = group_log->machine().groups().find_as<ShareGroup>(name))
-      body["reconciliation"] = reconciliation_json(group->stored());
-    if (StreamsGroup* const group = group_log->machine().groups().find_as<StreamsGroup>(name))
-      body["reconciliation"] = reconciliation_json(sources, *group);
-    co_return page.finish(std::move(body));
-  }
-  if (groups_are_loading(sources))
-    co_return error_response(HttpStatus::kUnavailable, "groups are still loading; try again");
-  co_return missing_group_response(*sources.node.metadata.image(), name);
+  const auto image = sources.node.metadata.image();
+  const TopicImage* const topic = image->find(kOffsetsTopic);
+  CoordinatorCall call{image->node_id, {.kind = GroupQuery::Kind::kOffsets, .begin = page.begin(), .end = page.end()}};
+  call.query.groups.push_back(name);
+  if (topic != nullptr) call.broker = image->leader(*topic, coordinator_partition(name, topic->partition_count));
+  const std::string group = "group '" + name + "'";
+  const std::string elsewhere = group + " is coordinated by broker " + std::to_string(call.broker);
+  if (call.broker < 0) co_return error_response(HttpStatus::kUnavailable, group + " has no coordinator; try again");
+  if (call.broker != image->node_id && !can_ask_other_coordinators(sources))
+    co_return error_response(HttpStatus::kNotFound,
+                             elsewhere + ", which cannot be asked until all brokers are upgraded");
+
+  co_await call_coordinator(sources, call);
+  if (!call.report) co_return error_response(HttpStatus::kUnavailable, elsewhere + ", which cannot be reached");
+  const bool is_loading = call.report->at("loading").get_bool();
+  call.report->erase("loading");
+  if (call.report->contains("group")) co_return page.finish_selected(*std::move(call.report));
+  if (is_loading) co_return error_response(HttpStatus::kUnavailable, "groups are still loading; try again");
+  co_return error_response(HttpStatus::kNotFound, group + " does not exist");
 }
 
 }  // namespace braid::broker

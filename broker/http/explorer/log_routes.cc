@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "broker/http/explorer/limits.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/store_set.h"
+#include "broker/runtime/pacer.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/inspect/entry_text.h"
 

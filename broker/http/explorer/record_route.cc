@@ -7,11 +7,11 @@
 
 #include "broker/config/time_text.h"
 #include "broker/http/explorer/limits.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
+#include "broker/runtime/pacer.h"
 #include "broker/runtime/system_clock.h"
 
 namespace braid::broker {

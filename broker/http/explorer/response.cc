@@ -49,9 +49,13 @@ void ListPage::add(json::object item) { items_.emplace_back(std::move(item)); }
 
 HttpReply ListPage::finish(json::object body) {
   body["total"] = total_;
+  body["items"] = std::move(items_);
+  return finish_selected(std::move(body));
+}
+
+HttpReply ListPage::finish_selected(json::object body) const {
   body["skip"] = skip_;
   body["limit"] = limit_;
-  body["items"] = std::move(items_);
   return json_response(body);
 }
 

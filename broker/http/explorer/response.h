@@ -39,6 +39,12 @@ class ListPage {
   /// The response, with the members of `body` beside the list.
   HttpReply finish(json::object body = {});
 
+  /// The range of indexes, for a caller that selects the items itself.
+  std::int64_t begin() const { return skip_; }
+  std::int64_t end() const { return skip_ > INT64_MAX - limit_ ? INT64_MAX : skip_ + limit_; }
+  /// That caller's response. `body` has `total` and `items` already.
+  HttpReply finish_selected(json::object body) const;
+
  private:
   const std::int64_t skip_;
   const std::int64_t limit_;

@@ -32,6 +32,7 @@ struct StoredSegment {
 struct ExplorerSources {
   const Node& node;
   std::string principal = {};  // each request has a copy of the sources with its own user
+  std::string address = {};    // where that user connects from
   Permissions permissions = {};
 
   bool may_describe(AclResource resource) const { return permissions.allows(AclOperation::kDescribe, resource); }

@@ -7,13 +7,13 @@
 
 #include "broker/api/configs/config_lines.h"
 #include "broker/http/explorer/limits.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
 #include "broker/partition/read/visibility.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/build_info.h"
+#include "broker/runtime/pacer.h"
 
 namespace braid::broker {
 namespace {

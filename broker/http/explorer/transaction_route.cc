@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "broker/coordinator/transactions/transaction_coordinator.h"
-#include "broker/http/explorer/pacer.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
+#include "broker/runtime/pacer.h"
 
 namespace braid::broker {
 namespace {

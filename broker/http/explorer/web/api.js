@@ -30,7 +30,8 @@
  *   leader_epoch: number, producer_id: number, crc: number}} Batch
  * @typedef {{topic: string, directory: number, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
  *   batch: Batch, record: KafkaRecord}} Trace
- * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number, partitions_unavailable: number}} Group
+ * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number, partitions_unavailable: number,
+ *   partitions_uncommitted: number}} Group
  * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,
  *   standby?: number}} GroupMember
  * @typedef {{group_epoch: number, assignment_epoch: number, assignor: string, members: GroupMember[], status?: string}} Reconciliation
@@ -38,7 +39,7 @@
  * @typedef {{id: string, instance_id: string | null, client_id: string, client_host: string, leader: boolean,
  *   partition_count: number | null, partitions: TopicPartition[] | null}} ClassicMember
  * @typedef {{generation: number, protocol_type: string | null, protocol: string | null, members: ClassicMember[]}} ClassicGroup
- * @typedef {{loading: boolean, other_coordinators: number[], coordinator_offline: boolean}} Coordinators
+ * @typedef {{loading: boolean, other_coordinators: number[], coordinator_offline: boolean, unreachable_brokers?: number[]}} Coordinators
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: TopicPartition[]}} Transaction

@@ -1,13 +1,10 @@
 // The brokers of the cluster, and the replicas of each partition.
 
 import { get } from "./api.js";
-import { badge, bar, card, html, link, pager, stats, table, topicLink } from "./components.js";
+import { alertBadge, badge, bar, card, html, link, pager, stateBadge, stats, table, topicLink } from "./components.js";
 import { count } from "./format.js";
 
 /** @import { Assignment, Broker, Query, Replica, Responses } from "./api.js" */
-
-/** @type {(text: string, isProblem: boolean) => HTMLElement} */
-const status = (text, isProblem) => html("span", { class: isProblem ? "badge problem" : "badge" }, text);
 
 /**
  * @param {Responses["brokers"]} page
@@ -15,11 +12,11 @@ const status = (text, isProblem) => html("span", { class: isProblem ? "badge pro
  * @param {number} self
  */
 function brokersCard(page, query, self) {
-  return card("Brokers", "The other pages show the replicas and groups on this broker.",
+  return card("Brokers", "The pages of topics, records and storage show the replicas on this broker.",
     table(page.items, [
       ["Broker", ({ id }) => link("cluster", { broker: id }, `Broker ${id}`)],
       ["State", ({ id, state }) =>
-        html("span", {}, status(state, state === "fenced"), id === page.controller && badge("controller"), id === self && badge("this broker"))],
+        html("span", {}, stateBadge(state), id === page.controller && badge("controller"), id === self && badge("this broker"))],
       ["Rack", (item) => item.rack ?? "–"],
       ["Listeners", (item) => html("div", {}, ...item.endpoints.map((endpoint) => html("div", {}, endpoint)))],
       ["Replicas", (item) => count(item.replicas), "number"],
@@ -37,12 +34,12 @@ function replicaBadge(replica, partition) {
   const leaderEnd = partition.replicas.find(({ broker }) => broker === partition.leader)?.end_offset ?? null;
   const lag = leaderEnd !== null && replica.end_offset !== null ? `${count(leaderEnd - replica.end_offset)} behind` : "out of sync";
   const notes = [replica.removing ? "leaving" : replica.adding && "joining", replica.online ? !replica.in_sync && lag : "offline"];
-  return status([replica.broker, ...notes.filter(Boolean)].join(" · "), !replica.online || !(replica.in_sync || replica.adding));
+  return alertBadge([replica.broker, ...notes.filter(Boolean)].join(" · "), replica.online ? !(replica.in_sync || replica.adding) && "warning" : "problem");
 }
 
 /** @param {Assignment} partition */
 function phaseBadge({ phase, leader }) {
-  if (phase === "electing") return status(leader < 0 ? "offline" : "read-only", true);
+  if (phase === "electing") return alertBadge(leader < 0 ? "offline" : "read-only", "problem");
   return badge(phase.replace("_", " "));
 }
 
@@ -54,14 +51,15 @@ export async function clusterPage(query, self) {
   const { topic, broker, only, skip } = query;
   const brokers = await get("brokers", { skip: query.skip_brokers });
   const page = await get("replicas", { topic, broker, only, skip });
-  /** @param {"under_replicated" | "offline" | "reassigning"} condition */
-  const filter = (condition) => link("cluster", { only: condition }, count(brokers[condition]));
+  /** @type {(condition: "under_replicated" | "offline" | "reassigning", severity?: string) => HTMLElement} */
+  const filter = (condition, severity = "") =>
+    link("cluster", { only: condition }, html("span", { class: brokers[condition] > 0 ? severity : "" }, count(brokers[condition])));
   const title = ["Partitions", topic && `of ${topic}`, broker && `on broker ${broker}`, only && `that are ${only.replace("_", "-")}`];
   return [
     stats({
       Partitions: link("cluster", {}, count(brokers.partitions)),
-      "Under-replicated": filter("under_replicated"),
-      Offline: filter("offline"),
+      "Under-replicated": filter("under_replicated", "warning"),
+      Offline: filter("offline", "problem"),
       Reassigning: filter("reassigning"),
     }),
     brokersCard(brokers, query, self.node_id),

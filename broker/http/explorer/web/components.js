@@ -44,6 +44,17 @@ export const card = (title, hint, ...children) =>
 /** @param {string} text */
 export const badge = (text) => html("span", { class: "badge" }, text);
 
+/** States in which something does not work, and states that need attention if they last. All others are healthy. */
+const PROBLEM_STATES = ["offline", "fenced", "stopped", "Dead"];
+const WARNING_STATES = ["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "PrepareAbort",
+  "starting", "promoting", "stopping"];
+
+/** @type {(text: string, severity: "problem" | "warning" | false) => HTMLElement} */
+export const alertBadge = (text, severity) => html("span", { class: severity ? `badge ${severity}` : "badge" }, text);
+
+/** The state of a broker, directory, group, transaction or mirror, in the colour of its severity. @param {string} state */
+export const stateBadge = (state) => alertBadge(state, PROBLEM_STATES.includes(state) ? "problem" : WARNING_STATES.includes(state) && "warning");
+
 /** Monospaced text. A path wraps after its slashes. @param {string} text */
 export const code = (text) => html("code", {}, ...text.split(/(?<=\/)/).flatMap((part) => [part, html("wbr", {})]));
 
@@ -53,15 +64,25 @@ export const empty = (text) => html("p", { class: "empty" }, text);
 /** Says what a page leaves out. Null if no sentence applies. @param {(string | false)[]} sentences */
 export const notice = (...sentences) => (sentences.some(Boolean) ? html("p", { class: "notice" }, sentences.filter(Boolean).join(" ")) : null);
 
+/** A notice that something is missing because of a fault. @param {(string | false)[]} sentences */
+export function warning(...sentences) {
+  const node = notice(...sentences);
+  node?.classList.add("warning");
+  return node;
+}
+
+/** @param {number[]} ids */
+const brokerList = (ids) => `${ids.length > 1 ? "brokers" : "broker"} ${new Intl.ListFormat("en").format(ids.map(String))}`;
+
 /**
- * Null if this broker's list of groups or transactional ids is that of the whole cluster.
+ * Null if the list of groups or transactional ids is that of the whole cluster.
  * @param {Coordinators} list
  * @param {string} things
  */
-export function coordinatorNotice({ loading, other_coordinators: others, coordinator_offline: offline }, things) {
-  const brokers = `${others.length > 1 ? "brokers" : "broker"} ${new Intl.ListFormat("en").format(others.map(String))}`;
-  return notice(
-    others.length > 0 && `Only the ${things} that this broker coordinates are listed. Any others are in the explorer of ${brokers}.`,
+export function coordinatorNotice({ loading, other_coordinators: others, coordinator_offline: offline, unreachable_brokers: unreachable = [] }, things) {
+  return (offline || loading || unreachable.length > 0 ? warning : notice)(
+    unreachable.length > 0 && `The ${things} of ${brokerList(unreachable)}, which cannot be reached, are missing.`,
+    others.length > unreachable.length && `Only the ${things} that this broker coordinates are listed. Any others are in the explorer of ${brokerList(others)}.`,
     offline && `A coordinator is offline, so ${things} may be missing.`,
     loading && `Some ${things} are still loading.`);
 }
@@ -105,6 +126,17 @@ export function table(items, columns, emptyText = "Nothing to show.") {
   const head = html("tr", {}, ...columns.map(([title, , className = ""]) => html("th", { class: className, scope: "col" }, title)));
   const rows = items.map((item) => html("tr", {}, ...columns.map(([, cell, className = ""]) => html("td", { class: className }, cell(item)))));
   return html("div", { class: "scroll" }, html("table", {}, html("thead", {}, head), html("tbody", {}, ...rows)));
+}
+
+/**
+ * Makes a table() readable on a phone: each row becomes its first cell, with the labelled numbers below it.
+ * @param {HTMLElement} node
+ */
+export function stacked(node) {
+  const titles = [...node.querySelectorAll("th")].map((title) => title.textContent?.replace(" ▾", "") ?? "");
+  for (const cell of node.querySelectorAll("td")) cell.dataset.label = titles[cell.cellIndex];
+  node.classList.add("stacked");
+  return node;
 }
 
 /**

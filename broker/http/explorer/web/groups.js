@@ -1,7 +1,7 @@
 // Consumer groups and their lag.
 
 import { get } from "./api.js";
-import { badge, bar, card, coordinatorNotice, form, html, link, notice, pager, stats, table, topicLink } from "./components.js";
+import { badge, bar, card, coordinatorNotice, form, html, link, notice, pager, stacked, stateBadge, stats, table, topicLink, warning } from "./components.js";
 import { colour, count, partitionList } from "./format.js";
 
 /** @import { ClassicGroup, Group, Query, Reconciliation } from "./api.js" */
@@ -10,9 +10,10 @@ import { colour, count, partitionList } from "./format.js";
 export const groupsForm = (query) => form("groups", query, "Filter", [["filter", "Group name contains"]]);
 
 /** @param {Group} group */
-function lagText({ topics, lag, partitions_unavailable: unavailable }) {
+function lagText({ topics, lag, partitions_unavailable: unavailable, partitions_uncommitted: uncommitted }) {
   if (topics === 0) return "no offsets";
-  return unavailable > 0 ? `at least ${count(lag)}` : count(lag);
+  if (unavailable > 0) return html("span", { class: "warning" }, `at least ${count(lag)}`);
+  return uncommitted > 0 ? `at least ${count(lag)}` : count(lag);
 }
 
 /**
@@ -23,24 +24,24 @@ export function groupsTable(groups, emptyText, isOneTopic = false) {
   /** @type {[string, (group: Group) => string, string]} */
   const topics = ["Topics", (group) => count(group.topics), "number"];
   const largest = Math.max(...groups.map((group) => group.lag));
-  return table(groups, [
+  return stacked(table(groups, [
     ["Group", (group) => link("offsets", { group: group.name }, group.name || "(empty name)")],
     ["Protocol", (group) => group.type],
-    ["State", (group) => badge(group.state)],
+    ["State", (group) => stateBadge(group.state)],
     ["Members", (group) => count(group.members), "number"],
     ...(isOneTopic ? [] : [topics]),
     ["Lag", lagText, "number"],
     ["Relative lag", (group) => bar(largest, [{ value: group.lag, background: "var(--accent)" }])],
-  ], emptyText);
+  ], emptyText));
 }
 
 /** @param {Query} query */
 export async function groupsPage(query) {
   const page = await get("groups", { filter: query.filter, skip: query.skip });
   const partial = coordinatorNotice(page, "groups");
-  const none = partial ? "This broker has no groups to show." : "There are no consumer groups yet.";
+  const none = partial ? "There are no groups to show." : "There are no consumer groups yet.";
   return [card("Consumer groups", "Lag is the distance from the committed offsets to the high watermarks.", partial,
-    groupsTable(page.items, query.filter ? "No group on this broker matches this filter." : none),
+    groupsTable(page.items, query.filter ? "No group matches this filter." : none),
     pager("groups", query, page))];
 }
 
@@ -75,12 +76,14 @@ const membersCard = (group, hasTasks) => card("Members",
 /** @param {Query} query */
 export async function offsetsPage(query) {
   const page = await get("offsets", { group: query.group, skip: query.skip });
-  const { name, type, state, members, partitions_unavailable: unavailable } = page.group;
+  const { name, type, state, members, partitions_unavailable: unavailable, partitions_uncommitted: uncommitted } = page.group;
   const largest = Math.max(...page.items.map((item) => item.lag));
   return [
     html("h1", {}, name),
-    stats({ Protocol: type, State: state, Members: count(members), Partitions: count(page.total + unavailable), Lag: lagText(page.group) }),
-    notice(unavailable > 0 && `The offsets and the lag leave out ${count(unavailable)} unavailable ${unavailable > 1 ? "partitions" : "partition"}.`),
+    stats({ Protocol: type, State: stateBadge(state), Members: count(members), Partitions: count(page.total + unavailable), Lag: lagText(page.group) }),
+    warning(unavailable > 0 && `The offsets and the lag leave out ${count(unavailable)} unavailable ${unavailable > 1 ? "partitions" : "partition"}.`),
+    notice(uncommitted > 0
+      && `The lag leaves out ${count(uncommitted)} ${uncommitted > 1 ? "partitions" : "partition"} without ${type === "share" ? "a start" : "a committed"} offset.`),
     page.classic && classicMembersCard(page.classic),
     ...(page.reconciliation ? [membersCard(page.reconciliation, type === "streams")] : []),
     card(type === "share" ? "Start offsets" : "Committed offsets", "Select an offset to see the records that follow it.",

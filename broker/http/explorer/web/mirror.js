@@ -1,6 +1,6 @@
 // Topics that are mirrored from another cluster.
 import { get } from "./api.js";
-import { badge, card, form, html, pager, table, topicLink } from "./components.js";
+import { card, form, html, pager, stateBadge, table, topicLink } from "./components.js";
 import { count } from "./format.js";
 
 /** @import { MirrorError, Query } from "./api.js" */
@@ -19,7 +19,7 @@ export async function mirrorPage(query) {
     problem ? html("p", {}, errorText(problem)) : "",
     table(page.items, [
       ["Topic", (item) => (item.partitions > 0 ? topicLink(item.topic) : item.topic)],
-      ["State", (item) => badge(item.state)],
+      ["State", (item) => stateBadge(item.state)],
       ["Partitions", (item) => count(item.partitions), "number"],
       ["Lag", (item) => (item.lag === null ? "–" : count(item.lag)), "number"],
       ["Open transactions", (item) => count(item.open_transactions), "number"],

@@ -1,6 +1,6 @@
 // Records as the rows of a table, and one record in full.
 
-import { badge, bytes, facts, html, link, table } from "./components.js";
+import { alertBadge, bytes, facts, html, link, table } from "./components.js";
 import { count, time } from "./format.js";
 import { payload } from "./payload.js";
 
@@ -15,7 +15,7 @@ const TRANSACTION_NOTES = {
 /** @param {KafkaRecord} record */
 function transactionBadge({ transaction }) {
   if (transaction === "aborted") return html("span", { class: "badge problem" }, "aborted");
-  return transaction === "open" && badge("open transaction");
+  return transaction === "open" && alertBadge("open transaction", "warning");
 }
 
 /** @param {KafkaRecord} record */

@@ -1,7 +1,7 @@
 // Record search by offset, time, key, tag and content, and the live tail.
 
 import { get } from "./api.js";
-import { button, card, empty, form, html, link, notice, swatch } from "./components.js";
+import { button, card, empty, form, html, link, notice, swatch, warning } from "./components.js";
 import { colour, count, size } from "./format.js";
 import { recordTable } from "./record_table.js";
 
@@ -40,15 +40,6 @@ export const tailForm = (query) => form("tail", query, "Follow", [
 ]);
 
 /**
- * Converts the value of a time field. Anything else is passed on for the broker to judge.
- * @param {string | undefined} text
- */
-function timestamp(text) {
-  const parsed = text?.includes("T") ? Date.parse(`${text}Z`) : NaN;
-  return Number.isNaN(parsed) ? text : parsed;
-}
-
-/**
  * Stops early when the user leaves the page.
  * @param {QueryValues} conditions
  * @param {number} limit
@@ -85,7 +76,7 @@ function coverageNotice(page, query, { partitions_elsewhere: elsewhere, partitio
   const first = Number(query.first_partition ?? 0);
   /** @param {number} number */
   const partitions = (number) => (number === 1 ? "1 partition is" : `${count(number)} partitions are`);
-  const node = notice(
+  const node = (offline > 0 ? warning : notice)(
     Boolean(first || following) && `This view merges only partitions ${count(first)} to ${following ? count(following - 1) : "the last"}.`,
     elsewhere > 0 && `${partitions(elsewhere)} on other brokers and not included.`,
     offline > 0 && `${partitions(offline)} offline on this broker and not included.`);
@@ -95,18 +86,29 @@ function coverageNotice(page, query, { partitions_elsewhere: elsewhere, partitio
   return node;
 }
 
+/**
+ * False unless the partition ends before the offset.
+ * @param {Query} query
+ */
+async function beyondEndText({ topic, partition, offset }) {
+  const { items } = await get("records", { topic, partition, order: "newest", limit: 1 });
+  return items.length > 0 && items[0].offset < Number(offset)
+    && `Offset ${offset} is beyond the last record of ${topic}-${partition}, which has offset ${items[0].offset}.`;
+}
+
 /** @param {Query} query */
 export async function recordsPage(query) {
   const { topic, partition, first_partition, key, tag, contains } = query;
   if (!topic) return [await suggestions("records")];
   const order = orderOf(query);
-  const result = await search({ ...query, order, since: timestamp(query.since), until: timestamp(query.until) }, RECORDS_PER_PAGE, REQUESTS_MAX);
+  const result = await search({ ...query, order }, RECORDS_PER_PAGE, REQUESTS_MAX);
   const { items, next } = result;
   const partial = coverageNotice("records", query, result);
+  const beyond = items.length === 0 && !next && query.offset && order === "oldest" && await beyondEndText(query);
   const none = partial ? "No record matches in the included partitions." : "No record matches.";
   return [card("Records", `${order === "newest" ? "Newest first" : "Ordered by partition and offset"}. Select an offset to see where the record is stored.`,
     partial,
-    recordTable(topic, items, next ? "No match so far." : none),
+    recordTable(topic, items, next ? "No match so far." : beyond || none),
     html("div", { class: "row" },
       html("span", { class: "muted" }, `Read ${size(result.read_bytes)} ${result.used_index ? "using an index" : "by scanning"}.`),
       button("tail", { topic, partition, first_partition, key, tag, contains }, "Live tail"),

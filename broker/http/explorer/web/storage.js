@@ -1,7 +1,7 @@
 // The storage page: the CommitLog and its files, and the partitions that have segments.
 
 import { get } from "./api.js";
-import { address, badge, bar, button, card, code, empty, html, isReadable, link, pager, stats, swatch, table, topicLink } from "./components.js";
+import { address, badge, bar, button, card, code, empty, html, isReadable, link, pager, stateBadge, stats, swatch, table, topicLink } from "./components.js";
 import { colour, count, offsets, size } from "./format.js";
 import { MAP_ENTRIES, logMap } from "./log_map.js";
 
@@ -89,7 +89,7 @@ function directoriesCard(query, broker) {
   return card("Data directories", sharedLog ? "Each has its own CommitLog. Select one to show it below." : "Each partition is in one of them.",
     table(rows, [
       ["Path", (each) => (sharedLog && each.online && each.number !== shown ? link("storage", { directory: each.number }, code(each.path)) : code(each.path))],
-      ["State", (each) => badge(each.online ? "online" : "offline")],
+      ["State", (each) => stateBadge(each.online ? "online" : "offline")],
       ["Note", (each) => (each.holds_metadata ? "holds the metadata" : each.problem)],
     ]));
 }

@@ -1,7 +1,7 @@
 // The list of topics, and the partitions of one.
 
 import { get } from "./api.js";
-import { badge, bar, button, card, code, coordinatorNotice, form, html, link, notice, pager, stats, table, topicLink } from "./components.js";
+import { badge, bar, button, card, code, coordinatorNotice, form, html, link, notice, pager, stacked, stats, table, topicLink } from "./components.js";
 import { colour, count, size } from "./format.js";
 import { groupsTable } from "./groups.js";
 
@@ -57,7 +57,7 @@ export async function topicsPage(query, broker) {
   /** @type {(title: string, order: string) => HTMLElement} */
   const sortBy = (title, order) => link("topics", { filter, sort: order }, title, sort === order && " ▾");
   return [card("Topics", `${count(page.total)} in all, holding ${size(page.size_bytes)} of record batches.`, localNotice(broker),
-    table(page.items, [
+    stacked(table(page.items, [
       [sortBy("Name", "name"), (topic) => topicLink(topic.name)],
       ["Features", features],
       ["Partitions", partitionCount, "number"],
@@ -65,7 +65,7 @@ export async function topicsPage(query, broker) {
       ["Records in", (topic) => rate(topic, "records_in"), "number"],
       [sortBy("Size", "size"), (topic) => size(topic.size_bytes), "number"],
       ["Share of space", (topic) => bar(page.size_bytes, [{ value: topic.size_bytes, background: colour(topic.name) }])],
-    ], filter ? "No topic matches this filter." : "There are no topics yet. Create one with any Kafka client."),
+    ], filter ? "No topic matches this filter." : "There are no topics yet. Create one with any Kafka client.")),
     pager("topics", query, page))];
 }
 
@@ -74,7 +74,7 @@ async function consumersCard(query) {
   const page = await get("groups", { topic: query.topic, skip: query.skip_groups, limit: 10 });
   const partial = coordinatorNotice(page, "groups");
   return card("Consumers", "Groups that subscribe to this topic or have offsets for it, with their lag on it.", partial,
-    groupsTable(page.items, partial ? "No group on this broker consumes this topic." : "No group consumes this topic.", true),
+    groupsTable(page.items, partial ? "No listed group consumes this topic." : "No group consumes this topic.", true),
     pager("partitions", query, page, "skip_groups"));
 }
 

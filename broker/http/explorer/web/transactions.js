@@ -1,7 +1,7 @@
 // Transactional ids and their open transactions.
 
 import { get } from "./api.js";
-import { badge, card, coordinatorNotice, form, pager, table } from "./components.js";
+import { card, coordinatorNotice, form, pager, stateBadge, table } from "./components.js";
 import { count, partitionList, time } from "./format.js";
 
 /** @import { Query } from "./api.js" */
@@ -17,7 +17,7 @@ export async function transactionsPage(query) {
   return [card("Transactions", "Open transactions come first: read_committed consumers wait for them.", partial,
     table(page.items, [
       ["Transactional id", (item) => item.transactional_id],
-      ["State", (item) => badge(item.state)],
+      ["State", (item) => stateBadge(item.state)],
       ["Producer id", (item) => String(item.producer_id), "number"],
       ["Epoch", (item) => String(item.producer_epoch), "number"],
       ["Started (UTC)", (item) => (item.start_time < 0 ? "–" : time(item.start_time))],

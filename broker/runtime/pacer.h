@@ -3,7 +3,6 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
 
-#include "broker/http/limits.h"
 #include "broker/runtime/spawn.h"
 
 namespace braid::broker {
@@ -14,7 +13,7 @@ class Pacer {
  public:
   bool due(std::size_t items = 1) {
     items_ += items;
-    return items_ >= kFiguresAtOnceMax;
+    return items_ >= kItemsPerTurnMax;
   }
 
   boost::asio::awaitable<void> yield() {
@@ -23,6 +22,8 @@ class Pacer {
   }
 
  private:
+  static constexpr std::size_t kItemsPerTurnMax = 1000;  // about 100 microseconds
+
   std::size_t items_ = 0;
 };
 

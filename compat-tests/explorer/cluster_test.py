@@ -1,0 +1,102 @@
+"""The groups of a whole cluster, in the explorer of any broker."""
+
+import base64
+import contextlib
+import http.client
+import json
+import unittest
+
+from harness.broker import PATIENCE_SECONDS, eventually
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.consumer_member import ConsumerMember
+from harness.schema_client import call
+from harness.secure_broker import AUTHORIZER, PLAIN_MODULE
+from harness.share_calls import heartbeat
+from harness.streams_member import StreamsMember
+from harness.transaction_calls import GROUP, Session
+
+GROUPS = [f"g{number}" for number in range(9)]
+# Brokers and the test connect anonymously. The second listener gives the explorer its login.
+SETTINGS = AUTHORIZER | {
+    "super.users": "User:ANONYMOUS;User:admin", "listeners": "PLAINTEXT://127.0.0.1:{port},SASL_PLAINTEXT://127.0.0.1:{internal_port}",
+    "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": f'{PLAIN_MODULE} user_admin="hush" user_ann="hush";', "broker.session.timeout.ms": 60_000}
+
+
+def get(broker, target, user="admin"):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", broker.http_port, timeout=PATIENCE_SECONDS)) as connection:
+        connection.request("GET", f"/api/v1/{target}", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:hush".encode()).decode()})
+        return json.load(connection.getresponse())
+
+
+def column(page, field="name"):
+    return [item[field] for item in page["items"]]
+
+
+class Groups(unittest.TestCase):
+    def setUp(self):
+        self.brokers = self.enterContext(Cluster(3, SETTINGS)).brokers
+        admin = Admin(self.brokers[1].port)
+        for topic, replicas in (("orders", [[1], [1]]), ("secret", [[1]]), ("__consumer_offsets", [[1], [2], [3]])):
+            self.assertEqual(admin.create(topic, on=replicas), 0)
+        with contextlib.closing(Session(self.brokers[1].port)) as session:
+            for group in GROUPS:
+                session.call((GROUP, group), "offset_commit", 8, group_id=group, topics=[{"name": name, "partitions": [{}]} for name in ("orders", "secret")])
+        self.coordinators = {group: self.coordinator(group) for group in GROUPS}
+        self.assertEqual(set(self.coordinators.values()), {1, 2, 3})
+
+    def coordinator(self, group):
+        return call(self.brokers[1].port, "find_coordinator", 3, {"key": group})["node_id"]
+
+    def check_every_broker_lists_all(self):
+        for broker in self.brokers.values():
+            eventually(lambda broker=broker: column(get(broker, "groups")) == GROUPS, "all groups")
+            page = get(broker, "groups?skip=2&limit=5&topic=orders")
+            self.assertEqual((column(page), page["total"], page["other_coordinators"]), (GROUPS[2:7], 9, []))
+            self.assertEqual(column(page, "partitions_uncommitted"), [1] * 5)
+            self.assertEqual([column(get(broker, f"offsets?group={group}&skip=1"), "topic") for group in GROUPS], [["secret"]] * 9)
+            self.assertEqual(column(get(broker, "groups?filter=g4")), ["g4"])
+            self.assertIn("does not exist", get(broker, "offsets?group=nobody")["error"])
+
+    def check_members_of_other_kinds(self):
+        port = self.brokers[self.coordinator("modern")].port
+        ConsumerMember("modern", "a", subscribed_topic_names=["orders"]).heartbeat(port)
+        for broker in self.brokers.values():
+            page = get(broker, "offsets?group=modern")
+            self.assertEqual((page["group"]["type"], page["group"]["partitions_uncommitted"], len(page["reconciliation"]["members"])), ("consumer", 2, 1))
+        with contextlib.closing(Session(port)) as session:
+            heartbeat(session, "queue", "a", 0, ["orders"])
+            StreamsMember(session, "stream", "a", "orders").heartbeat()
+        for broker in self.brokers.values():
+            self.assertEqual(column(get(broker, f"groups?skip={len(GROUPS)}"), "type"), ["consumer", "share", "streams"])
+
+    def check_acls(self):
+        visible = sorted({broker: group for group, broker in self.coordinators.items()}.values())
+        rights = [(2, "orders"), *((3, group) for group in visible)]
+        creations = [{"resource_type": kind, "resource_name": name, "resource_pattern_type": 3, "principal": "User:ann", "host": "127.0.0.1",
+                      "operation": 8, "permission_type": 3} for kind, name in rights]
+        call(self.brokers[1].port, "create_acls", 3, {"creations": creations})
+        for broker in self.brokers.values():
+            eventually(lambda broker=broker: column(get(broker, "groups", "ann")) == visible, "the ACLs on every broker")
+            page = get(broker, "groups", "ann")
+            self.assertEqual((page["total"], column(page, "topics")), (3, [1, 1, 1]))
+            self.assertEqual([column(get(broker, f"offsets?group={group}", "ann"), "topic") for group in visible], [["orders"]] * 3)
+            self.assertIn("not authorized", get(broker, "offsets?group=modern", "ann")["error"])
+
+    def check_a_hung_broker_is_named(self):
+        self.brokers[3].pause()
+        page = get(self.brokers[1], "groups?filter=g")
+        self.assertEqual((page["unreachable_brokers"], column(page)), ([3], [group for group in GROUPS if self.coordinators[group] != 3]))
+        self.brokers[3].kill()
+        missing = next(group for group in GROUPS if self.coordinators[group] == 3)
+        self.assertIn("broker 3, which cannot be reached", get(self.brokers[1], f"offsets?group={missing}")["error"])
+
+    def test_any_broker_shows_what_the_user_may_see_and_names_a_hung_broker(self):
+        self.check_every_broker_lists_all()
+        self.check_members_of_other_kinds()
+        self.check_acls()
+        self.check_a_hung_broker_is_named()
+
+
+if __name__ == "__main__":
+    unittest.main()
