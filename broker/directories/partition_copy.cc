@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/directories/limits.h"
+#include "broker/indexing/queue_format_service.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/suspended_ack.h"
@@ -127,6 +128,7 @@ Result<void> PartitionCopy::create(const Partition& original, Offset start) {
   if (const auto leftover = target_.log().find(key_.first, queue)) TRY_DO(target_.log().remove(*leftover));
   TRY(const storage::Created created, target_.log().create({key_.first, original.topic().name, queue, start}));
   copy_ = created.partition;
+  keep_queue_format(original.store(), target_, key_.first, queue);
   return note(created.end_position);
 }
 

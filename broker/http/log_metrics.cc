@@ -21,6 +21,8 @@ void add_footprint(const MetricsSnapshot& snapshot, const MetricFamilies::Labels
       .add(snapshot.queue_bytes, layout);
   page.gauge("braid_consumequeue_converting_partitions", "partitions whose queue is being rebuilt in another format")
       .add(snapshot.converting_queues, layout);
+  page.gauge("braid_consumequeue_compact_partitions", "partitions whose queue has the compact format")
+      .add(snapshot.compact_queues, layout);
   page.gauge("braid_storage_read_amplification", "bytes read from log files per byte requested")
       .add(footprint.asked_bytes == 0
                ? 1

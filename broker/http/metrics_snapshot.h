@@ -144,6 +144,7 @@ struct MetricsSnapshot {
   std::int64_t queue_units = 0;
   std::int64_t queue_bytes = 0;
   std::size_t converting_queues = 0;
+  std::int64_t compact_queues = 0;
   std::size_t fetch_sessions = 0;
   MappedReadStatistics mapped_reads;
   std::size_t waiting_for_room = 0;

@@ -172,7 +172,10 @@ void add_queue_figures(const Node& node, MetricsSnapshot& snapshot) {
     DataDirectory* const directory = store->failed() ? nullptr : store->parts().directory;
     const storage::QueueFormats* const formats = directory == nullptr ? nullptr : directory->queue_formats();
     if (formats == nullptr) continue;
-    for (const auto& [topic, usage] : formats->usage()) snapshot.queue_bytes += usage.queue_bytes;
+    for (const auto& [topic, usage] : formats->usage()) {
+      snapshot.queue_bytes += usage.queue_bytes;
+      snapshot.compact_queues += usage.compact_partitions;
+    }
     snapshot.converting_queues += formats->pending_count();
   }
 }

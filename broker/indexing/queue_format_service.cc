@@ -25,37 +25,54 @@ constexpr std::chrono::seconds kQueueProgressInterval{5};
 constexpr std::chrono::milliseconds kQueueSizeCheckPerPartition{5};
 /// Applying the setting visits every topic. With more topics than this, the next tick does it instead of each change.
 constexpr std::size_t kTopicsConfiguredAtOnceMax = 256;
-/// A smaller queue is not worth a warning.
-constexpr std::int64_t kOversizedQueueBytesMin = 1 << 20;
+
+storage::QueueFormats* queue_formats_of(const HostedStore& store) {
+  const DataDirectory* const directory = store.failed() ? nullptr : store.parts().directory;
+  return directory == nullptr ? nullptr : directory->queue_formats();
+}
 
 std::vector<storage::QueueFormats*> open_queue_formats(const StoreSet& stores) {
   std::vector<storage::QueueFormats*> all;
-  for (const HostedStore* const store : stores.all()) {
-    DataDirectory* const directory = store->failed() ? nullptr : store->parts().directory;
-    if (directory != nullptr && directory->queue_formats() != nullptr) all.push_back(directory->queue_formats());
-  }
+  for (const HostedStore* const store : stores.all())
+    if (storage::QueueFormats* const formats = queue_formats_of(*store)) all.push_back(formats);
   return all;
 }
 
 void warn_of_partition_layout(const MetadataImage& image) {
   constexpr std::string_view kMessage =
       "consumequeue.format has no effect with storage.layout=partition, which has no ConsumeQueues";
-  if (derive_queue_format({}, *image.broker) == storage::QueueFormat::kCompact) return warn_once("config", kMessage);
+  if (derive_queue_setting({}, *image.broker) == storage::QueueSetting::kCompact) return warn_once("config", kMessage);
   for (const auto& topic : image.by_id)
     if (topic->configs.contains("consumequeue.format")) return warn_once("config", kMessage, {{"topic", topic->name}});
+}
+
+/// With the default settings the result lists no topic, so a new topic is no change for the stores.
+storage::QueueSettings queue_settings_of(const MetadataImage& image) {
+  const storage::QueueSetting by_default = derive_queue_setting({}, *image.broker);
+  storage::QueueSettings settings;
+  if (by_default == storage::QueueSetting::kAuto) settings.others = by_default;
+  for (const auto& topic : image.by_id) {
+    const bool has_own = topic->configs.contains("consumequeue.format") || !topic->settings->tag_header.empty();
+    const storage::QueueSetting setting = has_own ? derive_queue_setting(topic->configs, *image.broker) : by_default;
+    if (setting != settings.others) settings.topics.emplace(topic->id, setting);
+  }
+  return settings;
 }
 
 }  // namespace
 
 std::set<storage::TopicId> compact_queue_topics(const MetadataImage& image) {
   std::set<storage::TopicId> topics;
-  const storage::QueueFormat by_default = derive_queue_format({}, *image.broker);
-  for (const auto& topic : image.by_id) {
-    const bool has_own = topic->configs.contains("consumequeue.format");
-    const storage::QueueFormat format = has_own ? derive_queue_format(topic->configs, *image.broker) : by_default;
-    if (format == storage::QueueFormat::kCompact) topics.insert(topic->id);
-  }
+  for (const auto& [id, setting] : queue_settings_of(image).topics)
+    if (setting == storage::QueueSetting::kCompact) topics.insert(id);
   return topics;
+}
+
+void keep_queue_format(const HostedStore& origin, const HostedStore& target, const storage::TopicId& topic,
+                       storage::QueueId queue) {
+  const storage::QueueFormats* const from = queue_formats_of(origin);
+  storage::QueueFormats* const to = queue_formats_of(target);
+  if (from != nullptr && to != nullptr) to->inherit(*from, topic, queue);
 }
 
 QueueFormatService::QueueFormatService(StoreSet& stores, MetadataLog& metadata)
@@ -70,6 +87,7 @@ void QueueFormatService::tick() {
   const protocol::Instant now = stores_.lane().clock().now();
   configure();
   log_progress(now);
+  log_automatic_conversions();
   check_sizes(now);
   timer_.expires_after(kQueueFormatTick);
   timer_.on_expiry([this] { tick(); });
@@ -81,8 +99,8 @@ void QueueFormatService::configure() {
   configured_stores_ = stores_.all().size();
   DataDirectory* const directory = stores_.metadata_store().parts().directory;
   if (directory != nullptr && directory->layout.partition != nullptr) return warn_of_partition_layout(*image_);
-  const std::set<storage::TopicId> compact = compact_queue_topics(*image_);
-  for (storage::QueueFormats* const formats : open_queue_formats(stores_)) formats->configure(compact);
+  const storage::QueueSettings settings = queue_settings_of(*image_);
+  for (storage::QueueFormats* const formats : open_queue_formats(stores_)) formats->configure(settings);
 }
 
 void QueueFormatService::log_progress(protocol::Instant now) {
@@ -96,8 +114,24 @@ void QueueFormatService::log_progress(protocol::Instant now) {
   is_converting_ = partitions > 0 && (is_converting_ || remaining_bytes > 0);
   if (!is_converting_ || now < next_progress_) return;
   next_progress_ = now + kQueueProgressInterval;
-  log(LogLevel::kInfo, "storage", "rebuilding ConsumeQueues for a new consumequeue.format",
+  log(LogLevel::kInfo, "storage", "rebuilding ConsumeQueues in another format",
       {{"partitions", std::to_string(partitions)}, {"remaining_log_bytes", std::to_string(remaining_bytes)}});
+}
+
+void QueueFormatService::log_automatic_conversions() {
+  std::uint64_t count = 0;
+  bool lacks_space = false;
+  for (const storage::QueueFormats* const formats : open_queue_formats(stores_)) {
+    count += formats->automatic_count();
+    lacks_space = lacks_space || formats->lacks_space();
+  }
+  if (count > automatic_count_)
+    log(LogLevel::kInfo, "storage", "consumequeue.format=auto has converted ConsumeQueues",
+        {{"partitions", std::to_string(count - automatic_count_)}});
+  if (lacks_space && !lacks_space_)
+    log(LogLevel::kWarning, "storage", "consumequeue.format=auto is waiting for disk space to convert ConsumeQueues");
+  automatic_count_ = count;
+  lacks_space_ = lacks_space;
 }
 
 void QueueFormatService::check_sizes(protocol::Instant now) {
@@ -106,11 +140,12 @@ void QueueFormatService::check_sizes(protocol::Instant now) {
   std::erase_if(oversized_, [&](const storage::TopicId& id) { return image_->find(id) == nullptr; });
   for (const storage::QueueFormats* const formats : open_queue_formats(stores_)) {
     for (const auto& [id, usage] : formats->usage()) {
-      if (usage.queue_bytes <= std::max(usage.data_bytes, kOversizedQueueBytesMin)) continue;
+      if (usage.queue_bytes <= std::max(usage.data_bytes, storage::kSmallQueueBytesMax)) continue;
       const TopicImage* const topic = image_->find(id);
       // A compacted topic has gaps, whose units are not written, and compaction moves its records out of the queue.
-      if (topic == nullptr || topic->settings->cleaning.compacts ||
-          derive_queue_format(topic->configs, *image_->broker) == storage::QueueFormat::kCompact ||
+      if (topic == nullptr || topic->settings->cleaning.compacts) continue;
+      const storage::QueueSetting setting = derive_queue_setting(topic->configs, *image_->broker);
+      if (setting == storage::QueueSetting::kCompact || setting == storage::QueueSetting::kAuto ||
           !oversized_.insert(id).second)
         continue;
       log(LogLevel::kWarning, "storage",

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <set>
 
@@ -15,8 +16,12 @@ namespace braid::broker {
 /// The topics whose consumequeue.format is compact.
 std::set<storage::TopicId> compact_queue_topics(const MetadataImage& image);
 
+/// Gives the copy of a partition, which was just created in `target`, the format that auto chose in `origin`. Lane.
+void keep_queue_format(const HostedStore& origin, const HostedStore& target, const storage::TopicId& topic,
+                       storage::QueueId queue);
+
 /// Passes consumequeue.format on to the stores and logs their conversions. It warns about topics whose queues outgrow
-/// their data, and about the key on the partition layout. Belongs to the lane.
+/// their data without being converted, and about the key on the partition layout. Belongs to the lane.
 class QueueFormatService {
  public:
   /// The arguments must outlive this object, and this object the lane's work. The metadata must have been loaded.
@@ -26,6 +31,7 @@ class QueueFormatService {
   void tick();
   void configure();
   void log_progress(protocol::Instant now);
+  void log_automatic_conversions();
   void check_sizes(protocol::Instant now);
 
   StoreSet& stores_;
@@ -34,6 +40,8 @@ class QueueFormatService {
   std::shared_ptr<const MetadataImage> image_;
   std::size_t configured_stores_ = 0;
   bool is_converting_ = false;
+  bool lacks_space_ = false;
+  std::uint64_t automatic_count_ = 0;
   protocol::Instant next_progress_ = {};
   protocol::Instant next_size_check_ = {};
   std::set<storage::TopicId> oversized_;  // each is reported once

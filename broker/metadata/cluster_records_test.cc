@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/metadata/cluster_decisions.h"
+#include "broker/metadata/config_rules.h"
 #include "broker/metadata/partition_changes.h"
 #include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/state.h"
@@ -91,6 +92,17 @@ TEST_F(ClusterRecords, ASnapshotKeepsEveryFieldAndTheEpochOfAnUnregisteredBroker
   EXPECT_TRUE(*restored.image()->find(kTopic)->partitions.image(1) == (PartitionImage{state, {15, 99, true}}));
   EXPECT_EQ(restored.image()->cluster->active_brokers(), (BrokerIds{1, 2}));
   EXPECT_EQ(restored.image()->cluster->last_broker_epoch, 3);
+}
+
+TEST_F(ClusterRecords, TheQueueFormatAutoIsStoredOnlyFromLevelThree) {
+  const auto error = [&](const char* format) {
+    return feature_level_config_error(*state_.image(), {{"consumequeue.format", format}});
+  };
+  apply({record_of_feature_level(FeatureLevel::kMigration)});
+  EXPECT_NE(error(" auto").value_or("").find("feature level 3"), std::string::npos);
+  EXPECT_FALSE(error("compact"));
+  apply({record_of_feature_level(FeatureLevel::kScheduling)});
+  EXPECT_FALSE(error("auto"));
 }
 
 TEST_F(ClusterRecords, TheFeatureLevelRisesOnceEveryRegisteredBrokerSupportsIt) {

@@ -221,6 +221,14 @@ std::optional<ApiError> group_level_objection(const MetadataImage& image, const 
   return std::nullopt;
 }
 
+std::optional<std::string> feature_level_config_error(const MetadataImage& image, const OwnConfigs& own) {
+  const auto format = own.find("consumequeue.format");
+  if (format == own.end() || trimmed(format->second) != "auto" || all_brokers_support(image, FeatureLevel::kScheduling))
+    return std::nullopt;
+  return "consumequeue.format=auto can be set once the cluster has feature level 3, because brokers of the previous "
+         "release do not know the value. Upgraded brokers already use it where the key is not set.";
+}
+
 void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key) {
   const ResourceKey* const known = find_resource_key(type, key);
   if (known == nullptr || known->key.effect != Effect::kNone) return;

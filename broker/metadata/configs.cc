@@ -61,6 +61,8 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
     changed.objection = cordon_objection(*own, changed.configs, *image->broker);
   if (wish.type == ConfigResource::kGroup && changed.objection.ok())
     changed.objection = group_level_objection(*image, changed.configs).value_or(ApiError{});
+  if (auto error = feature_level_config_error(*image, changed.configs); error && changed.objection.ok())
+    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (wish.type != ConfigResource::kTopic || !changed.objection.ok()) return changed;
   if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};

@@ -130,6 +130,8 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   const auto image = metadata_.state().image();
   if (auto no = configs_objection(ConfigResource::kTopic, wanted.name, wanted.configs, *image->broker))
     return TopicOutcome{*std::move(no)};
+  if (auto error = feature_level_config_error(*image, wanted.configs))
+    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (auto error = view_config_error(*image, wanted.name, wanted.configs))
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.partition_count != -1 && wanted.partition_count < 1)

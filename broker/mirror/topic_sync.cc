@@ -247,6 +247,7 @@ asio::awaitable<MirrorError> TopicSync::configure(const client::TopicConfigs& co
     if (topic == nullptr || !topic->settings->mirror->follows_source()) return records;
     const OwnConfigs wanted = plan_configs_of(*topic, configs, *image).configs;
     auto why = view_config_error(*image, topic->name, wanted);
+    if (!why) why = feature_level_config_error(*image, wanted);
     if (const auto no = configs_objection(ConfigResource::kTopic, topic->name, wanted, *image->broker))
       why = no->message;
     failure = why ? mirror_error(MirrorCause::kCannotCreate, "cannot copy the configuration: " + *why) : MirrorError();

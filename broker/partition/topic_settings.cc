@@ -127,10 +127,13 @@ storage::CleaningPolicy cleaning_policy(const Values& values) {
 
 }  // namespace
 
-storage::QueueFormat derive_queue_format(const OwnConfigs& own, const Config& broker) {
+storage::QueueSetting derive_queue_setting(const OwnConfigs& own, const Config& broker) {
   const Values values(own, broker);
-  const bool is_compact = trimmed(values.text("consumequeue.format")) == "compact";
-  return is_compact ? storage::QueueFormat::kCompact : storage::QueueFormat::kRocketMq;
+  const std::string format(trimmed(values.text("consumequeue.format")));
+  if (format == "compact") return storage::QueueSetting::kCompact;
+  if (format == "rocketmq") return storage::QueueSetting::kRocketMq;
+  const bool has_tags = !trimmed(values.text("tag.header")).empty();
+  return has_tags ? storage::QueueSetting::kAutoWithTags : storage::QueueSetting::kAuto;
 }
 
 std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own, const Config& broker) {

@@ -66,6 +66,25 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.assertIn("are the same directory", self.refusal(self.first, self.second, link))
         self.assertEqual(list(self.second.iterdir()), [])
 
+    def test_a_moved_partition_keeps_the_queue_format_that_was_chosen_for_it(self):
+        if self.layout != "commitlog":
+            self.skipTest("only the CommitLog has ConsumeQueues")
+        self.start()
+        self.session.create("t", 1)
+        for _ in range(53):
+            self.assertEqual(self.admin.produce("t", batch=record_batch(1000, b"xy", compressed=True)), {0})
+
+        def compact_partitions():
+            return scrape(self.broker).sum("braid_consumequeue_compact_partitions")
+        eventually(lambda: compact_partitions() == 1, "the conversion")
+        self.assertEqual(delete_records(self.port, "t", 50_000), (0, 50_000))  # what is left would not be converted
+        log_dirs.move(self.port, ("t", 0), self.second)
+        self.stop()
+        self.start(self.first, self.second)
+        eventually(lambda: compact_partitions() == 1, "only the moved copy to be compact")
+        self.stop()
+        self.assertIn('"queue_format":"compact"', run("inspect", "checkpoint", self.second, "--format", "json").stdout)
+
     def test_a_moved_partition_keeps_its_offsets_epochs_and_producers(self):
         self.start()
         self.session.create("t", 1)

@@ -22,6 +22,7 @@ from harness.cluster_admin import Admin
 from harness.cluster_calls import await_isr
 from harness.cluster_faults import FAULTS, Fault
 from harness.odd_batches import batch, record
+from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
 from harness.server_process import wait_until
 from harness.share_calls import progress, set_start_offsets
@@ -34,7 +35,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
 ENTRIES_PER_SNAPSHOT = 1024
-TOPIC = 2
+TOPIC, BROKER = 2, 4
+INVALID_CONFIG = 40
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
 
 
@@ -127,6 +129,39 @@ class RollingUpgrade(unittest.TestCase):
             self.assertEqual({send.type for send in history.sends.values() if send.proc == WRITER}, {"ok"}, f"{mode}: the producer must deliver everything")
             print(f"counted: {mode}: {sum(send.type == 'ok' for send in history.sends.values())} records")
         shutil.rmtree(directory)
+
+
+class QueueFormatInAMixedCluster(unittest.TestCase):
+    def test_auto_is_stored_only_at_the_new_level_and_a_converted_queue_survives_a_rollback(self):
+        previous, auto = previous_program(), {"consumequeue.format": "auto"}
+        with Cluster(0, {"storage.layout": "commitlog"}) as cluster:
+            upgraded, other = cluster.add_broker(start=False), cluster.add_broker(start=False)
+            upgraded.program = other.program = previous
+            cluster.start_brokers()
+            admin = Admin(upgraded.port)
+
+            def restart(broker, program):
+                self.assertEqual(broker.stop(), 0)
+                broker.program = program
+                broker.start()
+                broker.await_ready()
+
+            def refusals():
+                return [admin.configure(TOPIC, "tiny", auto), admin.configure(BROKER, "", auto), admin.create("own", 1, 1, configs=auto)]
+
+            self.assertEqual(admin.create("tiny", on=[[1]]), 0)
+            for _ in range(110):
+                wait_until(lambda: admin.produce("tiny", batch=record_batch(500, b"xy", compressed=True)), "a write")
+            restart(upgraded, PROGRAM)
+            upgraded.logged("consumequeue.format=auto has converted")
+            self.assertEqual(refusals(), [INVALID_CONFIG] * 3)
+            records = wait_until(lambda: admin.fetch("tiny")["records"], "the records")
+            for program in (previous, PROGRAM):
+                restart(upgraded, program)
+                wait_until(lambda: admin.fetch("tiny")["records"] == records, "the same records")
+            restart(other, PROGRAM)
+            wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
+            self.assertEqual(refusals(), [0, 0, 0])
 
 
 class MirrorInAMixedCluster(unittest.TestCase):

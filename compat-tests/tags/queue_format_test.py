@@ -6,7 +6,7 @@ import tempfile
 import unittest
 
 from harness.broker import eventually, run
-from harness.config_calls import BROKER, TOPIC, alter
+from harness.config_calls import BROKER, TOPIC, alter, describe
 from harness.records_on_the_wire import create_topic, delete_topic, fetch, produce, record_batch
 from views_test import HASHES, INDEXED, LAYOUT, WithSource
 
@@ -28,6 +28,9 @@ class WithQueueFiles(WithSource):
 
     def await_format(self, name, topic="orders"):
         eventually(lambda: self.directories(topic) == [DIRECTORIES[name]], f"only the {name} files")
+
+    def queue_bytes(self):
+        return sum(path.stat().st_size for path in (self.shard / "consumequeue/orders").rglob("*") if path.is_file())
 
     def verify(self):
         self.stop()
@@ -73,8 +76,30 @@ class Formats(WithQueueFiles):
         delete_topic(self.client, "orders")
         eventually(lambda: not (self.shard / "consumequeue/orders").exists(), "the deleted topic's queue to go")
 
-    def test_an_oversized_queue_is_reported_and_shrinks_below_two_percent(self):
+    def test_by_default_the_queue_of_tiny_records_shrinks_and_returns_only_for_tags(self):
         self.create_source(configs={})
+        self.assertEqual(describe(self.client, TOPIC, "orders", KEY)[0], "auto")
+        batch = record_batch(500, b"xy", compressed=True)
+        for _ in range(104):  # 1,040,000 bytes of units, just below 1 MiB
+            self.assertEqual(produce(self.client, "orders", 0, batch=batch).error, 0)
+        self.flush_queues()
+        self.assertGreater(self.queue_bytes(), 3 * 104 * len(batch))
+        before = fetch(self.client, "orders", 0, 1500)[1]
+        self.assertEqual(produce(self.client, "orders", 0, batch=batch).error, 0)
+        self.await_format("compact")
+        self.assertLess(self.queue_bytes(), 0.05 * 104 * len(batch))
+        self.broker.logged(f"{KEY}=auto has converted")
+        self.broker.kill()
+        self.start()
+        self.assertEqual(fetch(self.client, "orders", 0, 1500)[1][:len(before)], before)
+        self.configure(KEY, "auto")
+        self.assertEqual(self.directories(), ["0.compact"])
+        self.configure("tag.header", "tag")
+        self.await_format("rocketmq")
+        self.verify()
+
+    def test_an_oversized_queue_is_reported_and_shrinks_below_two_percent(self):
+        self.create_source(configs={KEY: "rocketmq"})
         create_topic(self.broker.port, "small", 1, [(KEY, "compact")])
         for _ in range(70):
             for topic in ("small", "orders"):
@@ -90,8 +115,7 @@ class Formats(WithQueueFiles):
         self.configure(KEY, "compact")
         self.await_format("compact")
         self.assertEqual(fetch(self.client, "orders", 0, 1500), before)
-        queue_bytes = sum(path.stat().st_size for path in (self.shard / "consumequeue/orders").rglob("*") if path.is_file())
-        self.assertLess(queue_bytes, 0.02 * 70 * len(TINY))
+        self.assertLess(self.queue_bytes(), 0.02 * 70 * len(TINY))
         listed = run("inspect", "consumequeue", self.shard / "consumequeue/orders/0.compact", "--format", "json")
         self.assertEqual([(row["index"], row["count"]) for row in map(json.loads, listed.stdout.splitlines())], [(1000 * n, 1000) for n in range(70)])
         self.verify()

@@ -96,6 +96,7 @@ void CommitLogBackground::appended(const ShardPartition& partition, const EntryH
   blocks_.appended(header.size_bytes);
   if (shard_.geometry.place_in_file(header.position) == kSuperblockBytes) dead_files_.look_again();
   queue_write_out_.grown(partition, waiting_before, header.count);
+  queue_formats_.resized(partition);
 }
 
 std::int64_t CommitLogBackground::log_bytes() const {
@@ -141,7 +142,13 @@ std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
   if (!chore && may_grow) chore = slice_map_chore();
   // Under sustained load queue write-out may never pause, and recovery time must stay bounded.
   if (!chore && may_grow && is_concurrent_ && checkpoints_.is_overdue()) chore = checkpoint_chore();
-  if (!chore && may_grow) chore = queue_write_out_.next_chore();
+  // For the same reason, a conversion gets a turn after each write-out.
+  if (!chore && may_grow && std::exchange(wrote_queues_last_, false) && !queue_write_out_.is_overloaded())
+    chore = queue_formats_.next_chore(now_);
+  if (!chore && may_grow) {
+    chore = queue_write_out_.next_chore();
+    wrote_queues_last_ = chore != nullptr;
+  }
   if (!chore) chore = queue_repair_.check_chore();
   if (!chore) {
     chore = tag_backfill_.next_chore();
@@ -149,7 +156,7 @@ std::unique_ptr<StoreChore> CommitLogBackground::choose_chore() {
   }
   if (!chore && may_grow) chore = checkpoint_chore();
   if (!chore && may_grow) chore = queue_repair_.rebuild_chore();
-  if (!chore && may_grow) chore = queue_formats_.next_chore();
+  if (!chore && may_grow) chore = queue_formats_.next_chore(now_);
   return chore;
 }
 

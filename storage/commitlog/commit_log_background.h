@@ -32,6 +32,7 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   void appended(const ShardPartition& partition, const EntryHeader& header, std::size_t waiting_before);
   void start_moved(PartitionId partition, Offset from, Offset to, LogPosition entry_end) {
     queue_trim_.trimmed(partition, from, to, entry_end);
+    queue_formats_.resized(*shard_.state.partition(partition));
   }
   void records_died() { dead_files_.look_again(); }
 
@@ -74,15 +75,16 @@ class CommitLogBackground final : public BackgroundWork, private ConcurrentWork 
   QueueWriteOut queue_write_out_{shard_};
   TagBackfill tag_backfill_{shard_.state, shard_.queues, queue_write_out_};
   QueueRepair queue_repair_;
-  QueueFormats queue_formats_{
-      {shard_.files, shard_.state, shard_.geometry, shard_.identity.seed, shard_.options.queue_rebuild_step_bytes},
-      shard_.queues,
-      shard_.progress};
+  QueueFormats queue_formats_{{shard_.files, shard_.state, shard_.geometry, shard_.identity.seed,
+                               shard_.options.queue_rebuild_step_bytes, shard_.options.queue_seek_bytes},
+                              shard_.queues,
+                              shard_.progress};
   DeadFiles dead_files_;
   QueueTrim queue_trim_{shard_.queues, shard_.state};
   Checkpointer checkpoints_;
   std::map<LogPosition, std::int64_t> skipped_bytes_;  // of the files that were rolled early since the open
   bool is_concurrent_ = false;
+  bool wrote_queues_last_ = false;
   const Chore* running_chore_ = nullptr;       // from next_chore()
   const Chore* running_allocation_ = nullptr;  // from blocks_, on either thread
   protocol::Instant now_{};                    // of the last next_chore

@@ -25,4 +25,7 @@ inline constexpr int kCompactInterpolationsMax = 3;
 /// Offsets in one write to a compact queue. It touches at most nine files.
 inline constexpr std::int64_t kCompactWriteOffsetsMax = 9'600'000;
 
+/// A conversion counts the read of one entry at a known position as this much of a sequential read of the log.
+inline constexpr std::int64_t kQueueSeekBytes = std::int64_t{32} << 10;
+
 }  // namespace braid::storage

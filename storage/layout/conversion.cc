@@ -8,6 +8,7 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/consumequeue/consume_queue_format.h"
+#include "storage/consumequeue/format_choice.h"
 #include "storage/layout/directory_record.h"
 #include "storage/layout/limits.h"
 #include "storage/layout/overlay_file_system.h"
@@ -107,7 +108,9 @@ Result<void> Conversion::copy() {
   TRY_DO(check_space());
   TRY(const OpenedStore opened, open_target(target_files_));
   OfflineStore target(opened.store());
-  if (opened.commit_log) opened.commit_log->queue_formats().configure(options_.compact_topics);
+  QueueSettings formats;
+  for (const TopicId& topic : options_.compact_topics) formats.topics.emplace(topic, QueueSetting::kCompact);
+  if (opened.commit_log) opened.commit_log->queue_formats().configure(formats);
   context_ = "cannot write the target";
   // In separate passes, so that the partitions share their fsyncs.
   for (const PartitionId partition : source_->partitions()) TRY_DO(create_partition(partition, target));

@@ -24,6 +24,7 @@ inline CommitLogOptions small_store_options() {
   options.checkpoint_interval_bytes = 48 * 1024;
   options.queue_memory_bytes = 200;
   options.queue_round_bytes = 1;
+  options.queue_seek_bytes = 1024;  // some conversions read single entries, and others the whole log
   return options;
 }
 

@@ -29,7 +29,8 @@ constexpr const char* kCompactFile = "consumequeue/orders/0.compact/000000000000
 std::string format_name(const testing::TestParamInfo<QueueFormat>& info) { return name_of(info.param); }
 
 struct FormatStore : InspectedStore {
-  explicit FormatStore(QueueFormat initial) {
+  explicit FormatStore(QueueFormat initial, bool seeks = false) {
+    if (seeks) options().queue_seek_bytes = 1;
     options().queue_rebuild_step_bytes = 16 * 1024;
     protocol::check(close_and_open(), "the store opens");
     create("orders");
@@ -69,8 +70,9 @@ struct FormatStore : InspectedStore {
   }
 };
 
-/// The parameter is the format to convert to.
-class QueueConversion : public testing::TestWithParam<QueueFormat> {
+/// The parameters are the format to convert to, and whether the conversion reads single entries instead of the whole
+/// log.
+class QueueConversion : public testing::TestWithParam<std::tuple<QueueFormat, bool>> {
  protected:
   void expect_only(QueueFormat format) {
     EXPECT_EQ(store_.format(), format);
@@ -85,9 +87,9 @@ class QueueConversion : public testing::TestWithParam<QueueFormat> {
     EXPECT_EQ(store_.difference_to_model(), "");
   }
 
-  const QueueFormat new_ = GetParam();
+  const QueueFormat new_ = std::get<0>(GetParam());
   const QueueFormat old_ = other_format(new_);
-  FormatStore store_{old_};
+  FormatStore store_{old_, std::get<1>(GetParam())};
 };
 
 TEST_P(QueueConversion, CatchesUpWhileReadsAndWritesGoOn) {
@@ -182,6 +184,17 @@ TEST_P(QueueConversion, SurvivesAPowerLossAtEveryCallAndTheLossOfEitherCheckpoin
   }
 }
 
+TEST_P(QueueConversion, DoesNotCopyDamageOfTheOldFiles) {
+  if (old_ == QueueFormat::kCompact) {
+    store_.damage(kCompactFile, 100 * kCompactEntryBytes, "ff");
+  } else {
+    store_.damage("consumequeue/orders/0/00000000000000000000", 200 * kQueueUnitBytes, "0000000000001000");
+  }
+  store_.want(new_);
+  store_.settle();
+  expect_only(new_);
+}
+
 TEST_P(QueueConversion, KeepsWhatSurroundsACorruptEntry) {
   const LogPosition position{store_.store().browser().flushed_unit(*store_.partition().identity, Offset{20})->position};
   store_.damage(kFirstLogFile, static_cast<std::uint64_t>(position.value), "0000000000000000");
@@ -198,17 +211,22 @@ TEST_P(QueueConversion, KeepsWhatSurroundsACorruptEntry) {
   EXPECT_EQ(read(20).error(), make_error_code(StorageErrc::corrupt));
 }
 
-INSTANTIATE_TEST_SUITE_P(To, QueueConversion, testing::Values(QueueFormat::kCompact, QueueFormat::kRocketMq),
-                         format_name);
+INSTANTIATE_TEST_SUITE_P(To, QueueConversion,
+                         testing::Combine(testing::Values(QueueFormat::kCompact, QueueFormat::kRocketMq),
+                                          testing::Bool()),
+                         [](const auto& each) {
+                           return std::string(name_of(std::get<0>(each.param))) +
+                                  (std::get<1>(each.param) ? "_seeking" : "");
+                         });
 
-TEST(CompactQueueStore, TheDefaultFormatWritesTheSameBytesAsBefore) {
+TEST(CompactQueueStore, RocketMqsFormatWritesTheSameBytesAsBefore) {
   FormatStore store(QueueFormat::kRocketMq);
   const auto checkpoint = [&] { return encode_checkpoint({}, {}, store.store().state()); };
   const Bytes before = checkpoint();
   ASSERT_TRUE(store.close_and_open());
   const std::uint64_t changes = store.files().changes();
   store.want(QueueFormat::kRocketMq);
-  for (int i = 0; i < 3; ++i) store.store().queue_formats().next_chore();
+  for (int i = 0; i < 3; ++i) store.store().queue_formats().next_chore({});
   EXPECT_EQ(store.files().changes(), changes);
   EXPECT_FALSE(store.store().queue_formats().needs_checkpoint());
   store.want(QueueFormat::kCompact);

@@ -1,13 +1,16 @@
 #include "storage/commitlog/maintenance/queue_formats.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
-#include "storage/consumequeue/compact_format.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
 namespace {
+
+/// With steps of 16 MiB, an automatic conversion reads 64 MiB per second.
+constexpr std::chrono::milliseconds kAutomaticQueueStepInterval{250};
 
 /// The files that a partition does not use.
 struct UnusedFormat {
@@ -21,50 +24,63 @@ struct UnusedFormat {
 
 }  // namespace
 
-void QueueFormats::configure(std::set<TopicId> compact_topics) {
-  if (compact_topics_ == compact_topics) return;
-  const bool is_first = !compact_topics_;
-  compact_topics_ = std::move(compact_topics);
+void QueueFormats::configure(const QueueSettings& settings) {
+  if (settings_ == settings) return;
+  const std::optional<QueueSettings> before = std::exchange(settings_, settings);
   for (const auto& [id, partition] : source_.state.partitions()) {
-    if (partition.identity->name.empty()) continue;
-    if (is_first && partition.queue.end().value > 0) unchecked_.push_back(id);
-    if (partition.identity->queue_format.load() != wanted(partition)) {
+    const PartitionIdentity& identity = *partition.identity;
+    if (identity.name.empty()) continue;
+    if (!before && partition.queue.end().value > 0) unchecked_.push_back(id);
+    const QueueSetting setting = settings.of(identity.topic);
+    if (before && before->of(identity.topic) == setting) continue;
+    if (is_automatic(setting)) review_.note_change(partition);
+    if (is_automatic(setting) || identity.queue_format.load() == initial_queue_format(setting)) {
+      cancel(id);
+    } else {
       pending_.insert(id);
-    } else if (pending_.erase(id) > 0) {
-      retire(id);  // the conversion is cancelled, and may have written files
+      automatic_.erase(id);
     }
   }
   has_new_pending_ = true;
+}
+
+void QueueFormats::inherit(const QueueFormats& source, const TopicId& topic, QueueId queue) {
+  const std::optional<PartitionId> original = source.source_.state.find(topic, queue);
+  const std::optional<PartitionId> copy = source_.state.find(topic, queue);
+  if (!original || !copy || (settings_ && settings_->of(topic) != QueueSetting::kAuto)) return;
+  const QueueFormat format = source.source_.state.partition(*original)->identity->queue_format.load();
+  source_.state.partition(*copy)->identity->queue_format.store(format);
 }
 
 std::map<TopicId, QueueUsage> QueueFormats::usage() const {
   std::map<TopicId, QueueUsage> topics;
   for (const auto& [id, partition] : source_.state.partitions()) {
     QueueUsage& topic = topics[partition.identity->topic];
+    const QueueFormat format = partition.identity->queue_format.load();
     const Offset begin = partition.queue.begin();
+    const QueueContent content = format == QueueFormat::kCompact
+                                     ? queue_content(partition)
+                                     : QueueContent{.offsets = partition.queue.end().value - begin.value};
     topic.data_bytes += partition.slices.bytes_from(begin);
-    if (partition.identity->queue_format.load() == QueueFormat::kRocketMq) {
-      // Offsets that a replica has skipped are counted too, up to a bound that keeps the sum from overflowing.
-      const std::int64_t units = std::min(partition.queue.end().value - begin.value, std::int64_t{1} << 40);
-      topic.queue_bytes += units * std::int64_t{kQueueUnitBytes};
-      continue;
-    }
-    for (const Slice& slice : partition.slices.living(begin))
-      topic.queue_bytes += slice.entries * std::int64_t{kCompactEntryBytes};
+    topic.queue_bytes += queue_size_bytes(format, content);
+    topic.compact_partitions += format == QueueFormat::kCompact ? 1 : 0;
   }
   return topics;
 }
 
 void QueueFormats::created(PartitionId partition) {
-  const ShardPartition& made = *source_.state.partition(partition);
-  if (compact_topics_) made.identity->queue_format.store(wanted(made));
+  PartitionIdentity& made = *source_.state.partition(partition)->identity;
+  if (settings_) made.queue_format.store(initial_queue_format(settings_->of(made.topic)));
 }
 
 void QueueFormats::step() {
   if (!std::exchange(has_new_pending_, false)) return;
   std::erase_if(pending_, [&](PartitionId id) {
     const ShardPartition* const partition = source_.state.partition(id);
-    if (partition == nullptr) return true;
+    if (partition == nullptr) {
+      automatic_.erase(id);
+      return true;
+    }
     if (partition->queue.written_end() > partition->queue.begin()) return false;
     switch_format(*partition);
     return true;
@@ -91,28 +107,74 @@ std::unique_ptr<StoreChore> QueueFormats::removal_chore() {
   });
 }
 
-std::unique_ptr<StoreChore> QueueFormats::next_chore() {
-  if (is_closing_) return nullptr;
+std::unique_ptr<StoreChore> QueueFormats::next_chore(protocol::Instant now) {
+  if (is_closing_ || !settings_) return nullptr;
   if (!unchecked_.empty()) return leftover_chore();
-  if (rebuild_) {
-    rebuild_->drop_stale();  // they stay pending for the next pass
-  } else {
-    if (pending_.empty() || !retired_.empty()) return nullptr;
-    has_new_pending_ = true;  // some may have been emptied or removed
-    step();
-    if (pending_.empty()) return nullptr;
-    std::vector<QueueRebuild::Queue> queues;
-    queues.reserve(pending_.size());
-    for (const PartitionId id : pending_) queues.push_back({id, wanted(*source_.state.partition(id))});
-    rebuild_ = std::make_shared<QueueRebuild>(source_, queues, progress_.synced());
-  }
+  if (review_.step(*settings_, now)) return admission_chore();
+  return rebuild_ || begin_pass() ? pass_chore(now) : nullptr;
+}
+
+/// Measures the free space, which may wait for the disk, and then starts the automatic conversions that fit.
+std::unique_ptr<StoreChore> QueueFormats::admission_chore() {
+  const auto free_bytes = std::make_shared<std::int64_t>(0);
+  auto chore = std::make_unique<FunctionChore>([&files = source_.files, free_bytes] {
+    if (const Result<DiskSpace> space = files.space(); space.has_value())
+      *free_bytes = static_cast<std::int64_t>(std::min<std::uint64_t>(space->available_bytes, INT64_MAX));
+    return protocol::ok();
+  });
+  chore->then([this, free_bytes](bool /*disk_full*/) {
+    for (const PartitionId id : review_.admit(*settings_, pending_, *free_bytes)) {
+      pending_.insert(id);
+      automatic_.insert(id);
+    }
+    has_new_pending_ = true;
+  });
+  return chore;
+}
+
+bool QueueFormats::begin_pass() {
+  if (pending_.empty() || !retired_.empty()) return false;
+  has_new_pending_ = true;  // some may have been emptied or removed
+  step();
+  if (pending_.empty()) return false;
+  std::vector<QueueRebuild::Queue> queues;
+  queues.reserve(pending_.size());
+  for (const PartitionId id : pending_) queues.push_back({id, UnusedFormat(*source_.state.partition(id)).format});
+  rebuild_ = std::make_shared<QueueRebuild>(source_, queues, progress_.synced());
+  next_step_ = {};
+  return true;
+}
+
+std::unique_ptr<StoreChore> QueueFormats::pass_chore(protocol::Instant now) {
+  const bool is_automatic_pass = automatic_.size() == pending_.size();
+  // The pass also keeps ahead of the log's growth, or it could never catch up.
+  if (is_automatic_pass && !pending_.empty() && now < next_step_ && progress_.synced() < next_step_position_)
+    return nullptr;
+  next_step_ = now + kAutomaticQueueStepInterval;
+  next_step_position_ = LogPosition{progress_.synced().value + source_.step_bytes / 2};
+  rebuild_->drop_stale();  // they stay pending for the next pass
   rebuild_->catch_up(progress_.synced());
   remaining_bytes_ = rebuild_->remaining_bytes();
-  auto chore = std::make_unique<FunctionChore>([&files = queues_, rebuild = rebuild_] { return rebuild->step(files); });
-  chore->then([this](bool disk_full) {
+  auto chore = std::make_unique<FunctionChore>([&files = queues_, rebuild = rebuild_, is_automatic_pass] {
+    const Result<void> stepped = rebuild->step(files);
+    return is_automatic_pass && is_disk_full(stepped) ? rebuild->discard(files) : stepped;
+  });
+  chore->then([this, now](bool disk_full) {
+    if (rebuild_->is_discarded()) return abandon_pass(now);
     if (!disk_full && rebuild_->done()) finish_pass();
   });
   return chore;
+}
+
+void QueueFormats::abandon_pass(protocol::Instant now) {
+  while (!automatic_.empty()) {
+    const PartitionId id = *automatic_.begin();
+    cancel(id);
+    if (const ShardPartition* const partition = source_.state.partition(id)) review_.note_change(*partition);
+  }
+  review_.back_off(now);
+  rebuild_.reset();
+  remaining_bytes_ = 0;
 }
 
 /// No other task has written to the old files since catch_up(), so the new ones hold the same offsets.
@@ -124,14 +186,18 @@ void QueueFormats::finish_pass() {
   remaining_bytes_ = 0;
 }
 
-QueueFormat QueueFormats::wanted(const ShardPartition& partition) const {
-  return compact_topics_->contains(partition.identity->topic) ? QueueFormat::kCompact : QueueFormat::kRocketMq;
+void QueueFormats::switch_format(const ShardPartition& partition) {
+  partition.identity->queue_format.store(UnusedFormat(partition).format);
+  partition.identity->queue_rebuilt.store(false);
+  // No setting records an automatic choice, so the checkpoints that retire() asks for must do it.
+  const bool was_automatic = automatic_.erase(partition.id) > 0;
+  automatic_count_ += was_automatic ? 1 : 0;
+  if (was_automatic || partition.queue.written_end().value > 0 || retired_.contains(partition.id)) retire(partition.id);
 }
 
-void QueueFormats::switch_format(const ShardPartition& partition) {
-  partition.identity->queue_format.store(wanted(partition));
-  partition.identity->queue_rebuilt.store(false);
-  if (partition.queue.written_end().value > 0 || retired_.contains(partition.id)) retire(partition.id);
+void QueueFormats::cancel(PartitionId partition) {
+  automatic_.erase(partition);
+  if (pending_.erase(partition) > 0) retire(partition);  // the conversion may have written files
 }
 
 void QueueFormats::retire(PartitionId partition) {

@@ -54,6 +54,11 @@ class LogScan {
   const std::set<LogPosition>& existing() const { return existing_; }
   const LogGeometry& geometry() const { return geometry_; }
   Found at(LogPosition position);
+  /// Like at(), but reads little more than the entry, because the next one of interest is far away.
+  Found seek(LogPosition position) {
+    window_wish_ = static_cast<std::size_t>(kBlockBytes);
+    return at(position);
+  }
 
   /// The first whole header in [from, to), missing files left out: kEntry or kBadPayload.
   std::optional<Found> next(LogPosition from, LogPosition to);

@@ -49,6 +49,40 @@ QueueRebuild::QueueRebuild(const Source& source, std::span<const Queue> queues, 
                         .queue = ConsumeQueue(begin)});
   }
   std::ranges::sort(targets_, {}, [](const Target& target) { return key_of(*target.identity); });
+  oldest_ = at_;
+  plan_seeks();
+}
+
+void QueueRebuild::plan_seeks() {
+  std::int64_t batches = 0;
+  for (const Target& target : targets_) {
+    if (target.of.format == target.current_format) return;  // a repair cannot trust the current files
+    for (const Slice& slice : source_.state.partition(target.of.partition)->slices.living(target.queue.begin()))
+      batches += slice.entries;
+  }
+  if (batches * source_.seek_bytes >= to_.value - at_.value) return;
+  for (Target& target : targets_) {
+    const ConsumeQueue& current = source_.state.partition(target.of.partition)->queue;
+    target.seek_begin = current.begin();
+    target.seek_end = current.written_end();
+    for (std::uint32_t index = 0; index < current.run_count(); ++index) {
+      const ConsumeQueue::Found found = current.run(index);
+      // Tags split a batch into several runs.
+      if (!target.later_runs.empty() && target.later_runs.back().run.position == found.run.position) {
+        target.later_runs.back().end = found.end;
+      } else {
+        target.later_runs.push_back(found);
+      }
+    }
+  }
+  is_seeking_ = true;
+  seeks_left_ = batches;
+  at_ = to_;
+}
+
+std::int64_t QueueRebuild::remaining_bytes() const {
+  if (done()) return 0;
+  return to_.value - at_.value + (is_seeking_ ? std::max<std::int64_t>(seeks_left_, 1) * source_.seek_bytes : 0);
 }
 
 std::vector<PartitionId> QueueRebuild::drop_stale() {
@@ -69,7 +103,9 @@ void QueueRebuild::drop_if(const std::function<bool(PartitionId)>& matches) {
 void QueueRebuild::catch_up(LogPosition synced) {
   bool has_grown = false;
   for (Target& target : targets_) {
-    const Offset end = source_.state.partition(target.of.partition)->queue.written_end();
+    const ShardPartition& partition = *source_.state.partition(target.of.partition);
+    target.seek_begin = std::min(partition.queue.begin(), target.seek_end);
+    const Offset end = partition.queue.written_end();
     if (end == target.end) continue;
     target.end = end;
     has_grown = true;
@@ -87,7 +123,50 @@ std::vector<PartitionId> QueueRebuild::partitions() const {
   return all;
 }
 
-Result<void> QueueRebuild::step(ConsumeQueueFiles& queues) {
+void QueueRebuild::seek(ConsumeQueueFiles& queues) {
+  std::int64_t budget_bytes = source_.step_bytes;
+  for (Target& target : targets_) {
+    ConsumeQueue& queue = target.queue;
+    // Below the log start the current files may be gone or stale. The checkpoint of the switch includes that start.
+    if (queue.end() < target.seek_begin) queue.append_lost(target.seek_begin.value - queue.end().value);
+    while (queue.end() < target.seek_end) {
+      if (budget_bytes <= 0) return;
+      if (seek_next(queues, target, budget_bytes)) continue;
+      is_seeking_ = false;
+      at_ = oldest_;  // each batch that the scan finds replaces what the queues hold from its offset on
+      return;
+    }
+    for (const auto& [run, end] : std::exchange(target.later_runs, {})) {
+      if (end <= queue.end()) continue;
+      const std::int64_t count = end.value - queue.end().value;
+      if (run.size_bytes == 0) {
+        queue.append_lost(count);
+      } else {
+        queue.append_run({run.position, run.size_bytes, run.timestamp_max}, 0, count);
+      }
+    }
+  }
+  is_seeking_ = false;
+}
+
+bool QueueRebuild::seek_next(ConsumeQueueFiles& queues, Target& target, std::int64_t& budget_bytes) {
+  const Offset offset = target.queue.end();
+  QueueUnit unit{};
+  if (queues.read(target.identity->queue_name(target.current_format), offset, {&unit, 1}).has_error()) return false;
+  const LogPosition position{unit.position};
+  if (position >= to_) return false;
+  const LogScan::Found found = scan_->seek(position);
+  const EntryHeader& header = found.header;
+  if (found.verdict != LogScan::Verdict::kEntry || header.type != EntryType::kBatch || find(header) != &target ||
+      header.base > offset || header.base.value + header.count <= offset.value)
+    return false;
+  append(target, found);
+  budget_bytes -= std::max<std::int64_t>(source_.seek_bytes, header.size_bytes);
+  --seeks_left_;
+  return true;
+}
+
+void QueueRebuild::scan() {
   const LogPosition stop{std::min(at_.value + source_.step_bytes, to_.value)};
   while (at_ < stop) {
     const LogPosition at = source_.geometry.entry_after(at_);
@@ -101,6 +180,14 @@ Result<void> QueueRebuild::step(ConsumeQueueFiles& queues) {
     const auto on = scan_->next(LogPosition{at.value + kEntryAlignmentBytes}, to_);
     at_ = on ? on->header.position : to_;
   }
+}
+
+Result<void> QueueRebuild::step(ConsumeQueueFiles& queues) {
+  if (is_seeking_) {
+    seek(queues);
+  } else {
+    scan();
+  }
   for (Target& target : targets_) {
     // Offsets that no entry names any more are lost, but their units are not what was damaged.
     if (done() && target.queue.end() < target.end)
@@ -108,6 +195,12 @@ Result<void> QueueRebuild::step(ConsumeQueueFiles& queues) {
     TRY_DO(write_out(queues, target));
   }
   return done() ? commit(queues) : protocol::ok();
+}
+
+Result<void> QueueRebuild::discard(ConsumeQueueFiles& queues) {
+  is_discarded_ = true;
+  for (const Target& target : targets_) TRY_DO(queues.remove_format(target.name()));
+  return protocol::ok();
 }
 
 Result<void> QueueRebuild::commit(ConsumeQueueFiles& queues) {

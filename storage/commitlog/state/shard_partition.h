@@ -26,7 +26,8 @@ struct PartitionIdentity {
   mutable std::atomic<bool> queue_rebuilt{false};
   /// The format of the queue's files. The lane changes it when the files of both formats are complete.
   std::atomic<QueueFormat> queue_format{QueueFormat::kRocketMq};
-  bool provisional = false;  // the lane's: batches of it were replayed, but nothing yet said that it exists
+  bool provisional = false;    // the lane's: batches of it were replayed, but nothing yet said that it exists
+  bool awaits_review = false;  // belongs to the lane; set while the partition is queued in QueueReview
   std::string name;
   std::atomic<std::uint64_t> generation{0};
   std::atomic<std::int64_t> start{0};  // as the lane decided it: what is below may be gone
