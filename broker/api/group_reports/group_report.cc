@@ -43,7 +43,7 @@ struct ReportSources {
 
 /// The rows of a group's offsets that a query wants.
 struct OffsetRows {
-  const GroupQuery& query;
+  const GroupReportQuery& query;
   std::int64_t total = 0;
   json::array items = {};
 
@@ -304,7 +304,7 @@ bool groups_are_loading(const ReportSources& sources) {
   return !std::ranges::all_of(sources.node.groups.logs(), &GroupLog::is_loaded);
 }
 
-boost::asio::awaitable<json::object> report_group_names(const ReportSources& sources, const GroupQuery& query) {
+boost::asio::awaitable<json::object> report_group_names(const ReportSources& sources, const GroupReportQuery& query) {
   json::object report;
   report["loading"] = groups_are_loading(sources);
   std::set<std::string> names;
@@ -351,7 +351,8 @@ boost::asio::awaitable<void> add_group_summary(const ReportSources& sources, con
 }
 
 /// The groups are summarized concurrently, because each share group may wait for other brokers.
-boost::asio::awaitable<json::object> report_group_summaries(const ReportSources& sources, const GroupQuery& query) {
+boost::asio::awaitable<json::object> report_group_summaries(const ReportSources& sources,
+                                                            const GroupReportQuery& query) {
   HighWatermarks watermarks(sources.node);
   co_await watermarks.load();
   const SummaryScope scope{.topic = query.topic};
@@ -366,7 +367,7 @@ boost::asio::awaitable<json::object> report_group_summaries(const ReportSources&
   co_return report;
 }
 
-boost::asio::awaitable<json::object> report_group_offsets(const ReportSources& sources, const GroupQuery& query) {
+boost::asio::awaitable<json::object> report_group_offsets(const ReportSources& sources, const GroupReportQuery& query) {
   HighWatermarks watermarks(sources.node);
   co_await watermarks.load();
   json::object report;
@@ -396,10 +397,10 @@ boost::asio::awaitable<json::object> report_group_offsets(const ReportSources& s
 }  // namespace
 
 boost::asio::awaitable<boost::json::object> report_local_groups(const Node& node, const Permissions& permissions,
-                                                                const GroupQuery& query) {
+                                                                const GroupReportQuery& query) {
   const ReportSources sources{node, permissions, node.clock.now() + kReportedShareStateTimeout};
-  if (query.kind == GroupQuery::Kind::kNames) co_return co_await report_group_names(sources, query);
-  if (query.kind == GroupQuery::Kind::kSummaries) co_return co_await report_group_summaries(sources, query);
+  if (query.kind == GroupReportQuery::Kind::kNames) co_return co_await report_group_names(sources, query);
+  if (query.kind == GroupReportQuery::Kind::kSummaries) co_return co_await report_group_summaries(sources, query);
   co_return co_await report_group_offsets(sources, query);
 }
 

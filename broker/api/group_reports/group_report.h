@@ -14,7 +14,7 @@ namespace braid::broker {
 
 /// What the explorer wants to know of one broker's groups. The comments name the members of each report, whose items
 /// are those of docs/http_api.md.
-struct GroupQuery {
+struct GroupReportQuery {
   enum class Kind : std::uint8_t {
     kNames = 0,      // `total`, `loading`, and as `items` the names before `end` in sorted order
     kSummaries = 1,  // `items`: a summary of each of `groups`
@@ -32,6 +32,6 @@ struct GroupQuery {
 /// Reports on the groups that this broker coordinates. It leaves out the groups and topics that the permissions do not
 /// allow to describe. The arguments must outlive the call. Lane only.
 boost::asio::awaitable<boost::json::object> report_local_groups(const Node& node, const Permissions& permissions,
-                                                                const GroupQuery& query);
+                                                                const GroupReportQuery& query);
 
 }  // namespace braid::broker

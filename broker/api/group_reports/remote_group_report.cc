@@ -43,7 +43,7 @@ boost::json::object decode_report_body(protocol::ByteView body) {
   return parsed.is_object() ? std::move(parsed.get_object()) : boost::json::object();
 }
 
-boost::json::object report_request_json(const GroupViewer& viewer, const GroupQuery& query) {
+boost::json::object report_request_json(const GroupViewer& viewer, const GroupReportQuery& query) {
   boost::json::object request{
       {"principal", viewer.principal}, {"address", viewer.address}, {"kind", static_cast<int>(query.kind)},
       {"filter", query.filter},        {"begin", query.begin},      {"end", query.end}};
@@ -52,7 +52,7 @@ boost::json::object report_request_json(const GroupViewer& viewer, const GroupQu
   return request;
 }
 
-std::optional<std::pair<GroupViewer, GroupQuery>> parse_report_request(boost::json::object request) {
+std::optional<std::pair<GroupViewer, GroupReportQuery>> parse_report_request(boost::json::object request) {
   bool is_valid = request["groups"].is_array();
   const auto text = [&is_valid](const boost::json::value& value) {
     is_valid = is_valid && value.is_string();
@@ -63,8 +63,9 @@ std::optional<std::pair<GroupViewer, GroupQuery>> parse_report_request(boost::js
     return is_valid ? value.get_int64() : 0;
   };
   GroupViewer viewer{text(request["principal"]), text(request["address"])};
-  GroupQuery query;
-  query.kind = static_cast<GroupQuery::Kind>(number(request["kind"], static_cast<int>(GroupQuery::Kind::kOffsets)));
+  GroupReportQuery query;
+  query.kind =
+      static_cast<GroupReportQuery::Kind>(number(request["kind"], static_cast<int>(GroupReportQuery::Kind::kOffsets)));
   query.filter = text(request["filter"]);
   if (request.contains("topic")) query.topic = text(request["topic"]);
   query.begin = number(request["begin"], INT64_MAX);
@@ -76,25 +77,25 @@ std::optional<std::pair<GroupViewer, GroupQuery>> parse_report_request(boost::js
 }
 
 /// Whether the report has the members that the explorer reads, with their types.
-bool is_group_report(boost::json::object& report, GroupQuery::Kind kind) {
+bool is_group_report(boost::json::object& report, GroupReportQuery::Kind kind) {
   const auto has_items = [&report](const auto& is_item) {
     return report["items"].is_array() && std::ranges::all_of(report["items"].get_array(), is_item);
   };
   switch (kind) {
-    case GroupQuery::Kind::kNames:
+    case GroupReportQuery::Kind::kNames:
       return report["total"].is_int64() && report["loading"].is_bool() &&
              has_items([](const boost::json::value& item) { return item.is_string(); });
-    case GroupQuery::Kind::kSummaries:
+    case GroupReportQuery::Kind::kSummaries:
       return has_items(
           [](boost::json::value& item) { return item.is_object() && item.get_object()["name"].is_string(); });
-    case GroupQuery::Kind::kOffsets:
+    case GroupReportQuery::Kind::kOffsets:
       return report["loading"].is_bool();
   }
   return false;
 }
 
-boost::asio::awaitable<void> serve_group_report(const Node& node, GroupViewer viewer, GroupQuery query, ReplyHead head,
-                                                ReplyPromise promise) {
+boost::asio::awaitable<void> serve_group_report(const Node& node, GroupViewer viewer, GroupReportQuery query,
+                                                ReplyHead head, ReplyPromise promise) {
   Permissions permissions;
   node.authorizer.refresh(permissions, node.metadata.image()->security->acls, viewer.principal, viewer.address,
                           "Explorer");
@@ -119,13 +120,14 @@ protocol::Result<Answer> answer_group_report(RequestContext& context) {
 
 boost::asio::awaitable<std::optional<boost::json::object>> report_remote_groups(const Node& node, std::int32_t broker,
                                                                                 const GroupViewer& viewer,
-                                                                                const GroupQuery& query) {
+                                                                                const GroupReportQuery& query) {
   const auto image = node.metadata.image();
   const Endpoint* const endpoint = image->cluster->live_endpoint(broker, node.peers.listener_name());
   if (endpoint == nullptr) co_return std::nullopt;
-  auto asking = node.peers.exchange({endpoint->host, endpoint->port}, static_cast<protocol::ApiKey>(kGroupReportApiKey),
-                                    0, encode_report_body(report_request_json(viewer, query)),
-                                    query.kind == GroupQuery::Kind::kNames ? kGroupNamesTimeout : kGroupLagTimeout);
+  auto asking =
+      node.peers.exchange({endpoint->host, endpoint->port}, static_cast<protocol::ApiKey>(kGroupReportApiKey), 0,
+                          encode_report_body(report_request_json(viewer, query)),
+                          query.kind == GroupReportQuery::Kind::kNames ? kGroupNamesTimeout : kGroupLagTimeout);
   const protocol::Result<protocol::Bytes> body = co_await std::move(asking);
   boost::json::object report;
   if (body.has_value()) report = decode_report_body(*body);

@@ -20,6 +20,6 @@ struct GroupViewer {
 /// does not answer within a few seconds. The arguments must outlive the call. Lane only.
 boost::asio::awaitable<std::optional<boost::json::object>> report_remote_groups(const Node& node, std::int32_t broker,
                                                                                 const GroupViewer& viewer,
-                                                                                const GroupQuery& query);
+                                                                                const GroupReportQuery& query);
 
 }  // namespace braid::broker

@@ -20,7 +20,7 @@ namespace {
 /// One broker's part of a list of groups.
 struct CoordinatorCall {
   std::int32_t broker = 0;
-  GroupQuery query = {};
+  GroupReportQuery query = {};
   std::optional<json::object> report = {};  // none: the broker cannot be reached
 };
 
@@ -67,7 +67,7 @@ boost::asio::awaitable<GroupNames> merge_group_names(const std::vector<Coordinat
 }
 
 /// One call for each coordinator of a group on the page.
-std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const GroupQuery& listing) {
+std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const GroupReportQuery& listing) {
   std::map<std::int32_t, std::vector<std::string>> groups;
   std::int64_t index = 0;
   for (const auto& [name, broker] : names.brokers) {
@@ -77,7 +77,8 @@ std::vector<CoordinatorCall> summary_calls(const GroupNames& names, const GroupQ
   std::vector<CoordinatorCall> calls;
   calls.reserve(groups.size());
   for (auto& [broker, own] : groups)
-    calls.push_back({broker, {.kind = GroupQuery::Kind::kSummaries, .topic = listing.topic, .groups = std::move(own)}});
+    calls.push_back(
+        {broker, {.kind = GroupReportQuery::Kind::kSummaries, .topic = listing.topic, .groups = std::move(own)}});
   return calls;
 }
 
@@ -98,10 +99,10 @@ json::array sorted_summaries(std::vector<CoordinatorCall>& calls) {
 // The coordinators first list names, so that only the groups of one page need their lag computed.
 boost::asio::awaitable<HttpReply> get_groups(const ExplorerSources& sources, UrlQuery query) {
   const ListPage page(query);
-  const GroupQuery listing{.filter = query.text("filter").value_or(""),
-                           .topic = query.text("topic"),
-                           .begin = page.begin(),
-                           .end = page.end()};
+  const GroupReportQuery listing{.filter = query.text("filter").value_or(""),
+                                 .topic = query.text("topic"),
+                                 .begin = page.begin(),
+                                 .end = page.end()};
   if (const auto rejection = sources.validate(query, listing.topic)) co_return *rejection;
 
   json::object body = coordinators_json(sources, kOffsetsTopic);
@@ -138,7 +139,8 @@ boost::asio::awaitable<HttpReply> get_offsets(const ExplorerSources& sources, Ur
 
   const auto image = sources.node.metadata.image();
   const TopicImage* const topic = image->find(kOffsetsTopic);
-  CoordinatorCall call{image->node_id, {.kind = GroupQuery::Kind::kOffsets, .begin = page.begin(), .end = page.end()}};
+  CoordinatorCall call{image->node_id,
+                       {.kind = GroupReportQuery::Kind::kOffsets, .begin = page.begin(), .end = page.end()}};
   call.query.groups.push_back(name);
   if (topic != nullptr) call.broker = image->leader(*topic, coordinator_partition(name, topic->partition_count));
   const std::string group = "group '" + name + "'";

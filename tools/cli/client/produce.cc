@@ -187,11 +187,12 @@ bool is_standard_input(const std::string& path) {
          file.st_dev == input.st_dev && file.st_ino == input.st_ino;
 }
 
-/// The value of exactly `count` hexadecimal digits at the start of `text`.
-std::optional<std::uint32_t> leading_hex_digits(std::string_view text, std::size_t count) {
+/// The value of exactly `count` digits at the start of `text`.
+std::optional<std::uint32_t> leading_digits(std::string_view text, std::size_t count, int base) {
+  const std::string_view digits = text.substr(0, count);
   std::uint32_t value = 0;
-  if (text.size() < count || std::from_chars(text.data(), text.data() + count, value, 16).ptr != text.data() + count)
-    return std::nullopt;
+  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value, base);
+  if (digits.size() < count || parsed.ptr != digits.data() + digits.size()) return std::nullopt;
   return value;
 }
 
@@ -206,7 +207,7 @@ std::string unescape_separator(std::string_view text) {
   while (!text.empty()) {
     const char letter = text.size() > 1 && text.front() == '\\' ? text[1] : ' ';
     const std::size_t digits = letter == 'x' ? 2 : 4;
-    const auto code = letter == 'x' || letter == 'u' ? leading_hex_digits(text.substr(2), digits) : std::nullopt;
+    const auto code = letter == 'x' || letter == 'u' ? leading_digits(text.substr(2), digits, 16) : std::nullopt;
     std::size_t used = 1;
     if (code && letter == 'x') {
       plain += static_cast<char>(*code);
@@ -214,10 +215,8 @@ std::string unescape_separator(std::string_view text) {
     } else if (code && (*code < kSurrogateFirst || *code > kSurrogateLast)) {
       protocol::append_utf8(*code, plain);
       used = 2 + digits;
-    } else if (unsigned char octal = 0;
-               letter == '0' && text.size() >= 4 &&
-               std::from_chars(text.data() + 1, text.data() + 4, octal, 8).ptr == text.data() + 4) {
-      plain += static_cast<char>(octal);
+    } else if (const auto octal = letter == '0' ? leading_digits(text.substr(1), 3, 8) : std::nullopt) {
+      plain += static_cast<char>(*octal);
       used = 4;
     } else if (const std::size_t known = kLetters.find(letter); known != std::string_view::npos) {
       plain += kMeanings[known];
