@@ -86,6 +86,7 @@ braid_unit(requests security/acl security/quota api api/data net)
 braid_unit(copying peer replication/service mirror)
 braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions api/groups api/transactions)
 braid_unit(shares share/state share/members share/delivery api/share)
+braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(simulation COLD directories/testing)
@@ -111,7 +112,7 @@ set(folders
   directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   share/state share/members share/delivery
-  mirror
+  schedule mirror
   api api/cluster api/configs api/data api/group_reports api/groups api/replicas api/security api/share api/topics api/transactions
   net
   http http/explorer)

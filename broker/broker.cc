@@ -186,6 +186,7 @@ std::string Broker::Wiring::start_services() {
   parts_->groups.start();
   parts_->transactions.start();
   parts_->share_coordinator.start();
+  parts_->schedules.start();
   parts_->producer_expiry.start();
   parts_->renew_in_each_file(parts_->stores.metadata_store());
   parts_->directories.start_cleaning([this] { parts_->renew(); });

@@ -51,6 +51,10 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                                         return produce_locally(node, version, std::move(body));
                                       })},
                      static_cast<std::size_t>(of.config.integer("group.share.max.share.sessions"))),
+      schedules(registry, metadata, topics, peers,
+                [this](std::int16_t version, protocol::Bytes body) {
+                  return produce_locally(node, version, std::move(body));
+                }),
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
@@ -78,6 +82,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .transactions = transactions,
            .share_coordinator = share_coordinator,
            .share_sessions = share_sessions,
+           .schedules = schedules,
            .mirror = mirror,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {
@@ -99,6 +104,7 @@ bool NodeParts::renew() {
   groups.renew();
   transactions.runtime().renew();
   share_coordinator.runtime().renew();
+  schedules.progress_logs().renew();
   return true;
 }
 
@@ -108,7 +114,7 @@ storage::LogPosition NodeParts::next_renewal(const HostedStore& store) {
   const std::int64_t position =
       store.log().progress().written.value +
       kOthersBytesMin * (metadata.live_bytes() + groups.live_bytes() + transactions.runtime().live_bytes() +
-                         share_coordinator.runtime().live_bytes());
+                         share_coordinator.runtime().live_bytes() + schedules.progress_logs().live_bytes());
   return storage::LogPosition{(position / file_bytes + 1) * file_bytes};
 }
 

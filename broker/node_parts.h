@@ -14,6 +14,7 @@
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/store_set.h"
 #include "broker/peer/peers.h"
+#include "broker/schedule/schedules.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/security/quota/client_quotas.h"
 #include "broker/share/delivery/share_sessions.h"
@@ -63,6 +64,7 @@ struct NodeParts {
   TransactionCoordinator transactions;
   ShareCoordinator share_coordinator;
   ShareSessions share_sessions;
+  Schedules schedules;
   ProducerExpiry producer_expiry;
   Mirror mirror;
   DirectorySet directories;

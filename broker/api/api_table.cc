@@ -7,6 +7,8 @@
 #include "broker/api/handlers.h"
 #include "broker/coordinator/transactions/transaction_check.h"
 #include "broker/mirror/mirror_report.h"
+#include "broker/schedule/schedule_call.h"
+#include "broker/schedule/schedule_status.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -134,6 +136,9 @@ std::span<const ServedApi> private_apis() {
   static const protocol::Api kCheckTransactions{.key = static_cast<ApiKey>(kCheckTransactionsApiKey),
                                                 .name = "CheckTransactions"};
   static const protocol::Api kGroupReport{.key = static_cast<ApiKey>(kGroupReportApiKey), .name = "GroupReport"};
+  static const protocol::Api kDescribeSchedule{.key = static_cast<ApiKey>(kDescribeScheduleApiKey),
+                                               .name = "DescribeSchedule"};
+  static const protocol::Api kScheduleCalls{.key = static_cast<ApiKey>(kScheduleCallsApiKey), .name = "ScheduleCalls"};
   static const std::array kServed = {
       ServedApi{
           .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror},
@@ -142,7 +147,13 @@ std::span<const ServedApi> private_apis() {
                 .handler = answer_check_transactions},
       ServedApi{.api = &kGroupReport,
                 .access = needs(AclOperation::kClusterAction, ResourceType::kCluster),
-                .handler = answer_group_report}};
+                .handler = answer_group_report},
+      ServedApi{.api = &kScheduleCalls,
+                .access = needs(AclOperation::kClusterAction, ResourceType::kCluster),
+                .handler = answer_schedule_calls},
+      ServedApi{.api = &kDescribeSchedule,
+                .access = needs(AclOperation::kDescribe, ResourceType::kTopic),
+                .handler = answer_describe_schedule}};
   return kServed;
 }
 

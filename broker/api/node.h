@@ -24,6 +24,7 @@ class Indexer;
 class MappedReads;
 class Mirror;
 class Peers;
+class Schedules;
 class ShareCoordinator;
 class ShareSessions;
 class StoreSet;
@@ -54,6 +55,7 @@ struct Node {
   TransactionCoordinator& transactions;
   ShareCoordinator& share_coordinator;
   ShareSessions& share_sessions;
+  Schedules& schedules;
   Mirror& mirror;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches

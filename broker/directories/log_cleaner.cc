@@ -93,6 +93,9 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
   if (mover_.copy_target({key.topic, key.queue.value}) != nullptr) return std::nullopt;
   const storage::Offset stable_end = std::max(partition->last_stable_offset(), partition->view().start);
+  if (partition->settings().schedule && partition->is_writable())
+    return Cleanable{partition->settings().cleaning, stable_end, true, partition->high_watermark(),
+                     partition->retained_from()};
   if (!is_internal_topic(partition->topic().name))
     return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};
   // The live records of an internal partition are rewritten by its leader, unless an open transaction or a missing

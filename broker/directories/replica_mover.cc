@@ -155,6 +155,7 @@ asio::awaitable<protocol::Result<void>> ReplicaMover::complete() {
   if (Partition* const partition = copy_->source()) {
     if (done.has_value()) copy_->switch_over(*partition);
     partition->set_paused(false);
+    if (partition->settings().schedule) partition->changed();  // its timer index has to follow
     if (partition->store().failed()) registry_.close(*partition);
   }
   registry_.stores().retry_room_waiters();

@@ -13,6 +13,7 @@
 #include "broker/coordinator/groups/group_state.h"
 #include "broker/coordinator/transactions/transaction_log.h"
 #include "broker/http/replication_figures.h"
+#include "broker/http/schedule_metrics.h"
 #include "broker/http/share_metrics.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
@@ -131,6 +132,7 @@ struct MetricsSnapshot {
   std::vector<GroupOffsetFigures> group_offsets;  // kPartitions; kGroupOffsetsShownMax at most
   TransactionFigures transactions;
   ShareFigures share;
+  std::shared_ptr<const ScheduleFigures> schedule;  // may be null
   QuorumFigures quorum;
   std::shared_ptr<const MirrorReport> mirror;  // null without a source
   std::vector<DirectoryFigures> directories;

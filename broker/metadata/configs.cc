@@ -8,6 +8,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/mirror_records.h"
+#include "broker/metadata/schedule_rules.h"
 #include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
@@ -65,6 +66,8 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (wish.type != ConfigResource::kTopic || !changed.objection.ok()) return changed;
   if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
+    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
+  if (auto error = schedule_config_error(*image, wish.name, changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (auto error = view_config_error(*image, wish.name, changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};

@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::size_t kTopicNameBytesMax = 249;  // Kafka's: with a partition's number it fits a file name
 
-constexpr std::array<std::string_view, 3> kInternalTopics = {"__consumer_offsets", "__share_group_state",
-                                                             "__transaction_state"};
+constexpr std::array<std::string_view, 4> kInternalTopics = {"__consumer_offsets", "__schedule_state",
+                                                             "__share_group_state", "__transaction_state"};
 
 bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';

@@ -69,6 +69,7 @@ struct MetadataImage {
   SharedIndex<TopicImage, TopicsById> by_id;
   SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;
   SharedIndex<TopicImage, TopicsByName> views;
+  SharedIndex<TopicImage, TopicsByName> schedules;
   std::size_t partition_count = 0;
   SharedIndex<ResourceImage, ResourcesByName> resources;
   std::shared_ptr<const Config> broker;         // this one's: what it started with, below what was altered since

@@ -127,6 +127,7 @@ void MetadataState::put(TopicImage topic) {
   image.by_id.put(shared);
   image.by_metric_name.put(shared);
   if (shared->settings->view) image.views.put(shared);
+  if (shared->settings->schedule) image.schedules.put(shared);
 }
 
 Result<void> MetadataState::replay_topic(Reader& in, Arena& arena) {
@@ -156,6 +157,7 @@ Result<void> MetadataState::replay_removal(Reader& in, Arena& arena) {
   image.by_id.erase(topic->id);
   changed_topics_.insert(topic->id);
   if (topic->settings->view) image.views.erase(topic->name);
+  if (topic->settings->schedule) image.schedules.erase(topic->name);
   image.by_metric_name.erase(topic->name);
   return protocol::ok();
 }

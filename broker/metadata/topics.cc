@@ -12,6 +12,7 @@
 #include "broker/metadata/metadata_topic.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/schedule_rules.h"
 #include "broker/metadata/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
@@ -37,6 +38,7 @@ std::int32_t partition_count_of(const NewTopic& wanted, const MetadataImage& ima
   if (const TopicImage* const source = view_source(image, wanted.configs)) return source->partition_count;
   if (!wanted.assignments.empty()) return static_cast<std::int32_t>(wanted.assignments.size());
   if (wanted.partition_count != -1) return wanted.partition_count;
+  if (const TopicImage* const target = schedule_target(image, wanted.configs)) return target->partition_count;
   return static_cast<std::int32_t>(image.broker->integer("num.partitions"));
 }
 
@@ -134,12 +136,20 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (auto error = view_config_error(*image, wanted.name, wanted.configs))
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
+  if (wanted.mirror != nullptr && wanted.configs.contains("schedule.target"))
+    return topic_error(ErrorCode::kInvalidConfig,
+                       "A schedule topic cannot be mirrored, because the copy would deliver its records again. "
+                       "Exclude it, and mirror its target.");
+  if (auto error = schedule_config_error(*image, wanted.name, wanted.configs))
+    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.partition_count != -1 && wanted.partition_count < 1)
     return topic_error(ErrorCode::kInvalidPartitions, "Number of partitions must be larger than 0, or -1.");
   const std::int64_t partitions = partition_count_of(wanted, *image);
   if (partitions > kPartitionsPerTopicMax)
     return topic_error(ErrorCode::kInvalidPartitions,
                        "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+  if (auto error = schedule_partitions_error(*image, wanted.configs, partitions))
+    return topic_error(ErrorCode::kInvalidPartitions, *std::move(error));
   if (image->clustered() && !wanted.assignments.empty() && view_source(*image, wanted.configs) != nullptr)
     return topic_error(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
   const bool is_view = view_source(*image, wanted.configs) != nullptr;
@@ -199,6 +209,7 @@ asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
     const auto image = metadata_.state().image();
     topic = image->by_id.find(id);
     if (topic != nullptr) blocked = blocked_by_views(*image, topic->name, "delete");
+    if (topic != nullptr && !blocked) blocked = blocked_by_schedules(*image, topic->name);
     return topic == nullptr || blocked ? MetadataDecision{} : MetadataDecision{record_of_removal(id)};
   };
   const auto committed = co_await metadata_.commit(remove_it);
@@ -231,6 +242,8 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (partition_count > kPartitionsPerTopicMax)
     return topic_error(ErrorCode::kInvalidPartitions,
                        "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
+  if (auto error = schedule_partitions_error(*image, topic->configs, partition_count))
+    return topic_error(ErrorCode::kInvalidPartitions, *std::move(error));
   const std::int32_t added = partition_count - topic->partition_count;
   if (assignments && std::ssize(*assignments) != added)
     return topic_error(ErrorCode::kInvalidReplicaAssignment,

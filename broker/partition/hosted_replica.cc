@@ -115,7 +115,8 @@ HostedReplica::Change HostedReplica::append(const ReplicaBatch& batch, bool fsyn
   // As on the leader, offset commits and markers may use the space that is kept back on a full disk.
   const std::string& topic = partition_.topic().name;
   const bool is_essential = topic == "__consumer_offsets" || topic == "__transaction_state" ||
-                            topic == "__share_group_state" || protocol::RecordBatch(batch.bytes).control();
+                            topic == "__share_group_state" || topic == "__schedule_state" ||
+                            protocol::RecordBatch(batch.bytes).control();
   storage::Batch stored = to_stored(batch.bytes, batch.epoch, fsync);
   stored.loan = batch.loan;
   TRY(const storage::Appended appended,

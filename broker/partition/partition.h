@@ -107,6 +107,10 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   /// read_committed readers see the records below it. After DeleteRecords it may be below the log start.
   storage::Offset last_stable_offset() const;
 
+  /// In a schedule topic, retention keeps the records from this offset on. It is 0 until the scheduler has set it.
+  storage::Offset retained_from() const { return retained_from_; }
+  void set_retained_from(storage::Offset offset) { retained_from_ = offset; }
+
   ProducerTable& producers() { return producers_; }
   const ProducerTable& producers() const { return producers_; }
   /// Applies a batch of the log that has a producer id to producers(), as ProducerTable::apply() or apply_mirrored().
@@ -135,6 +139,7 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   HostedReplica* replica_ = nullptr;
   CommitWaiters commit_waiters_;  // by offset
   storage::Offset high_watermark_;
+  storage::Offset retained_from_{0};
   ProducerTable producers_;
   storage::FlushCount flush_count_;
   std::unique_ptr<Deadline> sync_due_;

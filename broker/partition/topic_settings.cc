@@ -38,6 +38,11 @@ class Values {
     const auto split = split_list(items);
     return std::ranges::find(split, item) != split.end();
   }
+  /// A schedule topic deletes its records where the broker's default would compact them.
+  bool compacts() const { return list_holds("cleanup.policy", "compact") && !given("schedule.target"); }
+  bool deletes() const {
+    return list_holds("cleanup.policy", "delete") || (list_holds("cleanup.policy", "compact") && !compacts());
+  }
   bool given(std::string_view key) const { return own_.contains(key); }
 
  private:
@@ -69,7 +74,10 @@ protocol::BatchRules batch_rules(const Values& values) {
                              : protocol::TimestampType::kCreateTime;
   rules.timestamp_before_ms_max = values.integer("message.timestamp.before.max.ms");
   rules.timestamp_after_ms_max = values.integer("message.timestamp.after.max.ms");
-  rules.compacted = values.list_holds("cleanup.policy", "compact");
+  rules.compacted = values.compacts();
+  constexpr std::size_t kScheduledContentBytesMax = std::size_t{64} << 20;  // the scheduler holds a batch decompressed
+  if (values.given("schedule.target"))
+    rules.decompressed_bytes_max = std::min(rules.decompressed_bytes_max, kScheduledContentBytesMax);
   return rules;
 }
 
@@ -97,6 +105,13 @@ std::optional<ViewSettings> view_settings(const Values& values) {
                       trimmed(values.text("view.index")) != "scan"};
 }
 
+std::optional<ScheduleSettings> schedule_settings(const Values& values) {
+  if (!values.given("schedule.target")) return std::nullopt;
+  return ScheduleSettings{std::string(trimmed(values.text("schedule.target"))),
+                          std::string(trimmed(values.text("schedule.header"))), values.integer("schedule.delay.ms"),
+                          values.integer("schedule.max.delay.ms")};
+}
+
 storage::FlushSettings flush_settings(const Values& values, const Config& broker) {
   constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
   storage::FlushSettings flush;
@@ -112,11 +127,11 @@ storage::FlushSettings flush_settings(const Values& values, const Config& broker
 }
 
 storage::CleaningPolicy cleaning_policy(const Values& values) {
-  const bool deletes = values.list_holds("cleanup.policy", "delete");
+  const bool deletes = values.deletes();
   return {.retention_ms = deletes ? values.integer("retention.ms") : -1,
           .retention_bytes = deletes ? values.integer("retention.bytes") : -1,
           .relocate_after_ms = values.integer("commitlog.relocate.after.ms"),
-          .compacts = values.list_holds("cleanup.policy", "compact"),
+          .compacts = values.compacts(),
           .dirty_ratio_min = parse_number(values.text("min.cleanable.dirty.ratio")).value_or(1),
           .compaction_lag_ms_min = values.integer("min.compaction.lag.ms"),
           .compaction_lag_ms_max = values.integer("max.compaction.lag.ms"),
@@ -144,6 +159,7 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   settings->tag_header = trimmed(values.text("tag.header"));
   settings->indexes_keys = parse_boolean(values.text("index.enable")).value_or(false);
   settings->view = view_settings(values);
+  settings->schedule = schedule_settings(values);
   settings->in_sync_replicas_min = static_cast<std::int32_t>(values.integer("min.insync.replicas"));
   settings->replication_mode = parse_replication_mode(trimmed(values.text("replication.mode")));
   settings->unclean_election = parse_boolean(values.text("unclean.leader.election.enable")).value_or(false);
@@ -157,7 +173,7 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   settings->flush = flush_settings(values, broker);
   settings->durability = storage::durability_of(settings->flush);
   settings->cleaning = cleaning_policy(values);
-  settings->deletes = values.list_holds("cleanup.policy", "delete");
+  settings->deletes = values.deletes();
   return settings;
 }
 

@@ -25,6 +25,14 @@ struct ViewSettings {
   bool uses_queues = true;  // view.index
 };
 
+/// A schedule topic holds its records until they are due, and then the broker appends them to the target.
+struct ScheduleSettings {
+  std::string target;
+  std::string header;
+  std::int64_t delay_ms = 0;
+  std::int64_t delay_ms_max = 0;
+};
+
 /// A topic's configuration in the types that the code uses. Immutable.
 struct TopicSettings {
   protocol::BatchRules rules;                          // but for `now` and what a request says
@@ -32,6 +40,7 @@ struct TopicSettings {
   std::string tag_header;                              // empty: no tags
   bool indexes_keys = false;
   std::optional<ViewSettings> view;
+  std::optional<ScheduleSettings> schedule;
   std::int32_t in_sync_replicas_min = 1;
   ReplicationMode replication_mode = {};  // as configured; the mode in effect is in each PartitionState
   bool unclean_election = false;

@@ -83,6 +83,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
     parts_.groups.start();
     parts_.transactions.start();
     parts_.share_coordinator.start();
+    parts_.schedules.start();
     parts_.directories.start_cleaning([this] { parts_.renew(); });
     parts_.directories.placement().resume_moves();
   });

@@ -76,6 +76,23 @@ class OpenByDefault(SecuredTest):
 
 
 class Requests(SecuredTest):
+    def test_creating_a_schedule_topic_and_producing_to_it_require_write_on_its_target(self):
+        def create(target="secret"):
+            return self.errors("create_topics", 7, topics=[new_topic("later", {"schedule.target": target})])
+
+        self.grant("All Topic", "later")
+        self.assertEqual([create(target) for target in ("secret", " secret ", "missing")], [{TOPIC_DENIED}] * 3)
+        self.grant("Write Topic", "secret")
+        self.assertEqual(create(), set())
+        self.assertEqual(self.errors("produce", 9, **produce_body("later", batch())), set())
+        as_scheduler = batch(producer=0x7FFF_8000_0000_0000, epoch=0, sequence=0)
+        self.assertEqual(self.errors("produce", 9, **produce_body("secret", as_scheduler)), {31})
+        self.grant("Write Topic", "secret", permission_type=DENY)
+        refused = self.ann.call("produce", 9, **produce_body("later", batch()))["responses"][0]["partition_responses"][0]
+        self.assertEqual(refused["error_code"], TOPIC_DENIED)
+        self.assertIn("Write permission on its target 'secret'", refused["error_message"])
+        eventually(lambda: require(self.admin, "fetch", 12, **fetch_body("secret"))["responses"][0]["partitions"][0]["high_watermark"] == 6, "delivery")
+
     def test_defining_a_view_requires_read_and_alter_configs_on_its_source(self):
         def create(source="secret"):
             return self.errors("create_topics", 7, topics=[new_topic("view", VIEW | {"view.source": source})])

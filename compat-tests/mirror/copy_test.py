@@ -87,6 +87,15 @@ class Records(Pair):
         wait_until(lambda: self.ours.values("paid") == ["kept", "open"], "the view")
         self.assertEqual(self.mirror.stop(), 0)
 
+    def test_the_target_of_a_schedule_topic_is_mirrored_and_the_schedule_topic_is_not(self):
+        self.theirs.create("orders")
+        self.theirs.create("later", 1, {"schedule.target": "orders"})
+        send(self.theirs, "later", record_batch(3))
+        wait_until(lambda: bounds(self.theirs, "orders") == (0, 3), "the delivery")
+        self.start_mirror()
+        self.assert_same(self.theirs, self.ours, "orders")
+        self.assertIn("A schedule topic cannot be mirrored", self.await_cause("later", "cannot_create")["error"]["message"])
+
     def test_a_log_whose_last_record_was_compacted_away_is_copied_to_its_end(self):
         self.theirs.create("table", 1, {**COMPACTED, "delete.retention.ms": 1})
         for pair in (("kept", "v"), ("gone", "v"), ("gone", None)):

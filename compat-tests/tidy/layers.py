@@ -37,7 +37,7 @@ ORDER = {
                "peer", "replication/service", "cluster/service", "indexing", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
-               "mirror",
+               "schedule", "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",
                "api/group_reports", "net", "http", "http/explorer", ""],
     "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare", "cli", "main"],

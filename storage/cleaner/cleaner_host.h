@@ -32,9 +32,10 @@ class CleanerHost {
   virtual CleanerSettings settings() = 0;
   struct Cleanable {
     CleaningPolicy policy;
-    Offset stable_end;              // the last stable offset: nothing at or above it is compacted
-    bool applies_retention = true;  // false on a follower, which takes its log start from the leader
-    Offset high_watermark = {};     // nothing at or above it is deleted; never counts as below stable_end
+    Offset stable_end;                // the last stable offset: nothing at or above it is compacted
+    bool applies_retention = true;    // false on a follower, which takes its log start from the leader
+    Offset high_watermark = {};       // nothing at or above it is deleted; never counts as below stable_end
+    Offset retained_from{INT64_MAX};  // retention keeps the records from here on
   };
   /// Nothing for an internal partition, which the cleaner never changes.
   virtual std::optional<Cleanable> cleanable(const PartitionKey& key) = 0;

@@ -95,7 +95,8 @@ void find_pins(const Survey& survey, LogPosition recent_file, DiskPressure press
         const bool expires_soon =
             expires_soon_by_time(partition, age_from_ms, file, time) ||
             (can_keep_writing(pressure, file) && expires_soon_by_size(partition, bytes_from_span, recent_file));
-        if (span.end > partition.stable_end || !expires_soon) use->second.pins[index] = span.end;
+        if (span.end > std::min(partition.stable_end, partition.retained_from) || !expires_soon)
+          use->second.pins[index] = span.end;
       }
       bytes_from_span -= span.bytes;
     }

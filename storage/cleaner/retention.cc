@@ -13,7 +13,8 @@ Offset deletable_end(const SurveyedPartition& partition) {
   std::int64_t held_bytes = 0;
   for (const Span& span : partition.spans)
     if (span.begin >= partition.stable_end && span.dead_bytes) held_bytes += span.bytes;
-  return held_bytes > kHeldByTransactionBytesMax ? partition.high_watermark : partition.stable_end;
+  return std::min(partition.retained_from,
+                  held_bytes > kHeldByTransactionBytesMax ? partition.high_watermark : partition.stable_end);
 }
 
 /// Decides for the oldest records of a partition, a span or a batch at a time, whether they are deleted.

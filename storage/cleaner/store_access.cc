@@ -35,6 +35,7 @@ Result<Survey> StoreAccess::survey() {
       partition.policy = partition.configured = cleanable->policy;
       partition.stable_end = cleanable->stable_end;
       partition.high_watermark = std::max(cleanable->high_watermark, cleanable->stable_end);
+      partition.retained_from = cleanable->retained_from;
       partition.applies_retention = cleanable->applies_retention;
     }
   };

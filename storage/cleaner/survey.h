@@ -24,6 +24,7 @@ struct SurveyedPartition {
   CleaningPolicy policy = {};  // as configured, less what is on hold
   Offset stable_end = {};
   Offset high_watermark = {};
+  Offset retained_from{INT64_MAX};
   std::uint32_t truncations = 0;
   RelocationEntry entry = {};
   std::vector<Span> spans = {};

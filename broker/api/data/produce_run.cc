@@ -11,6 +11,8 @@
 #include "broker/api/error_map.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/producers/scheduler_producer.h"
+#include "broker/schedule/due_time.h"
 #include "protocol/records/recompression.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
@@ -242,6 +244,16 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
     return part.refuse(ErrorCode::kInvalidTopicException);
   }
   protocol::BatchRules rules = settings.rules;
+  if (settings.schedule) {
+    if (!permissions_->authorize(AclOperation::kWrite, topic_resource(settings.schedule->target))) {
+      part.error_message =
+          arena_->copy("Producing to the schedule topic '" + part.image->name +
+                       "' requires Write permission on its target '" + settings.schedule->target + "'.");
+      return part.refuse(ErrorCode::kTopicAuthorizationFailed);
+    }
+    const TopicImage* const target = image_->find(settings.schedule->target);
+    rules.compacted = target != nullptr && target->settings->rules.compacted;  // it would refuse a record without a key
+  }
   storage::TagHashCollector tags(settings.tag_header);
   if (!settings.tag_header.empty()) rules.header_observer = &tags;
   rules.now = now_;
@@ -258,11 +270,25 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
     list_record_errors(part, tools.record_errors);
     return;
   }
+  if (is_scheduler_producer(protocol::RecordBatch(part.batch).producer_id()) &&
+      !permissions_->authorize(AclOperation::kClusterAction, kClusterResource))
+    return part.refuse(ErrorCode::kClusterAuthorizationFailed);
   part.transactional = is_transactional(part.batch);
   if (rules.header_observer != nullptr) part.tag_hashes = tag_hashes_.emplace_back(tags.finish(valid->record_count));
   settle_timestamps(part.batch, *valid, rules);
   if (rules.timestamp_type == protocol::TimestampType::kLogAppendTime) part.log_append_time_ms = now_.milliseconds;
-  if (settings.recompression) recompress(part, settings, tools);
+  if (settings.schedule) check_due_times(part, *settings.schedule);
+  if (settings.recompression && part.good()) recompress(part, settings, tools);
+}
+
+void ProduceRun::check_due_times(ProducePart& part, const ScheduleSettings& schedule) {
+  const std::vector<DueTimeError> errors = find_due_time_errors(protocol::RecordBatch(part.batch), schedule, now_);
+  if (errors.empty()) return;
+  const auto listed = arena_->array<protocol::ProduceResponseBatchIndexAndErrorMessage>(errors.size());
+  for (std::size_t i = 0; i < listed.size(); ++i) listed[i] = {errors[i].index, arena_->copy(errors[i].message)};
+  part.record_errors = listed;
+  part.error_message = arena_->copy(errors.front().message);
+  part.refuse(ErrorCode::kInvalidRecord);
 }
 
 void ProduceRun::recompress(ProducePart& part, const TopicSettings& settings, LoopTools& tools) {

@@ -213,6 +213,11 @@ std::optional<TopicOutcome> creation_denial(const Permissions& permissions, cons
   const auto source = topic.configs.find("view.source");
   if (source != topic.configs.end() && !may_define_view(permissions, source->second))
     return topic_error(ErrorCode::kTopicAuthorizationFailed, std::string(kViewSourceDenied));
+  const auto target = topic.configs.find("schedule.target");
+  if (target != topic.configs.end() &&
+      !permissions.authorize(AclOperation::kWrite, topic_resource(trimmed(target->second))))
+    return topic_error(ErrorCode::kTopicAuthorizationFailed,
+                       "Creating a schedule topic requires Write permission on its schedule.target.");
   return std::nullopt;
 }
 

@@ -145,12 +145,13 @@ boost::asio::awaitable<void> delete_topics(Node& node, std::unique_ptr<KeptReque
              version < kDeletionDisabledFrom ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
              "Topic deletion is disabled.");
   }
-  // Views go first, so that one request can delete them together with their source.
+  // Views go first and schedule topics next, so that one request can delete them with the topics that they name.
   std::vector<std::size_t> order(wishes.size());
   std::iota(order.begin(), order.end(), std::size_t{0});
-  std::ranges::partition(order, [&](std::size_t i) {
+  std::ranges::stable_sort(order, {}, [&](std::size_t i) {
     const TopicImage* const topic = wishes[i].name ? image->find(*wishes[i].name) : image->find(wishes[i].id);
-    return topic != nullptr && topic->settings->view;
+    if (topic != nullptr && topic->settings->view) return 0;
+    return topic != nullptr && topic->settings->schedule ? 1 : 2;
   });
   constexpr std::int16_t kQuotaErrorFrom = 5;
   const MutationThrottle throttle(node, *request, kQuotaErrorFrom);

@@ -14,6 +14,7 @@
 #include "broker/partition/store_set.h"
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/pacer.h"
+#include "broker/schedule/schedules.h"
 
 namespace braid::broker {
 namespace {
@@ -81,7 +82,8 @@ json::object topic_json(const TopicTotals& totals) {
           {"internal", is_internal_topic(topic.name)},
           {"tag_header", own_setting(totals, "tag.header")},
           {"key_index", topic.settings->indexes_keys},
-          {"view_source", own_setting(totals, "view.source")}};
+          {"view_source", own_setting(totals, "view.source")},
+          {"schedule_target", own_setting(totals, "schedule.target")}};
 }
 
 HttpReply topics_response(std::span<const TopicTotals> topics, ListPage& page) {
@@ -100,6 +102,16 @@ json::object config_json(const ConfigLine& line) {
           {"source", line.source == ConfigSource::kTopic ? "topic" : inherited}};
 }
 
+json::value schedule_json(const std::optional<ScheduleStatus>& status) {
+  if (!status) return nullptr;
+  return json::object{{"loading", status->is_loading},
+                      {"waiting", status->waiting},
+                      {"next_due_ms", status->next_due_ms ? json::value(*status->next_due_ms) : json::value()},
+                      {"lateness_ms", status->lateness_ms},
+                      {"last_lateness_ms", status->last_lateness_ms},
+                      {"problem", status->problem.empty() ? json::value() : json::value(status->problem)}};
+}
+
 json::object partition_json(const ExplorerSources& sources, const TopicImage& topic, const Partition& partition) {
   const storage::PartitionView view = partition.view();
   const std::vector<StoredSegment> segments = sources.segments(topic, partition);
@@ -113,6 +125,7 @@ json::object partition_json(const ExplorerSources& sources, const TopicImage& to
           {"high_watermark", partition.high_watermark().value},
           {"last_stable_offset", visible_end(partition, Isolation::kReadCommitted).value},
           {"size_bytes", topic.settings->view ? 0 : view.size_bytes},
+          {"schedule", schedule_json(sources.node.schedules.status(topic.id, partition.place().index))},
           {"segment_count", segments.size()},
           {"segments", std::move(newest)}};
 }

@@ -8,6 +8,7 @@
 #include "broker/partition/limits.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/producers/producer_table_state.h"
+#include "broker/partition/producers/scheduler_producer.h"
 #include "protocol/records/control_batch.h"
 
 namespace braid::broker {
@@ -52,7 +53,10 @@ void ProducerEntry::remember(const RememberedBatch& batch) {
 }
 
 ProducerTable::Known::Slot& ProducerTable::Known::touch(ProducerId id, WallTime now) {
-  if (by_age.size() >= kProducersPerPartitionMax && !producers.contains(id.value)) forget(by_age.front());
+  if (by_age.size() >= kProducersPerPartitionMax && !producers.contains(id.value)) {
+    const auto client = std::ranges::find_if_not(by_age, is_scheduler_producer, &ProducerId::value);
+    forget(client != by_age.end() ? *client : by_age.front());
+  }
   const auto [place, is_new] = producers.try_emplace(id.value);
   Slot& slot = place->second;
   if (is_new) {
@@ -142,14 +146,17 @@ protocol::Result<std::optional<RememberedBatch>> ProducerTable::judge(const Prod
   if (batch.epoch < entry->epoch) return make_error_code(PartitionErrc::old_producer_epoch);
   const bool begins_epoch = batch.epoch > entry->epoch || entry->batch_count == 0;
   const std::int32_t expected = begins_epoch ? 0 : sequence_after(entry->newest().last_sequence);
-  if (batch.first_sequence != expected) return make_error_code(PartitionErrc::out_of_order_sequence);
+  // A scheduler skips the sequences of the records that it cannot deliver.
+  const bool skips =
+      batch.first_sequence > expected && is_scheduler_producer(batch.producer.value) && (begins_epoch || expected > 0);
+  if (batch.first_sequence != expected && !skips) return make_error_code(PartitionErrc::out_of_order_sequence);
   if (entry->transaction_first && !batch.transactional)
     return make_error_code(PartitionErrc::invalid_transaction_state);
   return std::optional<RememberedBatch>{};
 }
 
 void ProducerTable::expect_retry(const ProducerBatch& batch, WallTime now) {
-  if (knows_sequence(find(batch.producer), batch)) return;
+  if (knows_sequence(find(batch.producer), batch) || is_scheduler_producer(batch.producer.value)) return;
   auto& retries = known().retries;
   if (retries.size() >= kProducersPerPartitionMax) retries.erase(retries.begin());
   const Known::Retry refused{batch.epoch, batch.first_sequence, now.milliseconds};
@@ -232,7 +239,12 @@ void ProducerTable::forget_log_positions() {
 void ProducerTable::expire(WallTime before) {
   if (known_ == nullptr) return;
   const auto& by_age = known_->by_age;
-  while (!by_age.empty() && find(by_age.front())->written_at_ms < before.milliseconds) known_->forget(by_age.front());
+  for (auto next = by_age.begin(); next != by_age.end();) {
+    const ProducerId id = *next++;
+    if (is_scheduler_producer(id.value)) continue;
+    if (find(id)->written_at_ms >= before.milliseconds) break;
+    known_->forget(id);
+  }
   release_if_empty();
 }
 

@@ -1,0 +1,84 @@
+#include "broker/metadata/schedule_rules.h"
+
+#include <algorithm>
+
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+#include "broker/metadata/features.h"
+#include "broker/metadata/mirror_records.h"
+
+namespace braid::broker {
+namespace {
+
+std::optional<std::string> schedule_target_error(const MetadataImage& image, const std::string& name) {
+  const TopicImage* const target = image.find(name);
+  const std::string subject = "The schedule.target topic '" + excerpt(name) + "'";
+  if (target == nullptr) return subject + " does not exist. Create it first.";
+  if (is_internal_topic(name)) return subject + " is an internal topic.";
+  if (target->settings->view) return subject + " is a view. Use its source '" + target->settings->view->source + "'.";
+  if (target->settings->schedule)
+    return subject + " is itself a schedule topic. Use its target '" + target->settings->schedule->target + "'.";
+  if (is_read_only_mirror(*target)) return subject + " is a read-only mirror. Promote it first.";
+  return std::nullopt;
+}
+
+std::optional<std::string> schedule_change_error(const std::optional<ScheduleSettings>& before,
+                                                 const std::optional<ScheduleSettings>& after) {
+  if (!before || !after || before->target != after->target)
+    return "schedule.target can only be set when a topic is created, and cannot be changed or removed.";
+  if (before->header != after->header || before->delay_ms != after->delay_ms)
+    return "schedule.header and schedule.delay.ms cannot be changed, because they decide when the waiting records are "
+           "due. Create another schedule topic with the same target.";
+  return std::nullopt;
+}
+
+}  // namespace
+
+const TopicImage* schedule_target(const MetadataImage& image, const OwnConfigs& configs) {
+  const auto found = configs.find("schedule.target");
+  return found == configs.end() ? nullptr : image.find(trimmed(found->second));
+}
+
+std::optional<std::string> schedule_config_error(const MetadataImage& image, std::string_view name,
+                                                 const OwnConfigs& configs) {
+  const TopicImage* const existing = image.find(name);
+  const auto is_schedule_key = [](const auto& entry) { return entry.first.starts_with("schedule."); };
+  if (std::ranges::none_of(configs, is_schedule_key) && (existing == nullptr || !existing->settings->schedule))
+    return std::nullopt;
+  const std::optional<ScheduleSettings> wanted = derive_topic_settings(configs, *image.broker)->schedule;
+  if (existing != nullptr && (wanted || existing->settings->schedule)) {
+    if (auto error = schedule_change_error(existing->settings->schedule, wanted)) return error;
+  }
+  if (!wanted) return "schedule.header, schedule.delay.ms and schedule.max.delay.ms require schedule.target.";
+  if (const auto policy = configs.find("cleanup.policy");
+      policy != configs.end() && std::ranges::count(split_list(policy->second), std::string_view("compact")) > 0)
+    return "A schedule topic cannot be compacted, because compaction would remove waiting records.";
+  if (wanted->delay_ms > wanted->delay_ms_max)
+    return "schedule.delay.ms must not exceed schedule.max.delay.ms, which is " + std::to_string(wanted->delay_ms_max) +
+           ".";
+  if (existing != nullptr) return std::nullopt;
+  if (is_internal_topic(name)) return "An internal topic cannot be a schedule topic.";
+  if (!all_brokers_support(image, FeatureLevel::kScheduling))
+    return "Schedule topics need feature level 3 on every broker, because an older leader would neither deliver nor "
+           "keep the waiting records. Finish the upgrade first.";
+  return schedule_target_error(image, wanted->target);
+}
+
+std::optional<std::string> schedule_partitions_error(const MetadataImage& image, const OwnConfigs& configs,
+                                                     std::int64_t partition_count) {
+  const TopicImage* const target = schedule_target(image, configs);
+  if (target == nullptr || partition_count <= target->partition_count) return std::nullopt;
+  return "A schedule topic cannot have more partitions than its target, and '" + target->name + "' has " +
+         std::to_string(target->partition_count) + ". Add partitions to the target first.";
+}
+
+std::optional<std::string> blocked_by_schedules(const MetadataImage& image, std::string_view name) {
+  for (const auto& topic : image.schedules) {
+    if (topic->settings->schedule->target == name)
+      return "Cannot delete topic '" + std::string(name) + "': it is the target of the schedule topic '" + topic->name +
+             "'. Delete its schedule topics first.";
+  }
+  return std::nullopt;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/partition/partition.h"
+#include "broker/runtime/trigger.h"
+#include "broker/schedule/schedule_context.h"
+#include "broker/schedule/schedule_status.h"
+
+namespace braid::broker {
+
+struct ScheduleStep;
+
+/// The folder of a data directory that holds the timer indexes, and the path of one of them.
+inline constexpr std::string_view kTimerIndexFolder = "schedule";
+std::string timer_index_path(const ScheduleKey& key);
+/// Removes a tree of a data directory in the background. An index that loses files is rebuilt, so this is always safe.
+void remove_timer_files(HostedStore& store, std::string path);
+
+/// A local replica of a schedule partition. While it is the leader and has ever had records, it runs a Scheduler and
+/// carries out its actions. An idle one waits without a timer. Lane only.
+class SchedulePartition final : public Follower, public std::enable_shared_from_this<SchedulePartition> {
+ public:
+  /// The context must outlive the last job of the lane.
+  SchedulePartition(ScheduleContext& context, Partition& partition);
+  virtual ~SchedulePartition() = default;
+
+  void lead();
+  void resign();
+  /// Makes the scheduler look at the clock again.
+  void wake() { trigger_.fire(); }
+
+  const std::string& topic_name() const { return topic_name_; }
+  /// Empty unless this broker is the leader.
+  std::optional<ScheduleStatus> status(protocol::WallTime now) const;
+
+ private:
+  void partition_changed(std::size_t bytes) override;
+  void partition_removed() override;
+  void start_if_needed();
+  static boost::asio::awaitable<void> run(std::shared_ptr<SchedulePartition> self);
+  boost::asio::awaitable<void> run_scheduler();
+  boost::asio::awaitable<void> act(ScheduleAction& action);
+  std::shared_ptr<ScheduleStep> new_scheduler();
+  void prepare(ScheduleStep& step) const;
+  void publish(ScheduleStep& step);
+  void report(std::string_view message) const;
+
+  ScheduleContext& context_;
+  const ScheduleKey key_;
+  const std::string topic_name_;
+  Partition* partition_;      // null once it is removed
+  HostedStore* index_store_;  // where the index is, if there is one
+  Trigger trigger_;
+  std::uint64_t term_ = 0;  // changes with each gain and loss of leadership
+  bool is_leader_ = false;
+  bool is_running_ = false;
+  std::size_t memory_entries_ = 0;
+  ScheduleStatus status_;
+};
+
+}  // namespace braid::broker

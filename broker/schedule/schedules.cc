@@ -1,0 +1,128 @@
+#include "broker/schedule/schedules.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "broker/partition/data_directory.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/runtime/spawn.h"
+#include "broker/schedule/schedule_partition.h"
+#include "broker/schedule/schedule_router.h"
+
+namespace braid::broker {
+
+Schedules::Schedules(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, Peers& peers,
+                     LocalProduce produce_locally)
+    : registry_(registry),
+      metadata_(metadata),
+      router_(std::make_unique<ScheduleRouter>(registry, metadata, topics, peers, std::move(produce_locally))),
+      context_(new ScheduleContext{registry.lane(), metadata, *router_}),
+      clock_timer_(registry.lane().loop()) {
+  context_->watch_clock = [this] { watch_clock(); };
+  context_->removed = [this](const ScheduleKey& key) { partitions_.erase(Key(key.topic, key.partition)); };
+}
+
+Schedules::~Schedules() = default;
+
+CoordinatorPartitions& Schedules::progress_logs() { return router_->runtime(); }
+
+boost::asio::awaitable<void> Schedules::serve(ScheduleCall& call) { return router_->serve(call); }
+
+void Schedules::start() {
+  router_->runtime().start();
+  registry_.add_listener(*this);
+  metadata_.listen([this](const MetadataChange& change) {
+    const auto deletes_schedule = [](const TopicChange& topic) {
+      return topic.after == nullptr && topic.before->settings->schedule;
+    };
+    if (std::ranges::none_of(change.topics, deletes_schedule)) return;
+    post_to(registry_.lane().loop(), [this] {
+      for (const auto& progress_log : router_->runtime().logs()) progress_log->forget_deleted_topics();
+    });
+  });
+  const auto image = metadata_.image();
+  for (const auto& topic : image->schedules) {
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      Partition* const partition = registry_.find(topic->id, index);
+      if (partition == nullptr) continue;
+      find_or_add(*partition);
+      if (partition->is_writable()) leadership_gained(*partition);
+    }
+  }
+  if (image->find(kScheduleStateTopic) == nullptr) return;
+  for (HostedStore* const store : registry_.stores().all()) remove_stale_indexes(*store);
+}
+
+/// A crash can leave the index of a partition that was deleted or moved.
+void Schedules::remove_stale_indexes(HostedStore& store) {
+  const DataDirectory* const directory = store.parts().directory;
+  if (directory == nullptr || store.failed()) return;
+  std::set<std::string> paths;
+  for (const auto& [key, replica] : partitions_)
+    if (&registry_.find(key.first, key.second)->store() == &store)
+      paths.insert(timer_index_path({key.first, key.second}));
+  Job work = [files = directory->files.get(), used = std::move(paths)] {
+    const auto entries = files->list(kTimerIndexFolder);
+    if (entries.has_error()) return;
+    for (const storage::DirectoryEntry& entry : *entries) {
+      const std::string path = std::string(kTimerIndexFolder) + "/" + entry.name;
+      if (!used.contains(path)) static_cast<void>(storage::remove_tree(*files, path));  // the next start tries again
+    }
+  };
+  store.disk().submit(DiskQueue::Kind::kOwning, std::move(work), [](const boost::system::error_code&) {});
+}
+
+SchedulePartition& Schedules::find_or_add(Partition& partition) {
+  std::shared_ptr<SchedulePartition>& found = partitions_[Key(partition.topic().id, partition.place().index)];
+  if (found == nullptr) found = std::make_shared<SchedulePartition>(*context_, partition);
+  return *found;
+}
+
+void Schedules::leadership_gained(Partition& partition) {
+  if (!partition.settings().schedule) return;
+  has_led_ = true;
+  find_or_add(partition).lead();
+}
+
+void Schedules::leadership_lost(Partition& partition) {
+  if (const auto found = partitions_.find(Key(partition.topic().id, partition.place().index));
+      found != partitions_.end())
+    found->second->resign();
+}
+
+std::optional<ScheduleStatus> Schedules::status(const protocol::Uuid& topic, std::int32_t partition) const {
+  const auto found = partitions_.find(Key(topic, partition));
+  return found == partitions_.end() ? std::nullopt : found->second->status(registry_.lane().clock().wall_now());
+}
+
+void Schedules::for_each_status(const std::function<void(const std::string&, const ScheduleStatus&)>& visit) const {
+  const protocol::WallTime now = registry_.lane().clock().wall_now();
+  for (const auto& [key, replica] : partitions_)
+    if (const std::optional<ScheduleStatus> led = replica->status(now)) visit(replica->topic_name(), *led);
+}
+
+// -- steps of the wall clock
+
+std::int64_t Schedules::wall_clock_offset_ms() const {
+  return registry_.lane().clock().wall_now().milliseconds - registry_.lane().age_now().milliseconds;
+}
+
+/// Partitions sleep on the monotonic clock, so one timer watches for the wall clock to move against it.
+void Schedules::watch_clock() {
+  if (watched_offset_ms_) return;
+  watched_offset_ms_ = wall_clock_offset_ms();
+  clock_timer_.expires_after(kScheduleClockCheckInterval);
+  clock_timer_.on_expiry([this] { check_clock(); });
+}
+
+void Schedules::check_clock() {
+  constexpr std::int64_t kStepMsMin = 10;
+  const std::int64_t step_ms = wall_clock_offset_ms() - *std::exchange(watched_offset_ms_, std::nullopt);
+  if (step_ms >= kStepMsMin || step_ms <= -kStepMsMin)
+    for (const auto& [key, replica] : partitions_) replica->wake();
+  if (context_->sleeping_count > 0) watch_clock();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,3 @@
+# Schedule topics: their configuration, and delivery to librdkafka on one broker of each layout and in a cluster.
+braid_python_test(schedule.topics topics_test.py)
+braid_python_test(schedule.delivery delivery_test.py SYSTEM_PYTHON)
