@@ -219,9 +219,9 @@ class Completion(CliCase):
             self.assertEqual(self.candidates(*line.split(" ")), expected.split(), line)
 
     def test_bash_completes_with_the_printed_script(self):
-        script = self.braid("completion bash") + 'COMP_WORDS=("$0" topic de); COMP_CWORD=2; _braid "$0" de topic; echo "${COMPREPLY[@]}"'
+        script = self.braid("completion bash") + 'COMP_WORDS=("$0" topic cons); COMP_CWORD=2; _braid "$0" cons topic; echo "${COMPREPLY[@]}"'
         done = subprocess.run(["bash", "-c", script, os.path.abspath(self.words("")[0])], capture_output=True, timeout=PATIENCE_SECONDS, check=True)
-        self.assertEqual(done.stdout, b"delete describe\n")
+        self.assertEqual(done.stdout, b"consume\n")
 
 
 if __name__ == "__main__":
