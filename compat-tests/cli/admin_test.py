@@ -29,6 +29,7 @@ SETTINGS = FAST_GROUPS | {"authorizer.class.name": "org.apache.kafka.metadata.au
 SASL_PORT = reserve_port()
 SASL_LISTENER = f"SASL_PLAINTEXT://127.0.0.1:{SASL_PORT}"
 SASL = {"sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512"}
+LIBRDKAFKA_LOGS_IN = SERVER != "kafka"  # Kafka 4 rejects the SCRAM nonce of librdkafka before 2.6.1
 needs_sasl = unittest.skipIf(SERVER == "cluster", "the cluster has no SASL listener")
 
 
@@ -126,7 +127,9 @@ class Users(Case):
     def test_a_password_file_from_windows_works_with_another_client(self):
         (self.folder / "password").write_bytes("\ufeffpä ss,=\r\n".encode())
         self.braid(f"user create carl --password-file {self.folder}/password")
-        self.assertTrue(confluent_kafka.Producer(self.client_settings("carl", "pä ss,=")).list_topics(timeout=PATIENCE_SECONDS).brokers)
+        self.assertTrue(self.can_log_in("carl", "p\\u00e4 ss,="))
+        if LIBRDKAFKA_LOGS_IN:
+            self.assertTrue(confluent_kafka.Producer(self.client_settings("carl", "pä ss,=")).list_topics(timeout=PATIENCE_SECONDS).brokers)
 
     def test_unusable_passwords_create_nothing_and_are_not_shown(self):
         for options, content, message in (("--password-file -", "hush".encode("utf-16"), "UTF-16"), ("", b"hush\n", "no terminal"),
@@ -183,12 +186,15 @@ class Acls(Case):
             self.assert_fails(f"topic produce shop.orders {login}", "TOPIC_AUTHORIZATION_FAILED", stdin=b"x\n")
             self.assert_fails(f"acl create --user shop --cluster --operation All {login}", "CLUSTER_AUTHORIZATION_FAILED")
         self.braid("acl create --user shop --producer --consumer --topic-prefix shop. --group shop --transactional-id-prefix shop-")
-        producer = confluent_kafka.Producer(self.client_settings("shop") | {"transactional.id": "shop-1"})
-        producer.init_transactions(PATIENCE_SECONDS)
-        producer.begin_transaction()
-        producer.produce("shop.orders", "book")
-        producer.commit_transaction(PATIENCE_SECONDS)
         with self.logged_in("shop") as login:
+            if LIBRDKAFKA_LOGS_IN:
+                producer = confluent_kafka.Producer(self.client_settings("shop") | {"transactional.id": "shop-1"})
+                producer.init_transactions(PATIENCE_SECONDS)
+                producer.begin_transaction()
+                producer.produce("shop.orders", "book")
+                producer.commit_transaction(PATIENCE_SECONDS)
+            else:
+                self.braid(f"topic produce shop.orders {login}", stdin=b"book\n")
             eventually(lambda: self.braid(f"topic consume shop.orders --group shop {login}") == "book\n", "the committed record")
         self.assertEqual(self.json("user delete shop")["warnings"], ["7 ACL(s) of User:shop remain; `braid acl delete` removes them"])
 
@@ -275,6 +281,13 @@ class Configs(Case):
                 self.assertEqual(self.changes(f"config delete {resource} {key}", "old_value", "status"), [(value, "done")])
                 self.assertNotIn((key,), columns(self.json(f"config list {resource}"), "key"))
 
+    def test_another_spelling_of_the_present_value_is_not_awaited(self):
+        self.braid("topic create respelled --config cleanup.policy=compact,delete --config min.cleanable.dirty.ratio=0.25")
+        self.assertEqual(self.json("config set --topic respelled min.cleanable.dirty.ratio=.250", "cleanup.policy=compact, delete")["warnings"], [])
+
+    def test_a_misspelled_broker_key_is_refused_or_gets_a_warning(self):
+        self.assertIn(b"did you mean message.max.bytes?", self.attempt("config set --cluster mesage.max.bytes=5 --dry-run").stderr)
+
     def test_a_log_level(self):
         (before,) = self.json("config list --broker-logger 1 root")
         self.braid("config set --broker-logger 1 root=ERROR")
@@ -327,6 +340,17 @@ class Deletions(Case):
         self.assertEqual(columns(self.json("group describe reader")["offsets"], "partition"), [(1,)])
         self.assert_fails("group delete-offsets nobody --all-topics", "does not exist")
 
+    def test_an_active_group_loses_only_the_offsets_that_it_does_not_use(self):
+        self.fill("current", 1)
+        self.fill("former", 1)
+        self.braid("group reset-offsets busy --topic current --topic former --to-latest --execute")
+        consumer = self.enterContext(contextlib.closing(confluent_kafka.Consumer({"bootstrap.servers": self.bootstrap, "group.id": "busy"})))
+        consumer.subscribe(["current"])
+        eventually(lambda: consumer.poll(0.05) is None and consumer.assignment(), "the assignment")
+        self.assertEqual(self.changes("group delete-offsets busy --all-topics --execute", "topic", "status", code=1),
+                         [("current", "failed"), ("former", "done")])
+        self.assertEqual(columns(self.json("group describe busy")["offsets"], "topic", "committed_offset"), [("current", 1)])
+
     def test_offsets_of_a_share_group(self):
         self.fill("jobs", 2, 2)
         share_calls.set_start_offsets(self.session, "workers", "jobs", [1, 2])
@@ -356,6 +380,9 @@ class Transactions(Case):
 
     def test_a_hanging_transaction_is_found_and_aborted(self):
         self.braid("topic create stuck")
+        if SERVER != "kafka":
+            self.braid("topic create tagged --config tag.header=tag")
+            self.braid("topic create view --config view.source=tagged --config view.tags=a")
         self.braid("topic produce stuck", stdin=b"before\n")
         Producer(self.session, "hanger", version=1).send_unannounced("stuck", "lost")
         self.braid("topic produce stuck", stdin=b"after\n")

@@ -145,7 +145,7 @@ class Check(CheckCase):
         self.assertLess(done.stdout.count("\n"), 50, done.stdout)
         self.assertIn("and 2996 more", done.stdout)
         self.assertNotIn("\x1b", done.stdout)
-        self.assertEqual(run("mirror", "check", "--all", "-b", self.address).stdout.count("braid acl create"), 3000)
+        self.assertEqual(run("mirror", "check", "--all", "-b", self.address).stdout.count("braid acl create"), 3001)
 
     @unittest.skipUnless(FULL, "it waits for timeouts")
     def test_a_forced_promotion_does_not_wait_for_a_silent_source(self):
@@ -223,8 +223,12 @@ class Copy(CheckCase):
         self.assertEqual(({principal for _, principal, _ in moved[0]}, moved[1]),
                          ({"User:shop", "User:operator", "User:late"}, {("shop", "producer_byte_rate"): 2000}))
         require(theirs, "delete_acls", 3, filters=[acl_filter(resource_name_filter="orders")])
-        self.assertEqual(sum("--remove" in (each["command"] or "") for each in self.check(NEEDS_ACTION)), 2)
+        deletions = [each["command"] for each in self.check(NEEDS_ACTION) if (each["command"] or "").startswith("braid acl delete")]
+        self.assertEqual(len(deletions), 2)
         self.assertEqual((acls_of(ours), quotas_of(ours)), moved)
+        for command in deletions:
+            self.assertEqual(run(*shlex.split(command)[1:]).returncode, 0)
+        self.assertEqual(acls_of(ours), {each for each in moved[0] if each[0] != "orders"})
 
     def test_an_acl_that_covers_a_view_of_braids_own_is_held_back(self):
         source = self.broker(OPEN)

@@ -106,6 +106,11 @@ const ConfigValue* find_own_value(const ConfigValues& values, const std::string&
   return found != values.end() && found->second.origin == scope.own_origin ? &found->second : nullptr;
 }
 
+bool is_same_config_value(std::string_view a, std::string_view b) {
+  const std::optional<double> number = parse_number(trimmed(a));
+  return number ? number == parse_number(b) : std::ranges::equal(split_list(a), split_list(b), equal_ignoring_case);
+}
+
 /// Brokers normalize values, so any value other than the old one shows that the edit has arrived.
 bool shows_config_edits(const ConfigValues& before, const ConfigValues& now, const client::ConfigEdits& edits,
                         const ConfigScope& scope) {
@@ -116,7 +121,7 @@ bool shows_config_edits(const ConfigValues& before, const ConfigValues& now, con
     if (edit.first.find("ssl.") != std::string::npos) return true;  // Braid reloads its files, and stores nothing
     if (own == nullptr) return false;
     return old == nullptr || own->is_sensitive || own->value != old->value ||
-           equal_ignoring_case(trimmed(*edit.second), own->value.value_or(""));
+           is_same_config_value(*edit.second, own->value.value_or(""));
   });
 }
 
@@ -203,6 +208,9 @@ Outcome<> run_config_change(ClientSession& session, const ConfigCommandOptions& 
   if (!edits.empty())
     result = client::alter_configs(session.cluster, scope.type, options.name, edits, !applies, session.deadline());
   if (result.has_error()) result = Failure{result.error().message + suggestions};
+  // Kafka stores any key for a broker.
+  if (result.has_value() && !suggestions.empty())
+    plan.warn("the broker accepts a key that looks misspelled" + suggestions);
   for (const std::size_t item : items)
     if (applies || result.has_error()) plan.record(item, result);
   const auto has_edits = [&](client::Connection& connection) -> Outcome<bool> {

@@ -15,7 +15,6 @@
 namespace braid::broker {
 namespace {
 
-using client::OpenTransaction;
 using client::TransactionDescription;
 /// The coordinators' descriptions, by producer id.
 using TransactionOwners = std::map<std::int64_t, TransactionDescription>;
@@ -49,7 +48,7 @@ std::string transaction_table(const boost::json::array& rows) {
       rows, {"transactional_id", "state", "producer_id", "epoch", "timeout_ms", "open_since", "partition_count"});
 }
 
-boost::json::object open_transaction_row(const OpenTransaction& open, const TransactionOwners& owners) {
+boost::json::object open_transaction_row(const client::OpenTransaction& open, const TransactionOwners& owners) {
   const auto owner = owners.find(open.producer_id);
   return {{"topic", open.topic},
           {"partition", open.partition},
@@ -66,18 +65,19 @@ Outcome<TransactionDescription> find_transaction(ClientSession& session, const s
   return *found;
 }
 
-Outcome<TransactionOwners> load_transaction_owners(ClientSession& session, const std::vector<OpenTransaction>& open) {
+Outcome<TransactionOwners> load_transaction_owners(ClientSession& session,
+                                                   const std::vector<client::OpenTransaction>& open) {
   TransactionOwners owners;
   if (open.empty()) return owners;
   std::set<std::int64_t> distinct;
-  for (const OpenTransaction& each : open) distinct.insert(each.producer_id);
+  for (const client::OpenTransaction& each : open) distinct.insert(each.producer_id);
   const std::vector<std::int64_t> ids(distinct.begin(), distinct.end());
   TRY(const auto listed, client::list_transactions(session.cluster, ids, session.deadline()));
   for (const TransactionDescription& each : listed) owners[each.producer_id] = each;
   return owners;
 }
 
-bool coordinator_will_end(const OpenTransaction& open, const TransactionOwners& owners) {
+bool coordinator_will_end(const client::OpenTransaction& open, const TransactionOwners& owners) {
   const auto owner = owners.find(open.producer_id);
   if (owner == owners.end() || !owner->second.is_unfinished()) return false;
   const auto topic = owner->second.partitions.find(open.topic);
@@ -124,7 +124,8 @@ Outcome<> abort_through_coordinator(ClientSession& session, const TransactionCom
 }
 
 /// Why a marker in one partition may break up a transaction that is still running. Empty if it cannot.
-std::string abort_risk(ClientSession& session, const OpenTransaction& open, const Outcome<TransactionOwners>& owners) {
+std::string abort_risk(ClientSession& session, const client::OpenTransaction& open,
+                       const Outcome<TransactionOwners>& owners) {
   if (owners.has_error()) return "cannot tell whether the transaction hangs: " + owners.error().message;
   if (coordinator_will_end(open, *owners))
     return fmt::format("the transaction does not hang, and `braid transaction abort {}` aborts it in all partitions",
@@ -139,7 +140,7 @@ Outcome<> abort_hanging_transaction(ClientSession& session, const TransactionCom
   TRY(const client::TopicPartitions scope, transaction_scope(session, options));
   TRY(const auto open, client::find_open_transactions(session.cluster, scope, session.deadline()));
   if (!open.unread.empty()) return open.unread.front();
-  const auto found = std::ranges::find(open.found, *options.start_offset, &OpenTransaction::start_offset);
+  const auto found = std::ranges::find(open.found, *options.start_offset, &client::OpenTransaction::start_offset);
   if (found == open.found.end())
     return Failure{fmt::format("no open transaction starts at offset {} of {}-{}", *options.start_offset,
                                scope.begin()->first, scope.begin()->second.front())};
@@ -186,19 +187,21 @@ Outcome<> run_transaction_find_hanging(ClientSession& session, const Transaction
   TRY(const client::TopicPartitions scope, transaction_scope(session, options));
   TRY(client::OpenTransactions open, client::find_open_transactions(session.cluster, scope, session.deadline()));
   TRY(const TransactionOwners owners, load_transaction_owners(session, open.found));
-  std::erase_if(open.found, [&owners](const OpenTransaction& each) { return coordinator_will_end(each, owners); });
+  std::erase_if(open.found,
+                [&owners](const client::OpenTransaction& each) { return coordinator_will_end(each, owners); });
   boost::json::array rows;
   if (!open.found.empty()) {
     // A transaction that ended between the two requests is unknown to its coordinator too, so look again.
     client::TopicPartitions suspects;
-    for (const OpenTransaction& each : open.found) {
+    for (const client::OpenTransaction& each : open.found) {
       std::vector<std::int32_t>& partitions = suspects[each.topic];
       if (partitions.empty() || partitions.back() != each.partition) partitions.push_back(each.partition);
     }
     TRY(const auto again, client::find_open_transactions(session.cluster, suspects, session.deadline()));
     open.unread.insert(open.unread.end(), again.unread.begin(), again.unread.end());
-    for (const OpenTransaction& each : again.found)
-      if (std::ranges::any_of(open.found, [&each](const OpenTransaction& first) { return first.is_same_as(each); }))
+    for (const client::OpenTransaction& each : again.found)
+      if (std::ranges::any_of(open.found,
+                              [&each](const client::OpenTransaction& first) { return first.is_same_as(each); }))
         rows.push_back(open_transaction_row(each, owners));
     TRY(const bool hides, client::hides_transactional_ids(session.cluster, session.deadline()));
     if (hides && !rows.empty()) session.note(fmt::format("warning: {}", kHiddenTransactionalIds));
