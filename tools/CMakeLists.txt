@@ -3,14 +3,15 @@ find_package(CLI11 REQUIRED)
 find_package(fmt REQUIRED)
 
 add_subdirectory(bench)
+add_subdirectory(rebalance)
 
 braid_embed(braid_completion_scripts
   kBashCompletion ../packaging/completion/braid.bash
   kZshCompletion ../packaging/completion/braid.zsh
   kFishCompletion ../packaging/completion/braid.fish)
 
-braid_unit(command_line COLD cli cli/admin cli/client)
-braid_library(braid_cli FOLDERS cli cli/admin cli/client DEPS braid_broker braid_bench braid_completion_scripts CLI11::CLI11)
+braid_unit(command_line COLD cli cli/admin cli/client cli/cluster)
+braid_library(braid_cli FOLDERS cli cli/admin cli/client cli/cluster DEPS braid_broker braid_bench braid_rebalance braid_completion_scripts CLI11::CLI11)
 braid_program(braid SOURCES main.cc DEPS braid_cli)
 braid_test(cli_test FOLDERS cli/admin DEPS braid_cli)
 

@@ -7,3 +7,4 @@ braid_python_test(cli.commands_on_kafka commands_test.py SYSTEM_PYTHON FULL ENV 
 braid_python_test(cli.admin admin_test.py SYSTEM_PYTHON)
 braid_python_test(cli.admin_in_a_cluster admin_test.py SYSTEM_PYTHON FULL ENV BRAID_SERVER=cluster BRAID_LAYOUT=partition)
 braid_python_test(cli.admin_on_kafka admin_test.py SYSTEM_PYTHON FULL ENV BRAID_SERVER=kafka)
+braid_python_test(cli.cluster cluster_test.py SYSTEM_PYTHON)

@@ -34,7 +34,8 @@ KAFKA_TOOLS = {"acls": "AclCommand", "cluster": "ClusterTool", "configs": "Confi
                "transactions": "TransactionsCommand", "console-share-consumer": "consumer.ConsoleShareConsumer",
                "streams-groups": "streams.StreamsGroupCommand"}
 # Placeholders, and paths outside the reader's directory, which is "{}".
-REPLACEMENTS = {"/var/lib/braid": "{}/data", "/etc/braid": "{}", "/mnt/nvme": "{}/nvme", "broker1:9092,broker2:9092": "127.0.0.1:9092,127.0.0.1:9093"}
+REPLACEMENTS = {"/var/lib/braid": "{}/data", "/etc/braid": "{}", "/mnt/nvme": "{}/nvme", "/mnt/disk2/braid": "{}/disk2",
+                "broker1:9092,broker2:9092": "127.0.0.1:9092,127.0.0.1:9093"}
 # Options that keep a benchmark short. Each is added unless the command has it.
 SHORTER = {"braid bench": ("--seconds 0.2", "--warm-up 0"), "braid compare": ("--seconds 0.05", "--rounds 1", "--partitions 2", "--cases bulk")}
 # Commands that run until Ctrl-C, and what they print once they work. Each gets a terminal of its own.
@@ -91,6 +92,8 @@ class Reader:
             self.write_properties("server.properties", self.brokers[0].settings)
             return
         settings = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}
+        if self.mentions("/mnt/disk2"):
+            settings["log.dirs"] = f"{self.folder}/data,{self.folder}/disk2"
         if self.mentions(r"braid acl"):
             settings |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
         self.write_properties("server.properties", settings)
@@ -202,8 +205,8 @@ STEPS: dict[str, Callable[[Reader], None]] = {
     r"tar --extract": before_extract,
     r"braid mirror status": before_mirror_status,
     r"braid restore-metadata": before_restore,
-    r"kafka-cluster\.sh unregister": before_unregister,
-    r"kafka-leader-election\.sh .* preferred": before_preferred_election,
+    r"braid cluster unregister": before_unregister,
+    r"braid cluster elect(?!.*--unclean)": before_preferred_election,
     r"kafka-console-consumer\.sh": before_console_consumer,
     r"braid transaction abort": before_abort,
 }

@@ -34,13 +34,13 @@ def random_test(name, program, tests):
     return [step(name, str(RELEASE / program), f"--gtest_filter={tests}", summary=seed_and_counts, BRAID_FULL="1")]
 
 
-def script(name, path, loops="3", layout="commitlog"):
+def script(name, path, loops="3", layout="commitlog", **environment):
     """The long version of a test that starts processes. What it keeps of a failure stays in build/logs."""
     return [step(name, SYSTEM_PYTHON, "-B", str(ROOT / "compat-tests" / path), folder=LOGS,
                  summary=lambda text: "; ".join(filter(None, [last_line(re.sub(r"(?m)^sys:1: ResourceWarning.*\n", "", text)), seed_and_counts(text)])),
                  BRAID_FULL="1", BRAID_LOOPS=loops, BRAID_LAYOUT=layout, BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"),
                  BRAID_FAULTY_MACHINE=str(RELEASE / "compat-tests/harness/libfaulty_machine.so"),
-                 BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"))]
+                 BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"), **environment)]
 
 
 def benchmark(name: str, *arguments: str) -> list[Outcome]:
@@ -96,6 +96,9 @@ PARTS = {
     "readers beside a lane": lambda: random_test("concurrent reads and appends", "storage/store_test", "*Stress*"),
     "client logins": lambda: script("SASL logins and session renewal of Braid's clients", "security/client_login_test.py"),
     "mirror failovers": lambda: script("a mirror's first copy and promotion over failovers", "mirror/cluster_test.py"),
+    "planner and moves": lambda: random_test("plans, their time for 100,000 partitions, and moves under faults", "tools/rebalance/rebalance_test", "*"),
+    "cluster commands": lambda: script("braid cluster with interruptions and elections", "cli/cluster_test.py"),
+    "cluster commands on Kafka": lambda: script("braid cluster against Apache Kafka 4.4", "cli/cluster_test.py", BRAID_SERVER="kafka"),
     "addresses that hang": lambda: script("a name whose first address accepts connections and hangs", "cli/addresses_test.py"),
     "kills of the broker": lambda: script("kill -9 of the broker under producers and readers", "history/history_test.py"),
     "kills of one loop": lambda: script("the same with one loop", "history/history_test.py", loops="1"),

@@ -14,7 +14,8 @@ from source_tree import Finding, files, lines, report
 FILE_LINES_MAX = 500
 # The namespace of each folder; the first match decides. Clients have their own, because their names would collide with the broker's.
 NAMESPACES = {"protocol/": "protocol", "storage/": "storage", "broker/client/": "client", "broker/": "broker",
-              "tools/bench/codec/": "protocol", "tools/bench/storage/": "storage", "tools/bench/": "bench", "tools/": "broker"}
+              "tools/bench/codec/": "protocol", "tools/bench/storage/": "storage", "tools/bench/": "bench",
+              "tools/rebalance/": "rebalance", "tools/cli/cluster/": "rebalance", "tools/": "broker"}
 SHAPELESS = re.compile(r"(^|[_/])(util|utils|common|manager|helper|helpers|misc|impl)(_|/|\.|$)", re.IGNORECASE)
 SHAPELESS_TYPE = re.compile(r"^\s*(?:class|struct)\s+\w*(Manager|Helper|Util|Utils|HandlerBase|Impl)\b")
 NAMESPACE = re.compile(r"^namespace\s+(braid\S*)\s*\{")

@@ -13,6 +13,7 @@
 #include "storage/env/disk_model.h"
 #include "tools/cli/admin_options.h"
 #include "tools/cli/bench_options.h"
+#include "tools/cli/cluster_options.h"
 #include "tools/cli/completion.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/output.h"
@@ -145,6 +146,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   add_topic_command(app, client);
   add_group_command(app, client);
   add_admin_commands(app, client);
+  add_cluster_command(app, client);
   add_mirror_command(app, client);
   HealthOptions health_options;
   const CLI::App* const health_command = add_health_command(app, health_options);

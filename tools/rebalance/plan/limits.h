@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::rebalance {
+
+/// Partitions count as equal if the larger exceeds the smaller by at most this share.
+inline constexpr std::int64_t kEqualSizePercent = 10;
+/// The smallest partitions count as empty: those below this size, and as many others as hold this share of all bytes.
+inline constexpr std::int64_t kNegligibleBytes = 64 << 10;
+inline constexpr std::int64_t kNegligiblePercent = 2;
+/// Bytes are moved once two brokers or directories differ by the first share of the average, and then until they differ
+/// by the second. The distance between the two keeps growing partitions from causing a move in every plan.
+inline constexpr std::int64_t kUnevenPercent = 10;
+inline constexpr std::int64_t kEvenPercent = 4;
+/// A plan leaves a tenth of each volume free, but no more than this.
+inline constexpr std::int64_t kReservedBytesMax = std::int64_t{2} << 30;
+/// A directory with less free space than this, and than a hundredth of its volume, is reported as full.
+inline constexpr std::int64_t kFullBelowBytes = 100 << 20;
+/// Each move is the best of this many candidates. Once there is one, the search ends after that many replicas.
+inline constexpr std::size_t kCandidatesMax = 24;
+inline constexpr std::size_t kProbesMax = 192;
+/// Leveling ends by itself after a few rounds. This bounds it for any input.
+inline constexpr int kLevelingRoundsMax = 1000;
+/// A message names this many partitions, and counts the others.
+inline constexpr std::size_t kNamedPartitionsMax = 5;
+
+}  // namespace braid::rebalance

@@ -1,0 +1,192 @@
+#include "tools/rebalance/plan/spreading.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "tools/rebalance/plan/leader_leveling.h"
+
+namespace braid::rebalance {
+namespace {
+
+class BrokerRules final : public LevelingRules {
+ public:
+  explicit BrokerRules(Placement& placement) : placement_(placement) {}
+
+  bool may_enter(std::size_t item, std::size_t group) const override {
+    const Placement::Partition& partition = placement_.partition_of(item);
+    const std::size_t rack = placement_.brokers()[placement_.replica(item).broker].rack;
+    return rack == group || placement_.count_in_rack(partition, group) < placement_.count_in_rack(partition, rack);
+  }
+
+  bool may_move(std::size_t item, std::size_t bin) const override {
+    const Placement::Partition& partition = placement_.partition_of(item);
+    return !placement_.holds(partition, bin) && may_enter(item, placement_.brokers()[bin].rack) &&
+           directory_on(partition, bin) != Placement::kNone;
+  }
+
+  bool is_copied(std::size_t item, std::size_t bin) const override {
+    return placement_.partition_of(item).home_on(bin) == nullptr;
+  }
+
+  /// Taking replicas from the fullest directory saves moves between directories.
+  Load pressure(std::size_t item) const override {
+    const Placement::Replica& replica = placement_.replica(item);
+    if (replica.directory == Placement::kNone) return {};
+    const Placement::Directory& directory = placement_.brokers()[replica.broker].directories[replica.directory];
+    if (!directory.open) return {INT64_MAX, 0};
+    return {placement_.partition_of(item).weight > 0 ? directory.load.weight : 0, directory.load.count};
+  }
+
+  void move(std::size_t item, std::size_t bin) override {
+    const Placement::Partition& partition = placement_.partition_of(item);
+    const Placement::Replica* const home = partition.home_on(bin);
+    placement_.place(item, bin, home != nullptr ? home->directory : placement_.best_directory(partition, bin));
+  }
+
+ private:
+  /// A replica that returns to its broker stays in its directory, unless it had to leave that.
+  std::size_t directory_on(const Placement::Partition& partition, std::size_t broker) const {
+    const Placement::Replica* const home = partition.home_on(broker);
+    if (home == nullptr) return placement_.best_directory(partition, broker);
+    if (home->directory == Placement::kNone) return Placement::kNone;
+    return placement_.brokers()[broker].directories[home->directory].drained ? Placement::kNone : home->directory;
+  }
+
+  Placement& placement_;
+};
+
+class DirectoryRules final : public LevelingRules {
+ public:
+  explicit DirectoryRules(Placement& placement) : placement_(placement) {}
+
+  bool may_enter(std::size_t /*item*/, std::size_t /*group*/) const override { return true; }
+
+  bool may_move(std::size_t item, std::size_t bin) const override {
+    const Placement::Directory& directory = placement_.brokers()[placement_.replica(item).broker].directories[bin];
+    return !is_copied(item, bin) || directory.room_bytes >= placement_.partition_of(item).bytes;
+  }
+
+  bool is_copied(std::size_t item, std::size_t bin) const override {
+    const Placement::Replica* const home = placement_.partition_of(item).home_on(placement_.replica(item).broker);
+    return home == nullptr || home->directory != bin;
+  }
+
+  Load pressure(std::size_t /*item*/) const override { return {}; }
+  void move(std::size_t item, std::size_t bin) override {
+    placement_.place(item, placement_.replica(item).broker, bin);
+  }
+
+ private:
+  Placement& placement_;
+};
+
+/// Returns whether it has moved a replica.
+bool separate_one_replica(Placement& placement, const Placement::Partition& partition) {
+  const auto crowding = [&](std::size_t index) {
+    const Placement::Broker& holder = placement.brokers()[placement.replica(index).broker];
+    return std::pair(placement.count_in_rack(partition, holder.rack), holder.load);
+  };
+  const std::size_t crowded = std::ranges::max(partition.replicas, {}, crowding);
+  const std::size_t count = crowding(crowded).first;
+  if (count < 2) return false;
+  const std::size_t to = best_broker(placement, partition);
+  if (to == Placement::kNone || placement.count_in_rack(partition, placement.brokers()[to].rack) + 2 > count)
+    return false;
+  placement.place(crowded, to, placement.best_directory(partition, to));
+  return true;
+}
+
+}  // namespace
+
+std::size_t best_broker(const Placement& placement, const Placement::Partition& partition) {
+  std::size_t best = Placement::kNone;
+  std::tuple<std::size_t, std::int64_t, std::int64_t> best_rank;
+  for (std::size_t index = 0; index < placement.brokers().size(); ++index) {
+    const Placement::Broker& candidate = placement.brokers()[index];
+    if (!candidate.open) continue;
+    const std::tuple rank(placement.count_in_rack(partition, candidate.rack),
+                          partition.weight > 0 ? candidate.load.weight : 0, candidate.load.count);
+    if (best != Placement::kNone && best_rank <= rank) continue;
+    if (placement.holds(partition, index) || partition.home_on(index) != nullptr) continue;
+    if (placement.best_directory(partition, index) == Placement::kNone) continue;
+    best = index;
+    best_rank = rank;
+  }
+  return best;
+}
+
+void separate_racks(Placement& placement, const Selection& partitions) {
+  if (std::ranges::all_of(placement.brokers(), [](const Placement::Broker& each) { return each.rack == 0; })) return;
+  for (std::size_t index = 0; index < placement.partitions().size(); ++index) {
+    bool improves = partitions(index);
+    while (improves) improves = separate_one_replica(placement, placement.partitions()[index]);
+  }
+}
+
+void spread_over_brokers(Placement& placement, const Selection& replicas) {
+  std::vector<Bin> bins;
+  for (const Placement::Broker& each : placement.brokers()) bins.push_back({bins.size(), each.rack, each.load});
+  for (const Placement::Partition& partition : placement.partitions()) {
+    for (const std::size_t index : partition.replicas)
+      if (replicas(index)) bins[placement.replica(index).broker].items.push_back({index, partition.weight});
+  }
+  std::erase_if(bins, [&](const Bin& bin) { return !placement.brokers()[bin.id].open; });
+  BrokerRules rules(placement);
+  level(std::move(bins), rules);
+}
+
+void spread_over_directories(Placement& placement, const Selection& replicas) {
+  std::vector<std::vector<Bin>> by_broker;
+  for (const Placement::Broker& each : placement.brokers()) {
+    std::vector<Bin>& bins = by_broker.emplace_back();
+    for (const Placement::Directory& directory : each.directories) bins.push_back({bins.size(), 0, directory.load});
+  }
+  for (const Placement::Partition& partition : placement.partitions()) {
+    for (const std::size_t index : partition.replicas) {
+      const Placement::Replica& replica = placement.replica(index);
+      if (replica.directory != Placement::kNone && !partition.topic->internal && replicas(index))
+        by_broker[replica.broker][replica.directory].items.push_back({index, partition.weight});
+    }
+  }
+  DirectoryRules rules(placement);
+  for (std::size_t index = 0; index < by_broker.size(); ++index) {
+    const Placement::Broker& owner = placement.brokers()[index];
+    std::erase_if(by_broker[index], [&](const Bin& bin) { return !owner.open || !owner.directories[bin.id].open; });
+    level(std::move(by_broker[index]), rules);
+  }
+}
+
+void spread_leaders(Placement& placement, const Selection& partitions) {
+  const std::vector<Placement::Partition>& all = placement.partitions();
+  std::vector<std::int64_t> counts(placement.brokers().size());
+  std::vector<std::size_t> chosen;
+  for (std::size_t index = 0; index < all.size(); ++index) {
+    if (all[index].replicas.empty()) continue;
+    ++counts[placement.replica(all[index].replicas.front()).broker];
+    if (partitions(index)) chosen.push_back(index);
+  }
+  // A new order costs nothing for a partition that is reassigned anyway.
+  std::ranges::stable_partition(chosen, [&](std::size_t index) {
+    const auto stays = [&](std::size_t each) { return all[index].home_on(placement.replica(each).broker) != nullptr; };
+    return std::ranges::all_of(all[index].replicas, stays);
+  });
+  std::vector<LeaderChoice> choices;
+  for (const std::size_t index : chosen) {
+    const Placement::Partition& partition = all[index];
+    LeaderChoice& choice = choices.emplace_back();
+    choice.leader = placement.replica(partition.replicas.front()).broker;
+    for (const std::size_t each : partition.replicas) {
+      const std::size_t holder = placement.replica(each).broker;
+      const BrokerId id = placement.brokers()[holder].id;
+      const bool lags =
+          partition.home_on(holder) != nullptr && !has(partition.state->isr, id) && !has(partition.state->adding, id);
+      if (holder == choice.leader || (placement.brokers()[holder].open && !lags)) choice.brokers.push_back(holder);
+    }
+  }
+  level_leaders(std::move(counts), choices);
+  for (std::size_t i = 0; i < chosen.size(); ++i) placement.prefer_leader(chosen[i], choices[i].leader);
+}
+
+}  // namespace braid::rebalance
