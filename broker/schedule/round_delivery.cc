@@ -44,7 +44,8 @@ std::optional<ScheduleAction> RoundDelivery::next_action(ScheduleTools& tools) {
     skip_missing();
   }
   if (remaining() == 0 || ready_at() > facts_.steady) {
-    records_.reset();  // a waiting round holds no memory
+    // A round that waits for its target holds no memory. One that waits for a read continues where that failed.
+    if (records_ && records_->is_complete()) records_.reset();
     return std::nullopt;
   }
   const RoundRecords::BatchLimits limits{batch_records_max_,
