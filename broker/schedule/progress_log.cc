@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/cluster/model/partition_state.h"
 #include "broker/metadata/metadata_log.h"
 #include "protocol/base/errc.h"
 #include "protocol/wire/reader.h"
@@ -33,14 +34,20 @@ CoordinatorRecord progress_record(const ScheduleKey& key, const StoredProgress* 
 
 void ScheduleProgressLog::execute(ScheduleCall& call) {
   const auto image = metadata_.image();
-  if (image->find(call.key.topic) == nullptr) {
+  const TopicImage* const topic = image->find(call.key.topic);
+  if (topic == nullptr) {
     call.error = protocol::ErrorCode::kUnknownTopicId;
     return;
+  }
+  std::optional<std::int32_t> known_epoch;
+  if (image->clustered()) {
+    const PartitionState* const state = topic->partitions.find(call.key.partition);
+    known_epoch = state == nullptr ? 0 : state->leader_epoch;
   }
   const StoredProgress initial;
   const auto found = entries_.find(call.key);
   const std::optional<StoredProgress> next =
-      decide_progress_call(found == entries_.end() ? initial : found->second.stored, call, metadata_.clustered());
+      decide_progress_call(found == entries_.end() ? initial : found->second.stored, call, known_epoch);
   if (!next) return;
   if (!has_enough_replicas()) {
     call.error = protocol::ErrorCode::kNotEnoughReplicas;

@@ -1,5 +1,7 @@
 #include "broker/schedule/schedule_call.h"
 
+#include <algorithm>
+#include <compare>
 #include <utility>
 
 #include "broker/partition/producers/producer_entry.h"
@@ -30,10 +32,11 @@ protocol::ByteView result_payload_of(const ScheduleCall& call) {
 }  // namespace
 
 std::optional<StoredProgress> decide_progress_call(const StoredProgress& stored, ScheduleCall& call,
-                                                   bool is_clustered) {
+                                                   std::optional<std::int32_t> known_epoch) {
   const bool loads = call.operation == ScheduleCall::Operation::kLoad;
   const auto order = std::pair(call.session, call.serial) <=> std::pair(stored.session, stored.serial);
-  const bool is_stale = (is_clustered && call.leader_epoch < stored.leader_epoch) || (!loads && std::is_lt(order));
+  const bool is_stale =
+      (known_epoch && call.leader_epoch < std::max(*known_epoch, stored.leader_epoch)) || (!loads && std::is_lt(order));
   call.error = is_stale ? protocol::ErrorCode::kFencedLeaderEpoch : protocol::ErrorCode::kNone;
   if (is_stale || (!loads && std::is_eq(order))) return std::nullopt;
   if (loads) {

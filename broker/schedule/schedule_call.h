@@ -1,5 +1,7 @@
 #pragma once
 
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -57,9 +59,10 @@ struct StoredProgress {
 };
 
 /// Sets the result of a kLoad or kStore, which counts once the returned state, if any, is committed. A stale caller
-/// gets FENCED_LEADER_EPOCH. Leader epochs are compared only in a cluster, because a single broker can lose its latest
-/// one.
-std::optional<StoredProgress> decide_progress_call(const StoredProgress& stored, ScheduleCall& call, bool is_clustered);
+/// gets FENCED_LEADER_EPOCH. `known_epoch` is the partition's leader epoch in the coordinator's metadata. It is empty
+/// on a single broker, which can lose its latest epoch, so only sessions are compared there.
+std::optional<StoredProgress> decide_progress_call(const StoredProgress& stored, ScheduleCall& call,
+                                                   std::optional<std::int32_t> known_epoch);
 
 // A scheduler numbers its records from 0. The low 31 bits of a number are the sequence, and the rest is the epoch.
 

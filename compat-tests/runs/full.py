@@ -136,6 +136,7 @@ PARTS = {
     "mirror": lambda: script("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror/kafka_test.py"),
     "mirrored transactional ids": lambda: script("promotion with 100,000 transactional ids", "mirror/transactional_ids_test.py"),
     "mirrored groups": lambda: script("promotion with 10,000 groups that are 40 ms away", "mirror/groups_test.py"),
+    "schedule simulation": lambda: random_test("schedule topics under faults", "broker/broker_test", "ScheduleSimulation.*"),
     "mirrored groups simulation": lambda: random_test("copying of groups under faults", "broker/broker_test", "GroupCopySimulation.*"),
     "whole site": lambda: script("moving a whole site from Apache Kafka 4.4 under traffic", "mirror/site_test.py"),
     "rolling upgrade": lambda: script("rolling upgrade from the previous release, under load", "history/rolling_upgrade_test.py"),
