@@ -142,8 +142,13 @@ class GroupPlanner {
     if (ours->is_copy) return differs;
     // The group has progress of its own here, which only a change on the source overrides.
     const auto seen = before_.seen.find(key);
-    if (theirs.offset < 0 || (seen != before_.seen.end() && seen->second == theirs.offset)) return false;
-    const bool was_reset = seen != before_.seen.end() && theirs.offset < seen->second;
+    const bool is_known = seen != before_.seen.end();
+    if (is_known && seen->second == theirs.offset) return false;
+    if (ours->began_here && offset < ours->offset) return true;  // it may have skipped the source's open jobs
+    if (theirs.offset < 0) return false;
+    // Without a memory, an unchanged offset on the source must not undo a rewind. Share state does not record one.
+    if (!is_known && (facts_.is_share ? !ours->began_here : ours->rewound_from >= offset)) return false;
+    const bool was_reset = is_known && theirs.offset < seen->second;
     // A topic that was created below the feature level may still have copies without a mark.
     const bool lacks_marks = !rules_.marks_copies || (!facts_.is_share && !topic.mirror->tracks_catch_up);
     const bool may_be_copy = lacks_marks && !local_.had_members && ours->leader_epoch < 0;
@@ -162,12 +167,15 @@ class GroupPlanner {
     const std::int64_t wanted = has_offset ? theirs.offset : topic.mirror->partition(place.second).source_start;
     if (!replaces(ours, wanted, theirs, key, topic)) {
       if (has_offset && !local_.has_members) plan_.memory.seen[key] = wanted;
+      if (has_offset && facts_.is_share) plan_.memory.seen.try_emplace(key, wanted);
       if (has_offset && ours != nullptr) renew(place, topic, *ours, theirs);
       return;
     }
     if (local_.has_members || (ours != nullptr && ours->is_pending)) {
+      const bool may_skip = ours != nullptr && ours->began_here && wanted < ours->offset;
       const std::string message = fmt::format(
-          "the group is in use here, so its offset in {}-{} on the source is not copied", place.first, place.second);
+          "the group is in use here, so its offset in {}-{} on the source is not copied{}", place.first, place.second,
+          may_skip ? "; it may have skipped open jobs, so stop its members until the offset is copied" : "");
       return keep_worse(plan_.error, mirror_error(MirrorCause::kGroupActive, message));
     }
     const std::optional<std::int64_t> end = find_end(place, topic);

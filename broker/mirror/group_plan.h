@@ -25,8 +25,10 @@ struct LocalOffset {
   std::string metadata = {};
   std::int32_t leader_epoch = -1;
   std::int64_t committed_at_ms = 0;
-  bool is_copy = false;     // the mirror wrote it, and no client has used or replaced it
-  bool is_pending = false;  // an open transaction may replace it
+  bool is_copy = false;            // the mirror wrote it, and no client has used or replaced it
+  bool is_pending = false;         // an open transaction may replace it
+  std::int64_t rewound_from = -1;  // the higher offset that a client has replaced
+  bool began_here = false;         // share.auto.offset.reset chose a share partition's start before any copy arrived
 };
 
 struct LocalGroup {
@@ -55,7 +57,7 @@ struct ConfirmedTopic {
 };
 using ConfirmedTopics = std::map<std::string, ConfirmedTopic>;
 
-/// What a round remembers of a group for the next. Losing it only delays a deletion, or hides a reset on the source
+/// What a round remembers of a group for the next. Losing it only delays a deletion, or hides a change on the source
 /// from a group that has moved.
 struct GroupMemory {
   using Key = std::pair<protocol::Uuid, std::int32_t>;

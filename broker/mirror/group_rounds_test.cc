@@ -88,6 +88,45 @@ TEST_F(GroupCopy, ALocalCommitStaysUntilTheSourcePassesItOrIsReset) {
   EXPECT_EQ(offset("g"), 2);
 }
 
+TEST_F(GroupCopy, ARewindOutlastsRestartsUntilTheSourceChanges) {
+  theirs("g") = 5;
+  source["s"] = {true, {{{"t", 0}, 5}}};
+  round();
+  local.commit(1);
+  local.commit(2);
+  set_starts("s", {{{"t", 0}, 2}});
+  restart();
+  settle();
+  EXPECT_EQ(offset("g"), 2);
+  EXPECT_EQ(offset("s"), 2);
+  theirs("s") = 6;
+  round();
+  EXPECT_EQ(offset("s"), 6);
+  restart();
+  theirs("g") = 6;
+  round();
+  EXPECT_EQ(offset("g"), 6);
+}
+
+TEST_F(GroupCopy, AShareGroupThatBeganHereBeforeItsCopyGetsTheOpenJobs) {
+  share_heartbeat_of("s", kJoinEpoch);
+  choose_start("s", {"t", 0}, 100);
+  choose_start("s", {"t", 1}, 100);
+  source["s"] = {true, {{{"t", 0}, 40}}};
+  restart();
+  settle();
+  EXPECT_NE(status("s").error.message.find("may have skipped open jobs"), std::string::npos);
+  share_heartbeat_of("s", kLeaveEpoch);
+  round();
+  EXPECT_EQ(offset("s"), 40);
+  EXPECT_EQ(offset("s", "t", 1), 0);
+  choose_start("s", {"t", 0}, 70);
+  restart();
+  settle();
+  EXPECT_EQ(offset("s"), 70);
+  EXPECT_TRUE(status("s").error.empty());
+}
+
 TEST_F(GroupCopy, AGroupWithMembersIsLeftAloneAndNamedIfItFallsBehind) {
   theirs("g") = 5;
   round();

@@ -46,6 +46,7 @@ class Simulation : private GroupCopyWorld {
     expect_copied("u");
     for (const auto& [place, at] : snapshot())
       EXPECT_TRUE(place.second.first != "u" || is_own(place) || is_on_source(place)) << place.first;
+    for (int i = 0; i < 4; ++i) check_rewind();
     return rounds.is_complete();
   }
 
@@ -96,8 +97,11 @@ class Simulation : private GroupCopyWorld {
 
   void commit_here() {
     const Place place = any_place();
+    commit_at(place, static_cast<std::int64_t>(below(100)));
+  }
+
+  void commit_at(const Place& place, std::int64_t at) {
     const auto& [topic, index] = place.second;
-    const auto at = static_cast<std::int64_t>(below(100));
     if (is_share(place.first)) {
       set_starts(place.first, {{place.second, at}});
     } else {
@@ -116,6 +120,17 @@ class Simulation : private GroupCopyWorld {
       EXPECT_FALSE(is_mirrored(place.second.first)) << "a mirrored offset expired";
       EXPECT_GE(local.time().now - promoted_at_, kRetention);
     }
+  }
+
+  /// Once the mirror has seen the source's offset, neither a round nor a restart may undo a rewind.
+  void check_rewind() {
+    const Place place = any_place();
+    const auto& [topic, index] = place.second;
+    if (!is_mirrored(topic) || offset(place.first, topic, index) <= 0) return;
+    commit_at(place, 0);
+    restart();
+    checked_round();
+    EXPECT_EQ(offset(place.first, topic, index), 0) << "a rewind was undone";
   }
 
   void checked_round() {

@@ -19,7 +19,8 @@ void add_share_partitions(const StoredShareGroup& stored, const GroupEnvironment
     for (const auto& [id, listed] : *list) {
       const std::optional<SubscribableTopic> topic = environment.find_topic(id);
       if (!topic) continue;
-      const LocalOffset undecided{.is_copy = stored.copied_topics.contains(id)};
+      const LocalOffset undecided{.is_copy = stored.copied_topics.contains(id),
+                                  .began_here = stored.uncopied_topics.contains(id)};
       // A deletion that was interrupted lists no partitions, and must be repeated.
       if (list == &stored.deleting) group.offsets[{std::string(topic->name), 0}] = undecided;
       for (const std::int32_t index : listed.partitions) group.offsets[{std::string(topic->name), index}] = undecided;
@@ -41,8 +42,8 @@ LocalGroup read_local_group(const GroupMachine& machine, const GroupEnvironment&
   if (durable == nullptr) return group;
   for (const auto& [topic, partitions] : durable->offsets)
     for (const auto& [index, each] : partitions)
-      group.offsets[{topic, index}] = {each.offset, each.metadata, each.leader_epoch, each.commit_timestamp,
-                                       each.is_copy};
+      group.offsets[{topic, index}] = {each.offset,  each.metadata, each.leader_epoch, each.commit_timestamp,
+                                       each.is_copy, false,         each.rewound_from};
   for (const auto& entry : durable->pending)
     group.offsets[{entry.first.topic, entry.first.partition}].is_pending = true;
   return group;

@@ -98,6 +98,11 @@ class GroupCopyWorld {
     finish_calls(id);  // as in StateLifecycle, a pending deletion goes first
     for (const auto& [place, start] : starts) starts_[{id, place}] = start;
   }
+  /// As the leader of a share partition does at the first fetch.
+  void choose_start(const std::string& id, const GroupPartition& place, std::int64_t start) {
+    finish_calls(id);
+    starts_.at({id, place}) = start;
+  }
   MirrorGroupReport status(const std::string& id) const {
     const auto found = std::ranges::find(rounds.report().listed, id, &MirrorGroupReport::id);
     return found == rounds.report().listed.end() ? MirrorGroupReport() : *found;

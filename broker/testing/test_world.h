@@ -39,7 +39,9 @@ class TestEnvironment final : public GroupEnvironment {
     entry->second.partition_count = partition_count;
     return entry->second.id;
   }
-  void set_mirrored(const std::string& name, bool is_mirrored) { topics_.at(name).is_mirrored = is_mirrored; }
+  void set_mirrored(const std::string& name, bool is_mirrored) {
+    topics_.at(name).is_mirrored = topics_.at(name).marks_local_changes = is_mirrored;
+  }
   void delete_topic(const std::string& name) {
     topics_.erase(name);
     ++version_;

@@ -43,9 +43,10 @@ Bytes key_bytes(std::string_view group) {
 }  // namespace
 
 GroupRecord record_of_offset(const OffsetKey& key, const CommittedOffset& committed) {
-  if (committed.is_copy) {
+  if (committed.is_copy || committed.rewound_from >= 0) {
     const protocol::CopiedOffsetData copy{committed.offset,           committed.leader_epoch, committed.metadata,
-                                          committed.commit_timestamp, committed.topic_id,     true};
+                                          committed.commit_timestamp, committed.topic_id,     committed.is_copy,
+                                          committed.rewound_from};
     return {key_bytes(key), encode_prefixed(kOffsetWithTopicIdValueVersion, copy, 0)};
   }
   protocol::OffsetCommitValue value;
@@ -120,7 +121,7 @@ Result<CommittedOffset> parse_offset(ByteView value) {
     TRY_DO(protocol::decode(in, 0, arena, tagged));
     return CommittedOffset{
         tagged.offset,   tagged.leader_epoch, std::string(tagged.metadata), tagged.commit_timestamp, -1,
-        tagged.topic_id, tagged.is_copy};
+        tagged.topic_id, tagged.is_copy,      tagged.rewound_from};
   }
   TRY_DO(protocol::decode(in, version, arena, offset));
   return CommittedOffset{offset.offset,           offset.leader_epoch,     std::string(offset.metadata),

@@ -29,6 +29,7 @@ struct CommittedOffset {
   std::int64_t expire_timestamp = -1;  // -1: as the broker is configured
   protocol::Uuid topic_id = {};        // unset if it was not stored
   bool is_copy = false;                // the mirror wrote it, and it has not begun to age
+  std::int64_t rewound_from = -1;      // in a mirrored topic: the higher offset that the group had here before
 };
 
 /// What a key names. Borrowed: of one that was parsed, from its bytes.

@@ -6,6 +6,7 @@
 
 #include "broker/config/config_key.h"
 #include "broker/config/value.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
 
@@ -14,8 +15,9 @@ namespace {
 
 std::optional<SubscribableTopic> subscribable(const MetadataImage& image, const TopicImage* topic) {
   if (topic == nullptr) return std::nullopt;
-  return SubscribableTopic{topic->id, topic->name, topic->partition_count,
-                           is_read_only_mirror(image.stored_topic(*topic))};
+  const bool is_mirrored = is_read_only_mirror(image.stored_topic(*topic));
+  return SubscribableTopic{topic->id, topic->name, topic->partition_count, is_mirrored,
+                           is_mirrored && all_brokers_support(image, FeatureLevel::kScheduling)};
 }
 
 /// A new version makes every group evaluate its regular expressions over all topics, so frequent changes that cannot

@@ -40,6 +40,8 @@ std::vector<ErrorCode> OffsetStore::commit(const CommitQuestion& question, Group
     if (settings_.stores_topic_ids) committed.topic_id = each.topic_id;
     committed.is_copy = each.is_copy;
     if (question.retention_ms) committed.expire_timestamp = later(time.wall, *question.retention_ms);
+    // The record version with an expiry time has no tags.
+    if (!each.is_copy && !question.retention_ms) committed.rewound_from = rewound_from(question.group_id, each);
     out.records.push_back(record_of_offset({question.group_id, each.topic, each.partition}, committed));
     bytes += out.records.back().size_bytes();
     if (bytes > settings_.decision_bytes_max) break;  // every record repeats the group id, which may be 32 KiB
@@ -48,6 +50,14 @@ std::vector<ErrorCode> OffsetStore::commit(const CommitQuestion& question, Group
   if (bytes <= settings_.decision_bytes_max) return errors;
   out.records.clear();
   return std::vector<ErrorCode>(question.offsets.size(), ErrorCode::kInvalidCommitOffsetSize);
+}
+
+std::int64_t OffsetStore::rewound_from(std::string_view group_id, const OffsetToCommit& commit) const {
+  const CommittedOffset* const previous = durable_.find_offset(group_id, commit.topic, commit.partition);
+  const std::int64_t highest = previous == nullptr ? -1 : std::max(previous->offset, previous->rewound_from);
+  if (commit.offset >= highest) return -1;
+  const std::optional<SubscribableTopic> topic = environment_.find_topic(commit.topic);
+  return topic && topic->marks_local_changes ? highest : -1;
 }
 
 OffsetStore::DeletedOffsets OffsetStore::delete_offsets(std::string_view group_id,

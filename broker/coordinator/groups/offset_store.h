@@ -47,6 +47,7 @@ class OffsetStore {
  private:
   protocol::ErrorCode check_commit(const CommitQuestion& question) const;
   /// A copy never expires. Once its topic is promoted, it becomes an ordinary offset that was committed now.
+  std::int64_t rewound_from(std::string_view group_id, const OffsetToCommit& commit) const;
   void age_if_promoted(const OffsetKey& key, const CommittedOffset& copy, GroupTime time, GroupOutcome& out) const;
   bool has_expired(const CommittedOffset& committed, const OffsetExpiry& expiry, GroupTime time) const;
   void expire_group(const std::string& group_id, const DurableGroups::DurableGroup& durable, GroupTime time,

@@ -15,6 +15,8 @@ struct SubscribableTopic {
   std::string_view name;
   std::int32_t partition_count = 0;
   bool is_mirrored = false;  // it, or the topic that it is a view of, is a mirror that has not been promoted
+  /// It is mirrored, and all brokers know the tags that tell the mirror what clients did here.
+  bool marks_local_changes = false;
 };
 
 /// A group's configuration, with the broker's values as defaults.

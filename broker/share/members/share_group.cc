@@ -136,11 +136,13 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
     names.insert(member.profile.topics.begin(), member.profile.topics.end());
 
   bool has_new_partitions = false;
-  bool takes_copy = false;
+  bool marks_changed = false;
   std::uint64_t initialized_count = 0;
   for (const std::string& name : names) {
     const auto topic = environment_.find_topic(name);
-    takes_copy = (topic && stored_.copied_topics.erase(topic->id) > 0) || takes_copy;
+    if (topic && stored_.copied_topics.erase(topic->id) > 0) marks_changed = true;
+    if (topic && topic->marks_local_changes && !has_state_of(topic->id))
+      marks_changed = stored_.uncopied_topics.insert(topic->id).second || marks_changed;
     if (!topic || stored_.deleting.contains(topic->id)) continue;
     for (std::int32_t index = 0; index < topic->partition_count; ++index) {
       if (lists(stored_.initialized, {topic->id, index})) {
@@ -155,7 +157,7 @@ void ShareGroup::follow_topics(bool members_changed, GroupOutcome& out) {
 
   const auto hash =
       static_cast<std::int64_t>(static_cast<std::uint64_t>(topics_hash(names, environment_)) + initialized_count);
-  if (!members_changed && !takes_copy && hash == stored_.metadata_hash) return;
+  if (!members_changed && !marks_changed && hash == stored_.metadata_hash) return;
   stored_.raise_epoch(hash);
   write(ShareRecordType::kGroupEpoch, out);
 }
@@ -233,6 +235,7 @@ void ShareGroup::begin_reset(const ConsumedPartitions& partitions, GroupOutcome&
   if (partitions.empty()) return;
   const std::size_t copied_before = stored_.copied_topics.size();
   for (const ConsumedPartition& partition : partitions) {
+    stored_.uncopied_topics.erase(partition.topic);
     if (!is_copy) stored_.copied_topics.erase(partition.topic);
     if (is_copy && !has_state_of(partition.topic)) stored_.copied_topics.insert(partition.topic);
   }
@@ -311,7 +314,8 @@ void ShareGroup::forget_deleted_topics(GroupOutcome& out) {
 }
 
 void ShareGroup::forget_copies_without_state(GroupOutcome& out) {
-  if (std::erase_if(stored_.copied_topics, [this](const protocol::Uuid& topic) { return !has_state_of(topic); }) > 0)
+  const auto lacks_state = [this](const protocol::Uuid& topic) { return !has_state_of(topic); };
+  if (std::erase_if(stored_.copied_topics, lacks_state) + std::erase_if(stored_.uncopied_topics, lacks_state) > 0)
     write(ShareRecordType::kGroupEpoch, out);
 }
 

@@ -76,7 +76,8 @@ protocol::Bytes encode_member(ShareRecordType type, const ShareMember& member) {
 protocol::Bytes encode_group(ShareRecordType type, const StoredShareGroup& group) {
   if (type == ShareRecordType::kGroupEpoch) {
     const std::vector<protocol::Uuid> copied(group.copied_topics.begin(), group.copied_topics.end());
-    return encode_value(GroupEpochValue{group.epoch, group.metadata_hash, copied});
+    const std::vector<protocol::Uuid> uncopied(group.uncopied_topics.begin(), group.uncopied_topics.end());
+    return encode_value(GroupEpochValue{group.epoch, group.metadata_hash, copied, uncopied});
   }
   if (type == ShareRecordType::kTargetEpoch)
     return encode_value(TargetEpochValue{group.target_epoch, group.target_timestamp});
@@ -112,6 +113,7 @@ void store(const GroupEpochValue& value, StoredShareGroup& group) {
   group.epoch = value.epoch;
   group.metadata_hash = value.metadata_hash;
   group.copied_topics = {value.copied_topics.begin(), value.copied_topics.end()};
+  group.uncopied_topics = {value.uncopied_topics.begin(), value.uncopied_topics.end()};
 }
 
 void store(const TargetEpochValue& value, StoredShareGroup& group) {

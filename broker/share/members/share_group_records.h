@@ -59,6 +59,8 @@ struct StoredShareGroup : GroupEpochs {
   StateTopics deleting;  // whole topics, without partitions
   /// The topics whose state the mirror created, until a member subscribes to them or a client resets them.
   std::set<protocol::Uuid> copied_topics;
+  /// The mirrored topics to which a member subscribed before they had any state, until they are reset.
+  std::set<protocol::Uuid> uncopied_topics;
 };
 
 /// The record of this type. `member` is needed for the types that describe one.
