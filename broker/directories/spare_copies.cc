@@ -30,13 +30,7 @@ bool is_passing_read_error(const boost::system::error_code& error) {
 
 SpareCopies::SpareCopies(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
                          const ReplicaMover& mover, Changed changed)
-    : registry_(registry),
-      metadata_(metadata),
-      ledger_(ledger),
-      mover_(mover),
-      changed_(std::move(changed)),
-      contests_(registry.lane().loop()),
-      saves_(registry.lane().loop()) {}
+    : registry_(registry), metadata_(metadata), ledger_(ledger), mover_(mover), changed_(std::move(changed)) {}
 
 Result<void> SpareCopies::sweep(const MetadataImage& durable) {
   std::erase_if(spares_, [this](const auto& entry) {
@@ -56,13 +50,17 @@ Result<void> SpareCopies::sweep(const MetadataImage& durable) {
   std::ranges::set_symmetric_difference(before, contested_, std::back_inserter(changes));
   for (const PartitionName& key : changes) changed_(key);
 
-  if (ledger_.has_file() && !std::exchange(is_examining_, true)) {
-    spawn(registry_.lane().loop(), examine(SpareFate::kContest, contests_));
-    spawn(registry_.lane().loop(), examine(SpareFate::kSetAside, saves_));
-  }
-  contests_.fire();
-  saves_.fire();
+  for (const LogDirectory& directory : registry_.stores().directories()) wake_examiners(directory);
   return done;
+}
+
+void SpareCopies::wake_examiners(const LogDirectory& directory) {
+  if (!ledger_.has_file() || directory.store == nullptr || directory.store->failed()) return;
+  for (const SpareFate fate : {SpareFate::kContest, SpareFate::kSetAside}) {
+    const auto [entry, is_new] = examiners_.try_emplace({directory.store->index(), fate}, registry_.lane().loop());
+    if (is_new) spawn(registry_.lane().loop(), examine(*directory.store, fate, entry->second));
+    entry->second.fire();
+  }
 }
 
 Result<void> SpareCopies::sweep_store(const MetadataImage& durable, const LogDirectory& directory) {
@@ -193,32 +191,32 @@ std::int64_t SpareCopies::set_aside_bytes(const HostedStore& store) const {
   return bytes;
 }
 
-std::optional<SpareCopies::Place> SpareCopies::next_due(SpareFate fate) const {
+std::optional<SpareCopies::Place> SpareCopies::next_due(const HostedStore& store, SpareFate fate) const {
   const protocol::Instant now = registry_.lane().clock().now();
   for (const auto& [place, spare] : spares_)
-    if (spare.fate == fate && spare.retry_at <= now) return place;
+    if (place.second == store.index() && spare.fate == fate && spare.retry_at <= now) return place;
   return std::nullopt;
 }
 
-asio::awaitable<void> SpareCopies::examine(SpareFate fate, Trigger& trigger) {
-  const auto has_fate = [fate](const auto& entry) { return entry.second.fate == fate; };
-  const auto has_bytes = [](const auto& entry) { return entry.second > 0; };
+asio::awaitable<void> SpareCopies::examine(HostedStore& store, SpareFate fate, Trigger& trigger) {
+  const auto has_fate = [&store, fate](const auto& entry) {
+    return entry.first.second == store.index() && entry.second.fate == fate;
+  };
   co_await yield_to(registry_.lane().loop());  // the first sweep is still running
-  while (!registry_.lane().failed()) {
-    const std::optional<Place> place = next_due(fate);
+  while (!registry_.lane().failed() && !store.failed()) {
+    const std::optional<Place> place = next_due(store, fate);
     if (!place) {
-      if (fate == SpareFate::kSetAside) co_await measure_files();
+      if (fate == SpareFate::kSetAside) co_await measure_files(store);
       Trigger::Duration pause = Trigger::Duration::max();
-      if (fate == SpareFate::kSetAside && std::ranges::any_of(file_bytes_, has_bytes)) pause = kSetAsideMeasureInterval;
+      if (fate == SpareFate::kSetAside && file_bytes_[store.index()] > 0) pause = kSetAsideMeasureInterval;
       if (std::ranges::any_of(spares_, has_fate)) pause = kDirectoryCheckInterval;
       static_cast<void>(co_await trigger.wait(pause));
       continue;
     }
     const PartitionName& key = place->first;
-    const HostedStore& store = store_at(*place);
     const DirectoryLedger::Location recorded = ledger_.locate(key);
     Result<SpareState> outcome = make_error_code(StorageErrc::unknown_partition);
-    if (recorded.stored && recorded.store != &store && !store.failed() && find_stored(store, key.first, key.second)) {
+    if (recorded.stored && recorded.store != &store && find_stored(store, key.first, key.second)) {
       auto examining = fate == SpareFate::kContest ? contest(*place, *recorded.store) : save(*place, *recorded.store);
       outcome = co_await std::move(examining);
     }
@@ -285,18 +283,12 @@ void SpareCopies::conclude(const Place& place, const Result<SpareState>& outcome
 }
 
 /// The operator deletes the files while the broker runs.
-asio::awaitable<void> SpareCopies::measure_files() {
-  for (const LogDirectory& directory : registry_.stores().directories()) {
-    HostedStore* const store = directory.store;
-    if (store == nullptr || store->failed()) continue;
-    if (const auto [known, is_new] = file_bytes_.try_emplace(store->index()); !is_new && known->second == 0) continue;
-    Result<std::uint64_t> bytes = std::uint64_t{0};
-    const auto measure = [&] {
-      bytes = tree_bytes(*store->parts().directory->files, std::string(kDiscardedDirectory));
-    };
-    co_await store->disk().threads().finish(registry_.lane().loop(), measure);
-    if (bytes.has_value()) file_bytes_[store->index()] = *bytes;  // the directory's monitor reports a failing disk
-  }
+asio::awaitable<void> SpareCopies::measure_files(HostedStore& store) {
+  if (const auto [known, is_new] = file_bytes_.try_emplace(store.index()); !is_new && known->second == 0) co_return;
+  Result<std::uint64_t> bytes = std::uint64_t{0};
+  const auto measure = [&] { bytes = tree_bytes(*store.parts().directory->files, std::string(kDiscardedDirectory)); };
+  co_await store.disk().threads().finish(registry_.lane().loop(), measure);
+  if (bytes.has_value()) file_bytes_[store.index()] = *bytes;  // the directory's monitor reports a failing disk
 }
 
 }  // namespace braid::broker

@@ -59,13 +59,15 @@ class SpareCopies {
   protocol::Result<void> adopt(const LogDirectory& directory, const Place& place, const SpareFacts& facts);
   void report(LogLevel level, const std::string& message, const Place& place, const std::string& cause = {}) const;
 
-  std::optional<Place> next_due(SpareFate fate) const;
-  /// Examines the copies with that fate one after the other, so that a long save delays no contest.
-  boost::asio::awaitable<void> examine(SpareFate fate, Trigger& trigger);
+  void wake_examiners(const LogDirectory& directory);
+  std::optional<Place> next_due(const HostedStore& store, SpareFate fate) const;
+  /// Examines the store's copies with that fate one after the other. So a long save delays no contest, and a hung disk
+  /// delays no other.
+  boost::asio::awaitable<void> examine(HostedStore& store, SpareFate fate, Trigger& trigger);
   boost::asio::awaitable<protocol::Result<SpareState>> contest(Place place, HostedStore& recorded);
   boost::asio::awaitable<protocol::Result<SpareState>> save(Place place, HostedStore& recorded);
   void conclude(const Place& place, const protocol::Result<SpareState>& outcome);
-  boost::asio::awaitable<void> measure_files();
+  boost::asio::awaitable<void> measure_files(HostedStore& store);
 
   PartitionRegistry& registry_;
   MetadataLog& metadata_;
@@ -76,9 +78,7 @@ class SpareCopies {
   std::set<PartitionName> contested_;
   StoreMask swept_ = 0;
   std::map<std::size_t, std::uint64_t> file_bytes_;  // by store; it lacks those that are still to be measured
-  Trigger contests_;
-  Trigger saves_;
-  bool is_examining_ = false;
+  std::map<std::pair<std::size_t, SpareFate>, Trigger> examiners_;  // by store
 };
 
 }  // namespace braid::broker
