@@ -277,6 +277,28 @@ class BothLayouts:
         for consumer in consumers:
             self.check_batches(fetched(consumer.receive_frame(), "t")[1], MEDIUM, 40)
 
+    @unittest.skipUnless(os.environ.get("BRAID_FULL") and not SANITIZED, "it uses the default file sizes")
+    def test_a_replay_of_64_compacted_partitions_beside_large_produces_fits_into_4_gib(self):
+        self.start({**CLEANING, **SMALL_SOCKETS, "commitlog.file.bytes": None, "log.segment.bytes": None})
+        resource.prlimit(self.broker.process.pid, resource.RLIMIT_AS, (4096 * MIB, 4096 * MIB))
+        create_topic(self.broker.port, "t", 64, [("cleanup.policy", "compact"), ("max.compaction.lag.ms", "1"), ("segment.ms", "1")])
+        for key in [0, *range(20)]:
+            record = b"\0\0\0" + varint(1) + bytes([key]) + varint(16_000) + b"t" * 16_000 + b"\0"
+            self.append("t", batch_around(varint(len(record)) + record, 1), 1, partitions=64)
+
+        def first_offset(answer):
+            return struct.unpack_from(">q", fetched(answer, "t")[1])[0]
+        eventually(lambda: all(first_offset(self.client.round_trip(fetch_request("t", index, bytes_max=1))) for index in range(64)), "compaction")
+        create_topic(self.broker.port, "filler", 1)
+        consumers = [self.stall(partition) for partition in range(64)]
+        self.append("filler", record_batch(value=b"f" * 1_000_000), 128)
+        for index, consumer in enumerate(consumers):
+            batches = fetched(consumer.receive_frame(), "t")[1]
+            while (count := batches.count(b"t" * 16_000)) < 20:  # a response can end with a file
+                batches += fetched(consumer.round_trip(fetch_request("t", index, 1 + count)), "t")[1]
+            self.assertEqual(count, 20)
+        self.assertLess(self.broker.resident_bytes("VmPeak"), 3072 * MIB)
+
     def test_records_that_are_compacted_during_a_send_arrive_intact(self):
         record = b"\0\0\0" + varint(1) + b"k" + varint(16_000) + b"t" * 16_000 + b"\0"
         keyed = batch_around(varint(len(record)) + record, 1)
