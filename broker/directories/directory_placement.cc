@@ -36,19 +36,10 @@ bool is_refused_for_space(const Result<void>& result) {
   return result.error() == make_error_code(StorageErrc::disk_full);
 }
 
-Result<void> raise_stored_epoch(HostedStore& store, storage::PartitionId stored, storage::LeaderEpoch epoch,
-                                StorePositions& positions) {
-  if (const auto known = store.log().view(stored).epochs; !known.empty() && known.back().epoch >= epoch)
-    return protocol::ok();
-  TRY(const storage::LogPosition position, store.log().start_epoch(stored, epoch));
-  positions.add(store, position);
-  return protocol::ok();
-}
-
 }  // namespace
 
 DirectoryPlacement::DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
-                                       const std::set<storage::DirectoryId>& lost)
+                                       const DeclaredLosses& lost)
     : registry_(registry),
       metadata_(metadata),
       ledger_(ledger),
@@ -298,7 +289,7 @@ void DirectoryPlacement::note_position(const HostedStore& store, storage::LogPos
 /// new one. The partitions must have been removed from all online stores.
 asio::awaitable<void> DirectoryPlacement::forget_deleted(std::vector<Key> keys) {
   const auto is_away = [this](const storage::DirectoryId& id) {
-    return ledger_.store_of(id) == nullptr && !lost_.contains(id);
+    return ledger_.store_of(id) == nullptr && !lost_.directories.contains(id);
   };
   std::erase_if(keys, [&](const Key& key) {
     const std::optional<storage::DirectoryId> id = ledger_.find(key);
@@ -337,7 +328,7 @@ void DirectoryPlacement::find_unplaced(Round& round) {
     if (replica.topic != nullptr && must_create(replica, *round.image)) round.unplaced.push_back(&replica);
   std::ranges::reverse(round.unplaced);
   // Should such a directory turn up again, it is then refused instead of being cleared of its partitions.
-  for (const storage::DirectoryId& id : lost_)
+  for (const storage::DirectoryId& id : lost_.directories)
     if (ledger_.partition_count(id) == 0) ledger_.forget_directory(id);
 }
 
@@ -350,7 +341,8 @@ bool DirectoryPlacement::must_create(Replica& replica, const MetadataImage& imag
                         .is_recorded = place.id.has_value(),
                         .directory_is_online = place.store != nullptr,
                         .is_stored = place.stored.has_value(),
-                        .directory_is_lost = is_missing && lost_.contains(*place.id),
+                        .directory_is_lost = is_missing && lost_.directories.contains(*place.id),
+                        .is_declared_lost = is_missing && lost_.has_partition(*replica.topic, key.second),
                         .has_other_leader = is_missing && has_other_leader(image, key)})) {
     case ReplicaAction::kOpen:
       replica.place = place;
@@ -361,7 +353,7 @@ bool DirectoryPlacement::must_create(Replica& replica, const MetadataImage& imag
       return false;
     case ReplicaAction::kCreateAgain:
       if (!offline_.may_return(key, ReplicaPresence::kReturnedDamaged)) return false;
-      if (lost_.contains(*place.id)) report_lost_records(*replica.topic, key.second, *place.id);
+      report_lost_records(*replica.topic, key.second, place);
       ledger_.erase(key);
       if (!metadata_.clustered()) emptied_.insert(key);
       break;

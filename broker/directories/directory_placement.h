@@ -7,6 +7,7 @@
 #include <set>
 #include <vector>
 
+#include "broker/directories/declared_losses.h"
 #include "broker/directories/directory_ledger.h"
 #include "broker/directories/offline_replicas.h"
 #include "broker/directories/remembered_producers.h"
@@ -24,9 +25,9 @@ namespace braid::broker {
 /// fsyncs between these steps. Otherwise it needs no wait, and shares the fsync of the metadata that caused it.
 class DirectoryPlacement final : public LocalReplicas {
  public:
-  /// The references must outlive this object. The partitions of the `lost` directories are created anew.
+  /// The references must outlive this object. The partitions that are `lost` are created anew.
   DirectoryPlacement(PartitionRegistry& registry, MetadataLog& metadata, DirectoryLedger& ledger,
-                     const std::set<storage::DirectoryId>& lost);
+                     const DeclaredLosses& lost);
 
   boost::asio::awaitable<protocol::Result<void>> open() override;
   void update(const MetadataChange& change) override;
@@ -98,7 +99,7 @@ class DirectoryPlacement final : public LocalReplicas {
   PartitionRegistry& registry_;
   MetadataLog& metadata_;
   DirectoryLedger& ledger_;
-  const std::set<storage::DirectoryId>& lost_;
+  const DeclaredLosses& lost_;
   OfflineReplicas offline_;
   ReplicaMover mover_;
   SpareCopies spare_copies_;

@@ -6,26 +6,11 @@
 #include "broker/logging/log.h"
 
 namespace braid::broker {
-namespace {
-
-std::set<storage::DirectoryId> lost_directories(const Config& config,
-                                                const std::optional<storage::DirectoryRecord>& record) {
-  if (!record) return {};
-  const auto listed = config.list("log.dirs.lost");
-  std::set<storage::DirectoryId> lost;
-  for (const auto& [id, path] : record->paths)
-    if (id != record->self && std::ranges::count(listed, protocol::to_text(id)) > 0) lost.insert(id);
-  if (lost.size() < listed.size())
-    log(LogLevel::kWarning, "storage", "log.dirs.lost lists an id that no secondary directory has; it is ignored");
-  return lost;
-}
-
-}  // namespace
 
 DirectorySet::DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, OpenedDirectories& opened,
                            const Config& config)
     : config_(config),
-      lost_(lost_directories(config, opened.record())),
+      lost_(DeclaredLosses::read(config, opened.record())),
       ledger_(registry.stores(), opened.record()),
       placement_(registry, metadata, ledger_, lost_),
       context_{.registry = registry,
@@ -33,7 +18,7 @@ DirectorySet::DirectorySet(PartitionRegistry& registry, MetadataLog& metadata, O
                .ledger = ledger_,
                .mover = placement_.mover(),
                .opened = opened,
-               .lost = lost_,
+               .lost = lost_.directories,
                .stall_timeout = std::chrono::milliseconds(config.integer("disk.stall.timeout.ms"))} {
   const DirectorySurvey& survey = opened.survey();
   list_directories(survey);
@@ -70,7 +55,7 @@ void DirectorySet::forget_unused() {
   const std::vector<LogDirectory>& configured = context_.registry.stores().directories();
   const auto paths = ledger_.record().paths;
   for (const auto& [id, path] : paths) {
-    if (std::ranges::count(configured, id, &LogDirectory::id) > 0 || lost_.contains(id)) continue;
+    if (std::ranges::count(configured, id, &LogDirectory::id) > 0 || lost_.directories.contains(id)) continue;
     const auto successor = std::ranges::find(configured, path, &LogDirectory::path);
     if (successor != configured.end() && successor->id.unset()) continue;  // it may only be unmounted
     if (ledger_.partition_count(id) == 0) {

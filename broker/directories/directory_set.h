@@ -45,7 +45,7 @@ class DirectorySet {
   void forget_unused();
 
   const Config& config_;
-  const std::set<storage::DirectoryId> lost_;
+  const DeclaredLosses lost_;
   DirectoryLedger ledger_;
   DirectoryPlacement placement_;
   Directory::Context context_;

@@ -35,7 +35,8 @@ ReplicaAction plan_replica(const ReplicaFacts& facts) {
   if (facts.is_contested) return ReplicaAction::kStayOffline;
   if (!facts.is_recorded) return ReplicaAction::kCreate;
   if (facts.is_stored) return ReplicaAction::kOpen;
-  const bool may_begin_again = facts.directory_is_lost || (facts.directory_is_online && facts.has_other_leader);
+  const bool may_begin_again =
+      facts.directory_is_lost || (facts.directory_is_online && (facts.has_other_leader || facts.is_declared_lost));
   return may_begin_again ? ReplicaAction::kCreateAgain : ReplicaAction::kStayOffline;
 }
 

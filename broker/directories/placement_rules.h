@@ -34,6 +34,7 @@ struct ReplicaFacts {
   bool directory_is_online = false;
   bool is_stored = false;  // in that directory
   bool directory_is_lost = false;
+  bool is_declared_lost = false;  // in log.partitions.lost
   bool has_other_leader = false;
 };
 enum class ReplicaAction : std::uint8_t { kOpen, kCreate, kCreateAgain, kStayOffline };

@@ -63,6 +63,8 @@ TEST(PlacementRules, ARecordedReplicaIsCreatedAgainOnlyIfItIsGivenUpOrAnotherBro
       {"missing", {.is_recorded = true, .directory_is_online = true}, kStayOffline},
       {"missing follower", {.is_recorded = true, .directory_is_online = true, .has_other_leader = true}, kCreateAgain},
       {"given up", {.is_recorded = true, .directory_is_lost = true}, kCreateAgain},
+      {"declared lost", {.is_recorded = true, .directory_is_online = true, .is_declared_lost = true}, kCreateAgain},
+      {"declared lost, but only offline", {.is_recorded = true, .is_declared_lost = true}, kStayOffline},
   };
   for (const auto& each : cases) EXPECT_EQ(plan_replica(each.facts), each.action) << each.name;
 }

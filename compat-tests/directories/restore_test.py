@@ -224,6 +224,14 @@ class OnCommitLog(two_directories.TwoDirectories):
         self.assertIn("partitions=1", self.broker.logged("partitions are offline")[0])
         self.assertIn("topic=t partition=1", self.broker.logged("its directory is online but lacks it")[0])
         self.assertEqual(self.session.values("t"), ["old", "new"])
+        self.stop()
+        self.start(settings={"log.partitions.lost": "t-0, t-1"})
+        self.assertEqual([line.count("topic=t partition=1") for line in self.broker.logged("records are lost")], [1])
+        self.assertEqual(self.write("again"), {0, 1})
+        self.assertGreater(self.admin.partitions("t")[1]["leader_epoch"], 1000)
+        self.stop()
+        self.start(settings={"log.partitions.lost": "t-0, t-1"})
+        self.assertEqual([self.session.values("t", index) for index in (0, 1)], [["old", "new", "again"], ["again"]])
 
     def test_an_export_that_does_not_fit_leaves_no_file(self):
         disk = self.enterContext(small_disk(1))
