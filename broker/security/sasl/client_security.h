@@ -17,10 +17,7 @@ struct ClientSecurity {
   std::shared_ptr<const SaslClientCredentials> sasl = {};
 };
 
-/// Reads `security.protocol`, `ssl.*` and `sasl.*` from a Kafka client's properties file, and ignores its other keys.
-Outcome<ClientSecurity> load_client_security(const std::string& path);
-
-/// Reads the same keys from `config`, each behind `prefix`. It obtains no OAuth token yet.
+/// Reads `security.protocol`, `ssl.*` and `sasl.*` from `config`, each behind `prefix`. It obtains no OAuth token yet.
 Outcome<ClientSecurity> load_client_security(const Config& config, const std::string& prefix);
 
 }  // namespace braid::broker
