@@ -83,11 +83,12 @@ braid_unit(foundation logging runtime metrics transport client)
 braid_unit(configuration COLD config security/sasl)
 braid_unit(partitions partition/producers partition partition/read indexing)
 braid_unit(requests security/acl security/quota api api/data net)
-braid_unit(copying peer replication/service mirror)
+braid_unit(copying peer replication/service
+  mirror/status mirror/source mirror/runtime mirror/topics mirror/records mirror/groups mirror/transactions mirror/access mirror/check mirror)
 braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions api/groups api/transactions)
 braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(schedules schedule)
-braid_unit(metadata cluster/model cluster/controller metadata directories)
+braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
@@ -109,10 +110,11 @@ set(folders
   metadata metadata/etcd
   peer replication/service cluster/service
   indexing
-  directories
+  directories/disks directories/placement directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   share/state share/members share/delivery
-  schedule mirror
+  schedule
+  mirror/status mirror/source mirror/runtime mirror/topics mirror/records mirror/groups mirror/transactions mirror/access mirror/check mirror
   api api/cluster api/configs api/data api/group_reports api/groups api/replicas api/security api/share api/topics api/transactions
   net
   http http/explorer)

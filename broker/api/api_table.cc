@@ -6,7 +6,7 @@
 #include "broker/api/group_report_api.h"
 #include "broker/api/handlers.h"
 #include "broker/coordinator/transactions/transaction_check.h"
-#include "broker/mirror/mirror_report.h"
+#include "broker/mirror/status/mirror_report.h"
 #include "broker/schedule/schedule_call.h"
 #include "broker/schedule/schedule_status.h"
 #include "protocol/base/check.h"

@@ -1,5 +1,5 @@
 // The real directory on this machine's disk, as a broker opens it.
-#include "broker/directories/opened_directories.h"
+#include "broker/directories/disks/opened_directories.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>

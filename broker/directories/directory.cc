@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/directories/copy_rules.h"
 #include "broker/directories/limits.h"
+#include "broker/directories/placement/copy_rules.h"
 #include "broker/logging/log.h"
 #include "broker/runtime/backoff.h"
 #include "broker/runtime/random_uuid.h"

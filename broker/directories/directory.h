@@ -9,10 +9,10 @@
 #include <set>
 #include <string>
 
-#include "broker/directories/directory_ledger.h"
-#include "broker/directories/disk_monitor.h"
+#include "broker/directories/disks/directory_ledger.h"
+#include "broker/directories/disks/disk_monitor.h"
+#include "broker/directories/disks/opened_directories.h"
 #include "broker/directories/log_cleaner.h"
-#include "broker/directories/opened_directories.h"
 #include "broker/runtime/trigger.h"
 #include "storage/store_threads.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/directories/directory.h"
-#include "broker/directories/directory_placement.h"
+#include "broker/directories/placement/directory_placement.h"
 
 namespace braid::broker {
 

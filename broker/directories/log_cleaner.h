@@ -9,7 +9,7 @@
 #include <string>
 #include <thread>
 
-#include "broker/directories/replica_mover.h"
+#include "broker/directories/placement/replica_mover.h"
 #include "broker/logging/log_rate.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/partition/partition_registry.h"

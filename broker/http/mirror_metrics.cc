@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/mirror/mirror_report.h"
+#include "broker/mirror/status/mirror_report.h"
 
 namespace braid::broker {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/mirror/causes.h"
 #include "broker/mirror/source_follower.h"
-#include "broker/mirror/transaction_copier.h"
+#include "broker/mirror/status/causes.h"
+#include "broker/mirror/transactions/transaction_copier.h"
 
 namespace braid::broker {
 

@@ -3,8 +3,8 @@
 #include <boost/asio/awaitable.hpp>
 #include <memory>
 
-#include "broker/mirror/mirror_context.h"
 #include "broker/mirror/promoter.h"
+#include "broker/mirror/runtime/mirror_context.h"
 
 namespace braid::broker {
 

@@ -7,7 +7,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/features.h"
 #include "broker/mirror/limits.h"
-#include "broker/mirror/transaction_copier.h"
+#include "broker/mirror/transactions/transaction_copier.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"

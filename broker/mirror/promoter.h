@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/mirror/mirror_context.h"
+#include "broker/mirror/runtime/mirror_context.h"
 
 namespace braid::broker {
 

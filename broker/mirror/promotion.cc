@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string_view>
 
-#include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
+#include "broker/mirror/status/causes.h"
 
 namespace braid::broker {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/mirror/mirror_report.h"
+#include "broker/mirror/status/mirror_report.h"
 #include "broker/runtime/outcome.h"
 
 namespace braid::broker {

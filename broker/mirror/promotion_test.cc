@@ -9,8 +9,8 @@
 #include <functional>
 #include <random>
 
-#include "broker/mirror/causes.h"
 #include "broker/mirror/limits.h"
+#include "broker/mirror/status/causes.h"
 #include "storage/testing/random_seed.h"
 
 namespace braid::broker::promotion_test {

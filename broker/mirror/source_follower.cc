@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/mirror/causes.h"
+#include "broker/mirror/status/causes.h"
 #include "broker/runtime/spawn.h"
 
 namespace braid::broker {

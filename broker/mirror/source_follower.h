@@ -5,14 +5,14 @@
 #include <memory>
 #include <string>
 
-#include "broker/mirror/access_copier.h"
-#include "broker/mirror/group_copier.h"
-#include "broker/mirror/mirror_checker.h"
-#include "broker/mirror/mirror_fetcher.h"
-#include "broker/mirror/round_timer.h"
+#include "broker/mirror/access/access_copier.h"
+#include "broker/mirror/check/mirror_checker.h"
+#include "broker/mirror/groups/group_copier.h"
+#include "broker/mirror/records/mirror_fetcher.h"
+#include "broker/mirror/runtime/round_timer.h"
 #include "broker/mirror/source_watcher.h"
-#include "broker/mirror/topic_sync.h"
-#include "broker/mirror/transaction_copier.h"
+#include "broker/mirror/topics/topic_sync.h"
+#include "broker/mirror/transactions/transaction_copier.h"
 
 namespace braid::broker {
 

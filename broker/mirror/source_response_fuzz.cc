@@ -6,8 +6,8 @@
 
 #include "broker/client/session_fetcher.h"
 #include "broker/mirror/limits.h"
-#include "broker/mirror/mirror_report.h"
-#include "broker/mirror/source_position.h"
+#include "broker/mirror/records/source_position.h"
+#include "broker/mirror/status/mirror_report.h"
 #include "protocol/base/check.h"
 #include "protocol/records/record_batch_iterator.h"
 #include "protocol/records/record_scanner.h"

@@ -2,9 +2,9 @@
 
 #include <boost/asio/awaitable.hpp>
 
-#include "broker/mirror/round_timer.h"
+#include "broker/mirror/runtime/round_timer.h"
+#include "broker/mirror/source/source_link.h"
 #include "broker/mirror/source_growth.h"
-#include "broker/mirror/source_link.h"
 
 namespace braid::broker {
 

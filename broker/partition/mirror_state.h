@@ -15,7 +15,7 @@ enum class MirrorPhase : std::int8_t {
   kPromoted = 2,
 };
 
-/// Why mirroring does not proceed. `cause` is one of broker/mirror/causes.h, and empty if there is no error.
+/// Why mirroring does not proceed. `cause` is one of broker/mirror/status/causes.h, and empty if there is no error.
 struct MirrorError {
   std::string cause = {};
   std::string message = {};

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/directories/volumes.h"
+#include "broker/directories/disks/volumes.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/testing/env/memory_file_system.h"
 

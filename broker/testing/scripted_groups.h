@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/mirror/group_rounds.h"
-#include "broker/mirror/local_groups.h"
+#include "broker/mirror/groups/group_rounds.h"
+#include "broker/mirror/groups/local_groups.h"
 #include "broker/share/members/share_group.h"
 #include "broker/testing/test_world.h"
 

@@ -12,7 +12,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/time_text.h"
 #include "broker/config/value.h"
-#include "broker/mirror/finding.h"
+#include "broker/mirror/status/finding.h"
 #include "tools/cli/client/consume.h"
 #include "tools/cli/client/group_commands.h"
 #include "tools/cli/client/mirror_check.h"

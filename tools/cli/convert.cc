@@ -17,7 +17,7 @@
 #include <optional>
 #include <set>
 
-#include "broker/directories/directory_survey.h"
+#include "broker/directories/disks/directory_survey.h"
 #include "broker/indexing/queue_format_service.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"

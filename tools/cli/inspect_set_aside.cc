@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/directories/opened_directories.h"
+#include "broker/directories/disks/opened_directories.h"
 #include "broker/replication/service/side_files.h"
 #include "broker/runtime/system_clock.h"
 #include "protocol/base/printable.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "broker/cluster/service/metadata_restore.h"
-#include "broker/directories/directory_survey.h"
+#include "broker/directories/disks/directory_survey.h"
 #include "broker/logging/log.h"
 #include "broker/partition/data_directory.h"
 #include "broker/runtime/system_clock.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/directories/directory_survey.h"
+#include "broker/directories/disks/directory_survey.h"
 #include "protocol/records/record_batch.h"
 #include "storage/inspect/inspect.h"
 

@@ -16,7 +16,7 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/directories/directory_placement.h"
+#include "broker/directories/placement/directory_placement.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/partition/store_set.h"
 #include "protocol/messages/34_alter_replica_log_dirs.h"

@@ -18,7 +18,7 @@
 
 #include "broker/api/later.h"
 #include "broker/api/mapped.h"
-#include "broker/directories/directory_placement.h"
+#include "broker/directories/placement/directory_placement.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"

@@ -8,7 +8,7 @@
 #include "broker/api/handlers.h"
 
 #include "broker/api/node.h"
-#include "broker/mirror/comparison.h"
+#include "broker/mirror/check/comparison.h"
 #include "broker/mirror/mirror.h"
 #include "broker/runtime/spawn.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/directories/volumes.h"
+#include "broker/directories/disks/volumes.h"
 #include "storage/env/split_mix.h"
 #include "storage/testing/env/memory_file_system.h"
 

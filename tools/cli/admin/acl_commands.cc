@@ -4,7 +4,7 @@
 #include <set>
 
 #include "broker/client/access_changes.h"
-#include "broker/mirror/access_plan.h"
+#include "broker/mirror/access/access_plan.h"
 #include "tools/cli/admin/access_policy.h"
 #include "tools/cli/client/text_table.h"
 

@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "broker/config/suggestion.h"
-#include "broker/mirror/access_plan.h"
+#include "broker/mirror/access/access_plan.h"
 #include "broker/security/acl/host_pattern.h"
 #include "broker/security/quota/quota_set.h"
 #include "tools/cli/client/text_table.h"

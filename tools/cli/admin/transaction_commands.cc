@@ -8,7 +8,7 @@
 
 #include "broker/client/transactions.h"
 #include "broker/config/time_text.h"
-#include "broker/mirror/finding.h"
+#include "broker/mirror/status/finding.h"
 #include "tools/cli/client/text_table.h"
 #include "tools/cli/exit_code.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/mirror/finding.h"
+#include "broker/mirror/status/finding.h"
 #include "tools/cli/client/session.h"
 
 namespace braid::broker {

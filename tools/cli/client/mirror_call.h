@@ -1,6 +1,6 @@
 #pragma once
 
-#include "broker/mirror/mirror_report.h"
+#include "broker/mirror/status/mirror_report.h"
 #include "tools/cli/client/session.h"
 
 namespace braid::broker {

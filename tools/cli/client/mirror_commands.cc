@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "broker/mirror/mirror_report.h"
 #include "broker/mirror/promotion.h"
+#include "broker/mirror/status/mirror_report.h"
 #include "protocol/base/printable.h"
 #include "tools/cli/client/mirror_call.h"
 #include "tools/cli/client/mirror_check.h"

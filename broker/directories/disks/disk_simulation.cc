@@ -1,0 +1,32 @@
+#include "broker/directories/disks/disk_simulation.h"
+
+#include <future>
+#include <utility>
+
+#include "broker/logging/log.h"
+#include "storage/env/simulated_disk.h"
+
+namespace braid::broker {
+namespace {
+
+const storage::DiskModel* selected_disk_model = nullptr;
+
+void block_this_thread(std::chrono::nanoseconds duration) {
+  std::promise<void> never_set;
+  never_set.get_future().wait_for(duration);
+}
+
+}  // namespace
+
+void select_simulated_disk(std::string_view model) { selected_disk_model = storage::find_disk_model(model); }
+
+std::unique_ptr<storage::FileSystem> apply_disk_simulation(std::unique_ptr<storage::FileSystem> files,
+                                                           const std::string& path, const protocol::Clock& clock) {
+  if (selected_disk_model == nullptr) return files;
+  log(LogLevel::kWarning, "storage",
+      "SIMULATED DISK (--simulate-disk): fsyncs and reads are slowed on purpose; never use this in production",
+      {{"model", selected_disk_model->description()}, {"directory", path}});
+  return storage::simulate_disk(std::move(files), *selected_disk_model, clock, block_this_thread);
+}
+
+}  // namespace braid::broker
