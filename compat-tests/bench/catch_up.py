@@ -1,5 +1,5 @@
 """Lagging consumers on both layouts and on Apache Kafka. Unless stated, they read 16 partitions of 16 KiB batches from the page cache.
-Each case writes its data once. A first read follows at once, and then the brokers take turns with repeated reads.
+Each case writes its data once, and pushes it out of Braid's memory. A first read follows, and then the brokers take turns with repeated reads.
 
   one, five  1 consumer, or 5 that share the partitions
   small      1 KiB batches
@@ -15,9 +15,10 @@ from bench import arguments, driver
 from bench.deployment import Deployment
 from bench.driver import Backlog, Read
 from bench.lab import NO_FSYNC, Run
+from bench.processes import MIB, WAIT_SECONDS
 from bench.results import progress
 
-SMOKE = "--mib 8"
+SMOKE = "--mib 8 --override commitlog.tail.bytes=1048576"
 CASES = ("one", "five", "small", "disk", "clients")
 RATE, CPU = "MiB/s", "broker CPU s/GB"
 
@@ -39,8 +40,13 @@ def columns(run: Run, stack: contextlib.ExitStack) -> dict[str, Deployment]:
 def written(run: Run, name: str, target: Deployment, shape: str) -> Backlog:
     progress(f"writing {run.options.mib} MiB to {name}")
     run.touch_memory(run.options.mib)
-    backlog = Backlog(target, run.options.mib, shape)
-    run.sync()
+    with contextlib.ExitStack() as stack:
+        backlog = stack.enter_context(Backlog(target, run.options.mib, shape))
+        if name != "Kafka":  # Braid serves its newest records from memory, whatever is in the page cache
+            tail_bytes = int(dict(run.options.override).get("commitlog.tail.bytes", 64 * MIB))
+            driver.bench(target, "--no-verify --acks 1 --partitions 1", WAIT_SECONDS, str(tail_bytes + 4 * MIB))
+        run.sync()
+        stack.pop_all()
     return backlog
 
 

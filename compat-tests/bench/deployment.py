@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import os
 import pathlib
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -18,7 +19,7 @@ from harness.http_pages import scrape
 from harness.server_process import HOST, ServerProcess, reserve_port, wait_until
 
 Settings = Mapping[str, object]
-MAPPED_MIB_MAX = 128  # more than a broker's program and libraries
+MAPPED_LOG = re.compile(r"(?:/commitlog/\S+|\.log)\n(?:.*\n)*?Rss:\s+(\d+)")  # in /proc/PID/smaps
 
 
 @dataclasses.dataclass(frozen=True)
@@ -150,7 +151,10 @@ class Deployment:
 
     def evict(self) -> None:
         """Drops its clean files from the page cache. Braid unmaps their pages soon after the last read, and only then can they go."""
-        wait_until(lambda: self.memory_mib("RssFile") < MAPPED_MIB_MAX, "the broker to unmap its files")
+        def has_mapped_pages(pid: int) -> bool:
+            return any(map(int, MAPPED_LOG.findall(pathlib.Path(f"/proc/{pid}/smaps").read_text())))
+
+        wait_until(lambda: not any(map(has_mapped_pages, self.pids)), "the broker to unmap its files")
         for path in self.files():
             with contextlib.suppress(FileNotFoundError), path.open("rb") as file:
                 os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)

@@ -23,11 +23,11 @@ from bench.results import Results, progress
 from harness.broker import PROGRAM
 
 PAGE = arguments.ROOT / "docs/performance.md"
-CATCH_UP = "throughput --catch-up --mib 512 --rounds 7 --cases"
+CATCH_UP = "throughput --catch-up --mib 512 --cases"
 SECTIONS: Mapping[str, Sequence[str]] = {
     "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",
               "throughput --directories 50 --seconds 2.5"],
-    "catch-up": [f"{CATCH_UP} one,clients", f"{CATCH_UP} five", f"{CATCH_UP} small", f"{CATCH_UP} disk"],
+    "catch-up": [f"{CATCH_UP} one,clients", f"{CATCH_UP} five", f"{CATCH_UP} small", f"{CATCH_UP} disk --rounds 5"],
     "mirroring": ["mirror --cases copy --mib 1024", "mirror --cases idle --seconds 3"],
     "writes": ["throughput --cases writes,tailing,latency --mib 256 --seconds 1.5"],
     "tls": ["security --cases tls --bytes 256MiB --jvm-warm-up 30"],

@@ -138,7 +138,7 @@ class Method(RunnerCase):
 
 class CommandLine(RunnerCase):
     def test_json_has_a_sample_for_each_round(self):
-        words = "throughput --catch-up --no-kafka --cases small --mib 1 --rounds 2 --format json --data".split()
+        words = "throughput --catch-up --no-kafka --cases small --mib 1 --override commitlog.tail.bytes=1048576 --rounds 2 --format json --data".split()
         done = subprocess.run([*RUNNER, *words, self.data], capture_output=True, text=True, timeout=5 * PATIENCE_SECONDS, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stderr, r"TCP on loopback used (cubic|\w+ instead of cubic, because)")

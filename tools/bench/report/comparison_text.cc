@@ -99,9 +99,12 @@ std::string summaries_text(const Results& results, Pairing pairing, std::string_
     if (metric.kind != Metric::Kind::kResult || !results.series.contains(metric.id)) continue;
     const std::string summary = summarise(metric, results.series.at(metric.id), pairing);
     lines += fmt::format("  {:<38}{}\n", metric.title, summary);
-    if (const Metric* const count = main_count_of(metric);
-        count != nullptr && results.series.contains(count->id) && summary.find(kBusyMachine) != std::string::npos)
-      lines += fmt::format("    {:<36}{}\n", count->title, summarise(*count, results.series.at(count->id), pairing));
+    const Metric* const count = main_count_of(metric);
+    if (count == nullptr || !results.series.contains(count->id) || summary.find(kBusyMachine) == std::string::npos)
+      continue;
+    const Series& counted = results.series.at(count->id);
+    if (counted.begin()->second[pairing.rival].measured())  // Kafka's fsyncs are not counted
+      lines += fmt::format("    {:<36}{}\n", count->title, summarise(*count, counted, pairing));
   }
   return fmt::format("Verdict: {} against {} ({})\n{}\n", kColumnNames[pairing.ours], kColumnNames[pairing.rival],
                      meaning, lines);
