@@ -101,6 +101,7 @@ class Runs(CompareTest):
         self.assertTrue(tiny["commitlog"] > 300 and 0 < tiny["partition"] < 1, tiny)
         compact = medians(results, "compact_index_size", 1)
         self.assertTrue(0.3 < compact["commitlog"] <= 2 and compact["partition"] == tiny["partition"], compact)
+        self.assertLess(medians(results, "tiny_index_size", 1)["commitlog"], 2 * compact["commitlog"], "the default format converts the queue")
         verdicts = {metric["id"]: metric["rows"][0]["versus"]["partition"]["text"] for metric in results["metrics"]}
         self.assertEqual(verdicts["index_size"], "tie", "2 % of the disk")
         self.assertRegex(verdicts["rocketmq_index_size"], r"^partition, 8\d % less disk$")
