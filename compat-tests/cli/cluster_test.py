@@ -16,7 +16,7 @@ from cli_case import FAST_GROUPS, CliCase
 from harness import fetched, kafka, servers
 from harness.braid import BraidUnderTest
 from harness.cluster import CLUSTER_DEFAULTS
-from harness.secure_broker import AUTHORIZER, SCRAM_MODULE
+from harness.secure_broker import AUTHORIZER, PLAIN_MODULE, SCRAM_MODULE
 from harness.server_process import TIMEOUT_SECONDS, reserve_port, wait_until
 
 ON_KAFKA = os.environ.get("BRAID_SERVER") == "kafka"
@@ -29,6 +29,10 @@ SECURED = AUTHORIZER | {
     "sasl.scram.bootstrap.users": f"{MECHANISM}=[name=root,password=hush-root]",
     "super.users": "User:root;User:ANONYMOUS" if ON_KAFKA else "User:root",  # Kafka's controller listener has no login
 }
+# Kafka refuses the SCRAM nonce of librdkafka before 2.6.1, so there the producer logs in with PLAIN.
+PRODUCER_MECHANISM = "PLAIN" if ON_KAFKA else MECHANISM
+if ON_KAFKA:
+    SECURED |= {"sasl.enabled.mechanisms": f"{MECHANISM},PLAIN", "listener.name.plaintext.plain.sasl.jaas.config": f'{PLAIN_MODULE} user_shop="hush-shop";'}
 THROTTLE_KEYS = ("throttled.rate", "throttled.replicas", "replica.alter.log.dirs")
 
 
@@ -139,7 +143,7 @@ class SecuredCluster(ClusterCase):
         self.log_in("root")
         self.start_brokers(1, 2, 3)
         self.secure()
-        load = Load({"bootstrap.servers": self.bootstrap, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": MECHANISM,
+        load = Load({"bootstrap.servers": self.bootstrap, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": PRODUCER_MECHANISM,
                      "sasl.username": "shop", "sasl.password": "hush-shop"})
         load.start()
         self.addCleanup(load.stop)

@@ -34,6 +34,7 @@ class Planner {
     });
     spread_over_directories(placement_, [this](std::size_t index) { return !is_being_copied(index); });
     spread_leaders(placement_, is_selected);
+    warn_of_full_directories();
     return finish(/*elects_all=*/true);
   }
 
@@ -102,6 +103,20 @@ class Planner {
     return partition.state->is_under_replicated() ? "not all their replicas are in sync" : "";
   }
 
+  /// Names the directories that have no room left for an average partition, and so may get less than their share.
+  void warn_of_full_directories() {
+    std::int64_t bytes = 0;
+    for (const Placement::Partition& partition : placement_.partitions()) bytes += partition.bytes;
+    const std::int64_t mean_bytes = bytes / std::max<std::int64_t>(std::ssize(selected_), 1);
+    for (const Placement::Broker& each : placement_.brokers()) {
+      for (const Placement::Directory& directory : each.directories) {
+        if (!directory.open || directory.room_bytes >= mean_bytes) continue;
+        plan_.warnings.push_back(fmt::format("Directory {} of broker {} has too little free space to take more.",
+                                             directory.state->path, each.id));
+      }
+    }
+  }
+
   /// Returns the index of the directory, or kNone for whole brokers.
   Outcome<std::size_t> cordon(const DrainScope& scope) {
     std::size_t directory = Placement::kNone;
@@ -145,6 +160,7 @@ class Planner {
 
   std::vector<std::size_t> largest_first() const {
     std::vector<std::pair<std::int64_t, std::size_t>> sorted;
+    sorted.reserve(selected_.size());
     for (std::size_t index = 0; index < selected_.size(); ++index)
       sorted.emplace_back(-partition_at(index).weight, index);
     std::sort(sorted.begin(), sorted.end());
@@ -277,6 +293,7 @@ Outcome<> require_whole_state(const ClusterState& state) {
 Outcome<> require_factor_to_last(const ClusterState& state, const std::string& topic, std::size_t factor) {
   const std::map<std::string_view, std::string_view> keys{
       {"__consumer_offsets", "offsets.topic.replication.factor"},
+      {"__schedule_state", "offsets.topic.replication.factor"},
       {"__transaction_state", "transaction.state.log.replication.factor"},
       {"__share_group_state", "share.coordinator.state.topic.replication.factor"}};
   const auto key = keys.find(topic);

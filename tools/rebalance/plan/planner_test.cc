@@ -242,6 +242,7 @@ TEST(Balance, ASmallDiskGetsOnlyWhatFits) {
   example.state.brokers[example.add_broker()].directories[0] = {"/d0", true, false, 100 * kMebibyte, 45 * kMebibyte};
   const Plan plan = run(example, plan_balance(example.state));
   EXPECT_EQ(plan.after.at(3).replicas, 3);
+  EXPECT_TRUE(mentions(plan.warnings, "/d0 of broker 3 has too little free space"));
 }
 
 TEST(Balance, PartitionsOnBrokersThatAreDownOrCordonedStayAndAreNamed) {

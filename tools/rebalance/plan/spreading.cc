@@ -127,6 +127,7 @@ void separate_racks(Placement& placement, const Selection& partitions) {
 
 void spread_over_brokers(Placement& placement, const Selection& replicas) {
   std::vector<Bin> bins;
+  bins.reserve(placement.brokers().size());
   for (const Placement::Broker& each : placement.brokers()) bins.push_back({bins.size(), each.rack, each.load});
   for (const Placement::Partition& partition : placement.partitions()) {
     for (const std::size_t index : partition.replicas)

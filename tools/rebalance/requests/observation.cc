@@ -136,6 +136,7 @@ class Observer {
     std::vector<protocol::MetadataRequestTopic> topics;
     protocol::MetadataRequest request{.topics = std::nullopt, .allow_auto_topic_creation = false};
     if (names != nullptr) {
+      topics.reserve(names->size());
       for (const std::string& name : *names) topics.push_back({.name = name});
       request.topics = topics;
     }
@@ -176,6 +177,7 @@ class Observer {
   Outcome<> read_topic_configs() {
     constexpr std::int8_t kTopicResource = 2;
     std::vector<std::string> names;
+    names.reserve(state_.topics.size());
     for (const auto& [name, topic] : state_.topics) names.push_back(name);
     for (std::size_t begin = 0; begin < names.size(); begin += kTopicsPerRequest) {
       std::vector<protocol::DescribeConfigsRequest::DescribeConfigsResource> resources;

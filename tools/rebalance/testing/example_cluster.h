@@ -56,6 +56,7 @@ struct ExampleCluster {
   void add_topic(const std::string& name, int partitions, int factor, const std::function<std::int64_t()>& size,
                  bool at_random = false) {
     BrokerIds ids;
+    ids.reserve(state.brokers.size());
     for (const auto& [id, seen] : state.brokers) ids.push_back(id);
     std::rotate(ids.begin(), ids.begin() + between(0, static_cast<int>(ids.size()) - 1), ids.end());
     for (int i = 0; i < partitions; ++i) {
