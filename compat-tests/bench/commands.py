@@ -3,12 +3,12 @@
 import argparse
 from types import ModuleType
 
-from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, security, share, tags, throughput, transactions
+from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, schedule, security, share, tags, throughput, transactions
 from bench.lab import Run
 from harness import kafka
 
 BENCHMARKS: dict[str, ModuleType] = {"throughput": throughput, "lane": lane, "broker": broker, "cluster": cluster, "security": security, "share": share,
-                                     "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions}
+                                     "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions, "schedule": schedule}
 BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror")
 SMOKE = "--rounds 1 --jvm-warm-up 0.5"
 

@@ -10,5 +10,6 @@ braid_python_test(clients.confluent_debian_with_one_loop client_test.py TIMEOUT 
 braid_python_test(clients.crosswise crosswise_test.py TIMEOUT 900)
 braid_python_test(clients.kcat_that_ends kcat_test.py TIMEOUT 900)
 braid_python_test(clients.quick_start quick_start_test.py TIMEOUT 900)
+braid_python_test(clients.delayed_examples delayed_examples_test.py TIMEOUT 900)
 # It compiles librdkafka first, so only ./dev full runs it.
 set_tests_properties(clients.node_rdkafka clients.groups_node_rdkafka PROPERTIES LABELS full)

@@ -6,6 +6,7 @@ import os
 import random
 import shutil
 import sys
+import time
 import unittest
 
 from explored_broker import NOW, ExploredBroker, batch
@@ -105,6 +106,15 @@ class Pages(unittest.TestCase):
         self.emulate(420, "dark")
         self.expect("CommitLog", "narrow")
         self.assertLessEqual(self.evaluate("document.documentElement.scrollWidth"), 420)
+
+    def test_a_schedule_topic_shows_its_waiting_records(self):
+        broker = self.start()
+        broker.create("due")
+        broker.create("later", 1, {"schedule.target": "due", "schedule.delay.ms": "3600000"})
+        broker.produce("later", 0, batch([(b"key", b"value", b"new")] * 3))
+        self.open("partitions?topic=later")
+        self.expect("schedule for due")
+        self.expect(f"later-0\t3\t{time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(NOW // 1000 + 3600))}.000\t0 ms", "schedule")
 
     def test_segments_topics_and_search_on_the_partition_layout(self):
         fill_shop(self.start("partition"))

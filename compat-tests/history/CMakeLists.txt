@@ -1,5 +1,5 @@
 # What producers and readers were told while the broker was killed, against rules that hold always. Debian's Python and its confluent_kafka.
-foreach(name rules guards transaction_rules transactions share_groups cluster_faults soak)
+foreach(name rules guards transaction_rules transactions share_groups delayed_delivery cluster_faults soak)
   braid_python_test(history.${name} ${name}_test.py SYSTEM_PYTHON)
 endforeach()
 braid_python_test(history.kills history_test.py SYSTEM_PYTHON)

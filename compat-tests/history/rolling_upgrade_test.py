@@ -12,6 +12,7 @@ import random
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 
 from fault_run import MODES, SETTINGS, WRITER, FaultRun
@@ -25,7 +26,8 @@ from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
 from harness.server_process import wait_until
-from harness.share_calls import progress, set_start_offsets
+from harness.share_calls import GROUP_RESOURCE, RELEASE, ShareSession, delivery_counts, progress, set_start_offsets, topic_id
+from harness.tagged_batches import Row, encode
 from harness.transaction_calls import Session, sized
 from rules import findings
 
@@ -162,6 +164,54 @@ class QueueFormatInAMixedCluster(unittest.TestCase):
             restart(other, PROGRAM)
             wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
             self.assertEqual(refusals(), [0, 0, 0])
+
+
+class DelayedDeliveryInAMixedCluster(unittest.TestCase):
+    def test_the_keys_are_refused_until_the_level_has_risen_and_work_afterwards(self):
+        with Cluster(0, {"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1}) as cluster:
+            new, old = cluster.add_broker(start=False), cluster.add_broker(start=False)
+            new.program = old.program = previous_program()
+            cluster.start_brokers()
+            wait_until(lambda: feature_levels(cluster) == {PREVIOUS_LEVEL}, "the previous release's feature level")
+            session = self.enterContext(contextlib.closing(Session(new.port, old.port)))
+            session.create("due", replicas=2)
+
+            def upgrade(broker):
+                self.assertEqual(broker.stop(), 0)
+                broker.program = PROGRAM
+                broker.start()
+                broker.await_ready()
+
+            def set_keys(broker):
+                topic = {"name": "later", "num_partitions": 1, "replication_factor": 2, "configs": [{"name": "schedule.target", "value": "due"}]}
+                group = {"resource_type": GROUP_RESOURCE, "resource_name": "g", "configs": [{"name": "share.redelivery.backoff.ms", "value": "300"}]}
+                return [call(broker.port, "create_topics", 7, {"topics": [topic], "timeout_ms": 60_000})["topics"][0],
+                        call(broker.port, "incremental_alter_configs", 1, {"resources": [group]})["responses"][0]]
+
+            upgrade(new)
+            self.assertEqual([each["error_code"] for each in set_keys(old)], [INVALID_CONFIG] * 2)
+            for refusal in set_keys(new):
+                self.assertEqual(refusal["error_code"], INVALID_CONFIG)
+                self.assertIn("feature level 3", refusal["error_message"])
+            upgrade(old)
+            wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
+            self.assertEqual([each["error_message"] for each in set_keys(old) if each["error_code"]], [])
+            session.close()  # its connections ended with the restarts
+            self.check_delays(session)
+
+    def check_delays(self, session):
+        wait_until(lambda: set_start_offsets(session, "g", "due", [0]) or progress(session, "g"), "the group's state")
+        member = ShareSession(session.port_of(("due", 0)), "g", topic_id(session, "due"))
+        self.addCleanup(member.client.close)
+        due_ms = int(1000 * time.time()) + 500
+        data = [{"index": 0, "records": encode([Row("key", {"deliver-at": str(due_ms)})])}]
+        session.call(("later", 0), "produce", 9, acks=-1, timeout_ms=30_000, topic_data=[{"name": "later", "partition_data": data}])
+        self.assertEqual(delivery_counts(member.fetch()), {0: 1})
+        self.assertGreaterEqual(1000 * time.time(), due_ms)
+        released = time.monotonic()
+        self.assertEqual(member.acknowledge((0, 0, RELEASE)), 0)
+        self.assertEqual(delivery_counts(member.fetch()), {0: 2})
+        self.assertGreaterEqual(time.monotonic() - released, 0.3)
 
 
 class MirrorInAMixedCluster(unittest.TestCase):

@@ -26,9 +26,10 @@ class Rules(unittest.TestCase):
                  "returned after": ([accepted, Hold(7, 8, 1)], False),
                  "neither accepted": ([Hold(1, 2, 1, RELEASE, 3, 4)], False),
                  "contradicts": ([accepted], True),
+                 "back-off": ([Hold(0, 0.1, 1, RELEASE, 0.6, 0.7), Hold(0.5, 1.5, 2, ACCEPT, 3, 4)], False),
                  "delivery limit": ([Hold(1, 2, 4, REJECT, 3, 4)], True)}
         for finding, (holds, is_dead) in cases.items():
-            found, = findings({(0, 0): holds}, {(0, 0)}, {(0, 0)} if is_dead else set())
+            found, = findings({(0, 0): holds}, {(0, 0)}, {(0, 0)} if is_dead else set(), backoff_ms=1000 * (finding == "back-off"))
             self.assertIn(finding, found)
         self.assertEqual(list(findings({(0, 0): [Hold(0, 0.5, 1, ACCEPT, 0.7), accepted]}, {(0, 0)}, set())), [])
 

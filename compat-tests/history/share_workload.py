@@ -5,12 +5,15 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import itertools
+import json
+import pathlib
 import random
+import subprocess
 import threading
 import time
 from collections.abc import Iterator, Sequence
 
-from harness.broker import eventually
+from harness.broker import PATIENCE_SECONDS, eventually
 from harness.schema_client import call
 from harness.share_calls import (
     ACCEPT,
@@ -47,7 +50,8 @@ class Hold:
     confirmed: float | None = None
 
 
-def findings(holds: dict[Record, list[Hold]], produced: set[Record], dead: set[Record], deposed_leaders_serve: bool = False) -> Iterator[str]:
+def findings(holds: dict[Record, list[Hold]], produced: set[Record], dead: set[Record], deposed_leaders_serve: bool = False,
+             backoff_ms: int = 0) -> Iterator[str]:
     """A leader that is cut off may deliver records until it learns of its successor, but it can confirm nothing."""
     for record in sorted(produced | set(holds) | dead):
         deliveries = holds.get(record, [])
@@ -59,6 +63,12 @@ def findings(holds: dict[Record, list[Hold]], produced: set[Record], dead: set[R
         witnesses = confirmed if deposed_leaders_serve else deliveries
         if len(finals) > 1 or any(later.requested > (final.confirmed or 0) for final in finals for later in witnesses):
             yield f"{record} returned after a confirmed acknowledgement"
+        for release in (each for each in confirmed if each.verdict == RELEASE):
+            due = release.verdict_sent + backoff_ms / 1000 * 2 ** (release.delivery_count - 1)
+            following = [each for each in confirmed if each.delivery_count > release.delivery_count]
+            following += [each for each in witnesses if each.requested > (release.confirmed or 0)]
+            if backoff_ms and any(later.received < due for later in following):
+                yield f"{record} returned before its back-off had passed"
         if record not in dead and all(each.verdict != ACCEPT for each in deliveries):
             yield f"{record} was neither accepted nor dead-lettered"
         if any((final.verdict == REJECT) != (record in dead) for final in finals):
@@ -73,23 +83,38 @@ def knows_the_configuration(port: int) -> bool:
 
 
 class ShareWorkload:
-    """Runs from its creation until it is closed."""
+    """Runs from its creation until it is closed. With `librdkafka_python`, that interpreter runs one more member, a real client."""
 
-    def __init__(self, ports: Sequence[int], seed: int, produce_seconds: float = 0.02) -> None:
-        self._produce_seconds = produce_seconds
+    def __init__(self, ports: Sequence[int], seed: int, produce_seconds: float = 0.02, backoff_ms: int = 0,
+                 librdkafka_python: pathlib.Path | None = None) -> None:
+        self._produce_seconds, self._backoff_ms = produce_seconds, backoff_ms
         self._ports, self._seed, self._session = ports, seed, Session(*ports)
         self._holds: dict[Record, list[Hold]] = collections.defaultdict(list)
         self._produced: set[Record] = set()
         self._stop_producing, self._stop_consuming = threading.Event(), threading.Event()
         self._confirmations = [0] * PARTITIONS
+        self._librdkafka_confirmations = 0
         self._session.create(TOPIC, PARTITIONS, {"retention.ms": -1}, replicas=len(ports))  # the records have a timestamp of the past
         self._session.create(DEAD_LETTERS, 1, {"errors.deadletterqueue.group.enable": "true"}, replicas=len(ports))
-        configure_group(self._session, GROUP, {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "share.delivery.count.limit": DELIVERY_LIMIT})
+        configure_group(self._session, GROUP, {"errors.deadletterqueue.topic.name": DEAD_LETTERS, "share.delivery.count.limit": DELIVERY_LIMIT,
+                                               "share.redelivery.backoff.ms": backoff_ms})
         eventually(lambda: all(map(knows_the_configuration, ports)), "every broker to know the group's configuration")
         eventually(self._initialize, "the group's state")
         self._topic_id = topic_id(self._session, TOPIC)
-        self._pool = concurrent.futures.ThreadPoolExecutor(1 + PARTITIONS * MEMBERS_PER_PARTITION)
+        self._pool = concurrent.futures.ThreadPoolExecutor(2 + PARTITIONS * MEMBERS_PER_PARTITION)
         self._tasks = [self._pool.submit(self._produce), *(self._pool.submit(self._consume, number) for number in range(PARTITIONS * MEMBERS_PER_PARTITION))]
+        self._member = None
+        if librdkafka_python:
+            servers = ",".join(f"127.0.0.1:{port}" for port in ports)
+            self._member = subprocess.Popen([librdkafka_python, "-B", pathlib.Path(__file__).with_name("share_member.py"), servers, GROUP, TOPIC, str(seed)],
+                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            self._tasks.append(self._pool.submit(self._follow_member, self._member))
+
+    def _follow_member(self, member: subprocess.Popen[str]) -> None:
+        for partition, offset, fields in map(json.loads, member.stdout or ()):
+            self._holds[partition, offset].append(Hold(**fields))
+            self._librdkafka_confirmations += fields["confirmed"] is not None
+        assert member.wait() == 0, "the share consumer of librdkafka failed"
 
     def _initialize(self) -> bool:
         set_start_offsets(self._session, GROUP, TOPIC, [0] * PARTITIONS)
@@ -146,7 +171,10 @@ class ShareWorkload:
                 task.result()
         return True
 
-    def await_progress(self) -> None:
+    def await_progress(self, of_librdkafka: bool = False) -> None:
+        if of_librdkafka:
+            count = self._librdkafka_confirmations
+            eventually(lambda: self._raise_failures() and self._librdkafka_confirmations > count, "acknowledgements of librdkafka")
         before = list(self._confirmations)
         eventually(lambda: self._raise_failures() and all(now > then + 2 for now, then in zip(self._confirmations, before, strict=True)), "acknowledgements")
 
@@ -161,14 +189,21 @@ class ShareWorkload:
 
         eventually(is_drained, "every record to be complete")
         self._stop_consuming.set()
+        if self._member and self._member.stdin:
+            self._member.stdin.close()
         for task in self._tasks:
-            task.result()
+            task.result(2 * PATIENCE_SECONDS)
         dead = {(int(each["partition"] or 0), int(each["offset"] or 0)) for each in dead_letters(self._session, DEAD_LETTERS)}
-        print(f"counted: {len(self._produced)} records, {sum(map(len, self._holds.values()))} deliveries, {len(dead)} dead letters")
-        return list(findings(self._holds, self._produced, dead, deposed_leaders_serve))
+        print(f"counted: {len(self._produced)} records, {sum(map(len, self._holds.values()))} deliveries, {len(dead)} dead letters"
+              + (f", {self._librdkafka_confirmations} acknowledgements of librdkafka" if self._member else ""))
+        return list(findings(self._holds, self._produced, dead, deposed_leaders_serve, self._backoff_ms))
 
     def close(self) -> None:
         self._stop_producing.set()
         self._stop_consuming.set()
+        if self._member:
+            self._member.kill()
         self._pool.shutdown()
+        for pipe in filter(None, (self._member.stdin, self._member.stdout) if self._member else ()):
+            pipe.close()
         self._session.close()

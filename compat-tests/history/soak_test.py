@@ -1,6 +1,6 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, a streams group, a share group, compaction, relocation, retention, tags, views, the key index, both ConsumeQueue formats,
-two data directories on each broker with moves between them, and mirroring from a source that is killed too.
+group offsets, a streams group, a share group with back-off, a schedule topic, compaction, relocation, retention, tags, views, the key index,
+both ConsumeQueue formats, two data directories on each broker with moves between them, and mirroring from a source that is killed too.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -37,6 +37,7 @@ from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.streams_member import keep_rebalancing
 from harness.transaction_calls import Session
 from mirrored_source import MirroredSource
+from schedule_workload import ScheduleWorkload
 from share_workload import BROKER_SETTINGS as SHARE_SETTINGS
 from share_workload import ShareWorkload
 from transaction_rules import findings
@@ -57,6 +58,8 @@ LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog"
 EXPIRING = "expiring"
 FAULT_SECONDS = (1, 6)
 SHARE_PRODUCE_SECONDS = 0.1  # between two batches; the history of every record stays in memory
+SCHEDULE_PRODUCE_SECONDS = 0.05
+BACKOFF_MS = 200
 
 
 def directories_of(broker):
@@ -180,8 +183,8 @@ class Soak(unittest.TestCase):
 
     def soak(self):
         table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
-        with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS)) as share_group, \
-                concurrent.futures.ThreadPoolExecutor(5) as pool:
+        with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
+                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(5) as pool:
             writers = [pool.submit(table.run), pool.submit(self.source.run), pool.submit(self.write_expiring_records),
                        pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run)]
             try:
@@ -194,6 +197,7 @@ class Soak(unittest.TestCase):
             for writer in writers:
                 writer.result()
             self.assertEqual(share_group.finish(deposed_leaders_serve=True)[:20], [])
+            self.assertEqual(schedule.finish()[:20], [])
         self.assertEqual(findings(workload.history)[:20], [])
         table.check_replicas()
         self.source.promote(self.ports)

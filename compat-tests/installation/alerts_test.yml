@@ -180,6 +180,35 @@ tests:
             exp_annotations: {summary: "Share group workers has more than 100,000 incomplete records on jobs."}
   - interval: 1m
     input_series:
+      - series: braid_schedule_lateness_seconds{job="braid", instance="b1", topic="later"}
+        values: 60+0x19 61+60x20
+      - series: braid_schedule_blocked_partitions{job="braid", instance="b1", topic="later"}
+        values: 0+0x19 2+0x20
+      - series: braid_schedule_records_total{job="braid", instance="b1", outcome="refused"}
+        values: 0+0x19 1+0x20
+      - series: braid_schedule_records_total{job="braid", instance="b1", outcome="cancelled"}
+        values: 0+5x40
+    alert_rule_test:
+      - {alertname: BraidScheduleLate, eval_time: 21m}
+      - alertname: BraidScheduleLate
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: braid, topic: later}
+            exp_annotations: {summary: "Records of the schedule topic later are more than a minute overdue. braid topic describe shows the partitions."}
+      - {alertname: BraidScheduleBlocked, eval_time: 24m}
+      - alertname: BraidScheduleBlocked
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid, topic: later}
+            exp_annotations: {summary: "2 partitions of the schedule topic later cannot deliver. braid topic describe gives the cause."}
+      - {alertname: BraidScheduledRecordsDropped, eval_time: 19m}
+      - alertname: BraidScheduledRecordsDropped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid, instance: b1, outcome: refused}
+            exp_annotations: {summary: "b1 could not deliver scheduled records (refused). Its log names them."}
+  - interval: 1m
+    input_series:
       - series: braid_share_dead_letters_total{job="braid", instance="b1", outcome="dropped"}
         values: 0+0x19 1+0x20
       - series: braid_share_dead_letters_total{job="braid", instance="b1", outcome="written"}

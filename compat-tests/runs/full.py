@@ -109,6 +109,7 @@ PARTS = {
     "share groups under faults": lambda: script("share groups over kills and failovers", "history/share_groups_test.py"),
     "partition layout share groups": lambda: script("partition layout: share groups over kills and failovers", "history/share_groups_test.py",
                                                     layout="partition"),
+    "delayed delivery under faults": lambda: script("schedule topics and back-off over kills and failovers", "history/delayed_delivery_test.py"),
     "directories with Kafka's tools": lambda: script("moving a partition between directories with Kafka's tools", "directories/kafka_tools_test.py"),
     "transaction scale": lambda: benchmark("100,000 transactional ids and a million aborted transactions", "transactions"),
     "directories with hung reads": lambda: script("a directory whose reads hang", "directories/hung_reads_test.py"),

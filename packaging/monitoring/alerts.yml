@@ -95,6 +95,23 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has dropped records instead of writing them to a dead-letter topic. Its log gives the cause."
+      - alert: BraidScheduleLate
+        expr: max by (job, topic) (braid_schedule_lateness_seconds{job="braid"}) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of the schedule topic {{ $labels.topic }} are more than a minute overdue. braid topic describe shows the partitions."
+      - alert: BraidScheduleBlocked
+        expr: sum by (job, topic) (braid_schedule_blocked_partitions{job="braid"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of the schedule topic {{ $labels.topic }} cannot deliver. braid topic describe gives the cause."
+      - alert: BraidScheduledRecordsDropped
+        expr: increase(braid_schedule_records_total{job="braid", outcome=~"refused|unreadable|lost"}[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} could not deliver scheduled records ({{ $labels.outcome }}). Its log names them."
       - alert: BraidMirrorStopped
         expr: max by (job) (braid_mirror_topics{job="braid", state="stopped"}) > 0
         for: 5m

@@ -137,6 +137,17 @@ void describe_topic_produce(CLI::App& command, ProduceOptions& options) {
   });
   add_parsed(command, "-p,--partition", "N", "default: by key, as in Kafka's Java producer",
              take_integer<std::int32_t>(producer.partition, 0));
+  auto* const delay = add_parsed(command, "--delay", "DURATION",
+                                 "for a schedule topic: deliver each record this much later, such as 10m",
+                                 [&options](const std::string& text) -> std::string {
+                                   const auto delay_ms = parse_duration_ms(text);
+                                   if (delay_ms.has_error()) return delay_ms.error().message;
+                                   options.due.delay_ms = *delay_ms;
+                                   return {};
+                                 });
+  add_parsed(command, "--at", "TIME", "for a schedule topic: deliver the records at this time; the default zone is UTC",
+             take_time(options.due.at_ms, TimeDirection::kFuture))
+      ->excludes(delay);
   add_parsed(command, "--compression", "{none,gzip,snappy,lz4,zstd}", "default: none",
              [&producer](const std::string& text) -> std::string {
                for (std::uint8_t codec = 0; codec <= protocol::kCodecLast; ++codec) {

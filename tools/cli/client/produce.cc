@@ -36,9 +36,11 @@ class LineProducer {
       : session_(session),
         options_(options),
         producer_(session.cluster, options.producer),
+        due_(options.due),
         lines_(options.raw, options.json_input ? kJsonLineBytesMax : kInputLineBytesMax) {}
 
   Outcome<> run() {
+    TRY_DO(due_.start(session_, options_.producer));
     TRY_DO(producer_.start(session_.deadline()));
     if (::isatty(STDIN_FILENO) == 1) session_.note("type one record per line, and end with Ctrl-D");
     const Outcome<> produced = produce_input();
@@ -48,6 +50,7 @@ class LineProducer {
   }
 
   std::uint64_t acknowledged() const { return producer_.acknowledged(); }
+  std::optional<std::int64_t> last_due_ms() const { return due_.last_due_ms(); }
 
  private:
   Outcome<> produce_input() {
@@ -74,6 +77,7 @@ class LineProducer {
       if (is_blank_filler(**line)) continue;
       auto record = options_.json_input ? json_record(**line) : text_record(**line);
       if (record.has_error()) return reject_input(fmt::format("line {} {}", lines_.count(), record.error().message));
+      due_.apply(*record);
       producer_.add(*std::move(record));
       if (producer_.full()) {
         TRY_DO(flush());
@@ -173,6 +177,7 @@ class LineProducer {
   const ProduceOptions& options_;
   const bool shows_progress_ = ::isatty(STDERR_FILENO) == 1 && ::isatty(STDIN_FILENO) == 0;
   client::Producer producer_;
+  DueStamp due_;
   LineSplitter lines_;
   bool warned_of_partitions_ = false;
   std::optional<std::int64_t> expired_before_;  // none until the configuration is read; 0 if no warning is left to give
@@ -237,8 +242,13 @@ Outcome<> run_topic_produce(ClientSession& session, const ProduceOptions& option
   TRY_DO(producer.run());
   const std::uint64_t count = producer.acknowledged();
   const std::string& topic = options.producer.topic;
-  return session.report(fmt::format("Produced {} record{} to {}.\n", count, count == 1 ? "" : "s", topic),
-                        boost::json::object{{"topic", topic}, {"records", count}});
+  std::string text = fmt::format("Produced {} record{} to {}", count, count == 1 ? "" : "s", topic);
+  boost::json::object result{{"topic", topic}, {"records", count}};
+  if (const std::optional<std::int64_t> due_ms = producer.last_due_ms()) {
+    text += fmt::format(", {}due at {}", count > 1 && options.due.delay_ms ? "the last " : "", format_time_ms(*due_ms));
+    result["last_due_ms"] = *due_ms;
+  }
+  return session.report(text + ".\n", result);
 }
 
 }  // namespace braid::broker

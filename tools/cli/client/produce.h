@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/client/producer.h"
+#include "tools/cli/client/schedule_topics.h"
 #include "tools/cli/client/session.h"
 
 namespace braid::broker {
@@ -15,6 +16,7 @@ struct ProduceOptions {
   std::optional<std::string> key_separator;
   std::optional<std::string> null_marker;
   bool raw = false;
+  DueOptions due;
 
   // The lines are the JSON objects that `consume` prints.
   bool json_input = false;

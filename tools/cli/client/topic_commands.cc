@@ -11,6 +11,7 @@
 #include "broker/config/suggestion.h"
 #include "protocol/base/printable.h"
 #include "tools/cli/client/mirror_call.h"
+#include "tools/cli/client/schedule_topics.h"
 #include "tools/cli/client/text_table.h"
 
 namespace braid::broker {
@@ -127,7 +128,7 @@ Outcome<> run_topic_list(ClientSession& session, const ListTopicsOptions& option
 Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions& options) {
   TRY(const client::TopicMetadata topic, session.find_topic(options.topic));
   TRY(const auto configs, client::describe_topic_configs(session.cluster, topic.name, session.deadline()));
-  TRY(const json::array partitions, partition_rows(session, topic));
+  TRY(json::array partitions, partition_rows(session, topic));
   json::object result = topic_summary(topic);
   std::string text = text_table(json::array(1, result), {"topic", "topic_id", "partition_count", "replication_factor"});
   result["read_only_mirror"] = read_only_mirror_json(session, topic.name, configs);
@@ -142,6 +143,7 @@ Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions&
   }
   text.append("\n").append(
       text_table(partitions, {"partition", "leader", "replicas", "isr", "start_offset", "end_offset"}));
+  text += describe_schedule(session, topic, configs, partitions);
   result["configs"] = shown;
   result["partitions"] = partitions;
   return session.report(text, result);

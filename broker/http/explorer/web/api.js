@@ -9,13 +9,14 @@
  * @typedef {{records_in: number, bytes_in: number, bytes_out: number}} Traffic
  * @typedef {{name: string, value: string | null, source: "topic" | "broker" | "default"}} Config
  * @typedef {{name: string, partitions: number, local_partitions: number, offsets: number, size_bytes: number, internal: boolean, traffic: Traffic | null,
- *   tag_header: string | null, key_index: boolean, view_source: string | null}} Topic
+ *   tag_header: string | null, key_index: boolean, view_source: string | null, schedule_target: string | null}} Topic
  * @typedef {{id: number, state: string, rack: string | null, endpoints: string[], leaders: number, replicas: number}} Registration
  * @typedef {{broker: number, online: boolean, in_sync: boolean, adding: boolean, removing: boolean, end_offset: number | null}} Replica
  * @typedef {{topic: string, partition: number, mode: string, phase: string, leader: number, leader_epoch: number, replicas: Replica[]}} Assignment
  * @typedef {{file: string, base_offset: number, end_offset: number, size_bytes: number, relocated: boolean}} Segment
+ * @typedef {{loading: boolean, waiting: number, next_due_ms: number | null, lateness_ms: number, last_lateness_ms: number, problem: string | null}} Schedule
  * @typedef {{topic: string, partition: number, start_offset: number, high_watermark: number, size_bytes: number,
- *   last_stable_offset: number, segment_count: number, segments: Segment[]}} Partition
+ *   last_stable_offset: number, segment_count: number, segments: Segment[], schedule: Schedule | null}} Partition
  * @typedef {{file: string, position: number, end_position: number, live_bytes: number, topics: {topic: string, size_bytes: number}[]}} LogFile
  * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
  *   base_offset: number, end_offset: number, live: boolean}} Entry

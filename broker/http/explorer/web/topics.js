@@ -2,10 +2,10 @@
 
 import { get } from "./api.js";
 import { badge, bar, button, card, code, coordinatorNotice, form, html, link, notice, pager, stacked, stats, table, topicLink } from "./components.js";
-import { colour, count, size } from "./format.js";
+import { colour, count, size, time } from "./format.js";
 import { groupsTable } from "./groups.js";
 
-/** @import { Broker, Query, Topic, Traffic } from "./api.js" */
+/** @import { Broker, Partition, Query, Topic, Traffic } from "./api.js" */
 
 /** The previous refresh of each visit. The router passes the same query object each time. @type {WeakMap<Query, {at: number, topics: Topic[]}>} */
 const samples = new WeakMap();
@@ -36,6 +36,7 @@ function features(topic) {
   return html("span", {},
     topic.internal && badge("internal"),
     topic.view_source && badge(`view of ${topic.view_source}`),
+    topic.schedule_target && badge(`schedule for ${topic.schedule_target}`),
     topic.tag_header && badge(`tag: ${topic.tag_header}`),
     topic.key_index && badge("key index"));
 }
@@ -79,6 +80,24 @@ async function consumersCard(query) {
 }
 
 /**
+ * @param {Topic} topic
+ * @param {Partition[]} partitions
+ */
+function scheduleCard(topic, partitions) {
+  const led = partitions.flatMap(({ partition, schedule }) => (schedule ? [{ partition, ...schedule }] : []));
+  if (!topic.schedule_target && led.length === 0) return null;
+  return card("Schedule", "The partitions on this page that this broker leads. Lateness is how long the oldest waiting record is overdue.",
+    table(led, [
+      ["Partition", ({ partition }) => `${topic.name}-${partition}`],
+      ["Waiting", (item) => count(item.waiting), "number"],
+      ["Next due (UTC)", (item) => (item.next_due_ms === null ? "–" : time(item.next_due_ms))],
+      ["Lateness", (item) => `${count(item.lateness_ms)} ms`, "number"],
+      ["Last delivery late by", (item) => `${count(item.last_lateness_ms)} ms`, "number"],
+      ["Status", (item) => (item.problem ? `blocked: ${item.problem}` : badge(item.loading ? "loading" : "ok")), "wrapped"],
+    ], "This broker leads none of these partitions."));
+}
+
+/**
  * A user may be allowed to describe a topic but not its configuration, so a failure affects only this card.
  * @param {Query} query
  */
@@ -117,6 +136,7 @@ export async function partitionsPage(query, broker) {
       Size: size(summary.size_bytes),
       ...summary.traffic && { "Records in": rate(summary, "records_in"), "Bytes in": rate(summary, "bytes_in"), "Bytes out": rate(summary, "bytes_out") },
     }),
+    scheduleCard(summary, page.items),
     await consumersCard(query),
     card(page.total < summary.partitions ? "Partitions on this broker" : "Partitions",
       summary.view_source ? "A view has its source's offsets and stores no records." : "Select a partition to see its newest records.",
