@@ -27,9 +27,10 @@ std::string split(std::string_view text, std::size_t chunk_bytes, bool is_raw = 
 TEST(LineSplitter, TheLinesDoNotDependOnWhereChunksEnd) {
   const std::string mark = "\xEF\xBB\xBF";
   const std::string text = mark + "a\r\n\r\nb\rc\n\n" + mark + "d";
+  const std::string raw = "[" + mark + "a\r][\r][b\rc][][" + mark + "d]";
   for (std::size_t chunk_bytes = 1; chunk_bytes <= text.size(); ++chunk_bytes) {
     EXPECT_EQ(split(text, chunk_bytes), "[a][][b][c][][d]");
-    EXPECT_EQ(split(text, chunk_bytes, true), "[" + mark + "a\r][\r][b\rc][][" + mark + "d]");
+    EXPECT_EQ(split(text, chunk_bytes, true), raw);
     EXPECT_EQ(split(mark, chunk_bytes), "");
     EXPECT_EQ(split("a\r\n", chunk_bytes), "[a]");
     EXPECT_EQ(split("12345678\n123456789", chunk_bytes), "[12345678]line 2 is longer than 8 bytes");

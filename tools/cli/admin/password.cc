@@ -40,7 +40,7 @@ Outcome<std::string> prompt_once(const std::string& prompt) {
 }
 
 Outcome<std::string> prompt_twice(const std::string& user) {
-  TRY(const std::string first, prompt_once("New password for " + protocol::printable(user) + ": "));
+  TRY(std::string first, prompt_once("New password for " + protocol::printable(user) + ": "));
   TRY(const std::string second, prompt_once("Repeat the password: "));
   if (first != second) return Failure{"the passwords differ"};
   return first;

@@ -54,7 +54,7 @@ struct SimulatedCluster : ExampleCluster {
     std::map<std::string, std::string> all;
     const auto add = [&](const std::string& owner, const Configs& configs) {
       for (const auto& [key, value] : configs.values)
-        if (value.own) all[owner + " " + key] = *value.own;
+        if (value.own) all[std::string(owner).append(" ").append(key)] = *value.own;
     };
     for (const auto& [name, topic] : state.topics) add(name, topic.configs);
     for (const auto& [id, seen] : state.brokers) add(std::to_string(id), seen.configs);
