@@ -94,7 +94,7 @@ class FromBraid(LikeTest):
             like = ("--like", f"127.0.0.1:{source.ports['SASL_SSL']}", "--command-config", login)
             describe, describe_configs, read = 8, 10, 3
             for message, granted in (("no topic matches .*may not describe", describe),
-                                     ("configuration of orders: TOPIC_AUTHORIZATION_FAILED", describe_configs),
+                                     ("configuration of topic orders: TOPIC_AUTHORIZATION_FAILED", describe_configs),
                                      ("read topic orders: TOPIC_AUTHORIZATION_FAILED.*needs the rights", read)):
                 self.assert_refused(message, *like)
                 acl = {"resource_type": 2, "resource_name": "orders", "resource_pattern_type": 3, "principal": "User:alice", "host": "*",
