@@ -137,13 +137,13 @@ TEST(RedeliveryBackoff, GrowsUpToItsMaximumWithoutOverflow) {
   EXPECT_EQ((RedeliveryBackoff{0ms, 1e300, 24h}.after(INT16_MAX)), 0ms);
 }
 
-class RedeliveryBackoff : public InFlight {
+class WaitingRecords : public InFlight {
  protected:
   static constexpr DeliveryRules kRules{3, 100, true, {1s, 2, 1h}};
-  RedeliveryBackoff() { records.set_rules(kRules); }
+  WaitingRecords() { records.set_rules(kRules); }
 };
 
-TEST_F(RedeliveryBackoff, WaitingRecordsHoldNoLockAndLaterOnesPassThem) {
+TEST_F(WaitingRecords, WaitingRecordsHoldNoLockAndLaterOnesPassThem) {
   acquire(1, 100);
   acknowledge(1, {{0, 99, kRelease}});
   EXPECT_EQ(records.waiting_count(), 100);
@@ -158,7 +158,7 @@ TEST_F(RedeliveryBackoff, WaitingRecordsHoldNoLockAndLaterOnesPassThem) {
   EXPECT_FALSE(records.has_retries());
 }
 
-TEST_F(RedeliveryBackoff, FollowsAClosedSessionAndAnExpiredLockButNotTheLastDelivery) {
+TEST_F(WaitingRecords, FollowsAClosedSessionAndAnExpiredLockButNotTheLastDelivery) {
   acquire(1, 1);
   records.release_all(1, kNow);
   records.expire(kNow + 1s);
@@ -172,7 +172,7 @@ TEST_F(RedeliveryBackoff, FollowsAClosedSessionAndAnExpiredLockButNotTheLastDeli
   EXPECT_EQ(records.dead_ranges(10).size(), 1U);
 }
 
-TEST_F(RedeliveryBackoff, NeighboursInOneBatchKeepTheirOwnDueTimes) {
+TEST_F(WaitingRecords, NeighboursInOneBatchKeepTheirOwnDueTimes) {
   acquire(1, 3);
   acknowledge(1, {{1, 1, kRelease}});
   acknowledge(1, {{0, 0, kRelease}, {2, 2, kRelease}}, kNow + 500ms);
@@ -180,7 +180,7 @@ TEST_F(RedeliveryBackoff, NeighboursInOneBatchKeepTheirOwnDueTimes) {
   EXPECT_EQ(acquire(1, 2, false), (Ranges{{1, 1, 2}, {3, 7, 1}}));
 }
 
-TEST_F(RedeliveryBackoff, NewRulesApplyToWaitingRecords) {
+TEST_F(WaitingRecords, NewRulesApplyToWaitingRecords) {
   acquire(1, 1);
   records.release_all(1, kNow);
   records.set_rules({.backoff = {1min, 2, 1h}});
@@ -190,7 +190,7 @@ TEST_F(RedeliveryBackoff, NewRulesApplyToWaitingRecords) {
   EXPECT_EQ(records.next_offset(), 0);
 }
 
-TEST_F(RedeliveryBackoff, ANewLeaderWaitsAgainInFull) {
+TEST_F(WaitingRecords, ANewLeaderWaitsAgainInFull) {
   acquire(1, 2);
   acknowledge(1, {{1, 1, kRelease}});
   records = InFlightRecords(records.take_changes(), kRules, kNow + 900ms);
@@ -198,7 +198,7 @@ TEST_F(RedeliveryBackoff, ANewLeaderWaitsAgainInFull) {
   EXPECT_EQ(acquire(1, 2), (Ranges{{0, 0, 1}, {2, 2, 1}}));
 }
 
-TEST_F(RedeliveryBackoff, DeletedAndCompactedRecordsStopWaiting) {
+TEST_F(WaitingRecords, DeletedAndCompactedRecordsStopWaiting) {
   acquire(1, 4);
   records.release_all(1, kNow);
   records.skip_deleted(2);
@@ -208,7 +208,7 @@ TEST_F(RedeliveryBackoff, DeletedAndCompactedRecordsStopWaiting) {
   EXPECT_FALSE(records.has_retries() || records.next_due().has_value());
 }
 
-TEST_F(RedeliveryBackoff, OneLongWaitNeitherStopsLaterRecordsNorGrowsTheStoredState) {
+TEST_F(WaitingRecords, OneLongWaitNeitherStopsLaterRecordsNorGrowsTheStoredState) {
   ShareState stored{.start_offset = 0};
   acquire(1, 1);
   records.release_all(1, kNow);
@@ -220,7 +220,7 @@ TEST_F(RedeliveryBackoff, OneLongWaitNeitherStopsLaterRecordsNorGrowsTheStoredSt
   EXPECT_EQ(stored.batches.size(), 2U);
 }
 
-TEST_F(RedeliveryBackoff, AtTheBoundOfWaitingRangesOnlyDueRecordsAreDelivered) {
+TEST_F(WaitingRecords, AtTheBoundOfWaitingRangesOnlyDueRecordsAreDelivered) {
   for (std::int64_t offset = 0; records.room() > 0; offset += 2) {
     ASSERT_LT(offset, std::int64_t{3 * kWaitingRangesMax});
     acquire(1, 2, true, offset + 2);
