@@ -1,6 +1,7 @@
 #include "broker/replication/service/message_stream.h"
 
 #include <algorithm>
+#include <bit>
 #include <boost/asio/error.hpp>
 #include <utility>
 #include <variant>
@@ -45,27 +46,31 @@ void MessageStream::send(const StreamMessage& message, const std::shared_ptr<con
   if (!is_open_) return;
   const std::size_t frame_bytes = stream_frame_bytes(message);
   flow_->unsent_bytes.fetch_add(frame_bytes);
-  protocol::RecycledBytes& frames = output_.frames;
-  if (frames.empty()) frames.reserve(last_frames_bytes_);
   const auto* const append = std::get_if<StreamAppend>(&message);
   const bool is_mapped = append != nullptr && chunk != nullptr && chunk->files.find(append->batch.bytes) != nullptr;
   const bool is_lent =
       append != nullptr && append->batch.loan != nullptr && append->batch.bytes.size() >= storage::kLentBatchBytesMin;
-  if (!is_mapped && !is_lent) {
-    frames.resize(frames.size() + frame_bytes);
-    return encode_stream_frame(message, protocol::MutableBytes(frames).last(frame_bytes));
+  const std::size_t copied_bytes = is_mapped || is_lent ? frame_bytes - append->batch.bytes.size() : frame_bytes;
+
+  // The buffer never grows, because a vector with this allocator would move its contents one byte at a time.
+  protocol::RecycledBytes& frames = output_.frames;
+  if (const std::size_t needed_bytes = frames.size() + copied_bytes; needed_bytes > frames.capacity()) {
+    flush();
+    const std::size_t expected_bytes = std::max({last_frames_bytes_, needed_bytes, kStreamSendBufferBytes});
+    frames.reserve(std::max(copied_bytes, std::min(std::bit_ceil(expected_bytes), kStreamFrameReservedBytesMax)));
   }
+  frames.resize(frames.size() + copied_bytes);
+  const protocol::MutableBytes into = protocol::MutableBytes(frames).last(copied_bytes);
+  if (!is_mapped && !is_lent) return encode_stream_frame(message, into);
   const ReplicaBatch& batch = append->batch;
-  const std::size_t head_bytes = frame_bytes - batch.bytes.size();
-  frames.resize(frames.size() + head_bytes);
-  encode_stream_frame_head(*append, protocol::MutableBytes(frames).last(head_bytes));
+  encode_stream_frame_head(*append, into);
   if (is_mapped) return output_.lent.push_back({frames.size(), batch.bytes, chunk, true, chunk.get()});
   output_.lent.push_back({frames.size(), batch.bytes, batch.loan->owner, batch.loan->copies == nullptr});
 }
 
 void MessageStream::flush() {
   if (output_.frames.empty()) return;
-  last_frames_bytes_ = std::min(output_.frames.size(), kStreamFrameReservedBytesMax);
+  last_frames_bytes_ = output_.frames.size();
   on_pump([output = std::exchange(output_, {})](StreamPump& pump) { pump.write(output); });
 }
 

@@ -28,7 +28,7 @@ class MessageStream {
                                                                 Stream::Timeout write_timeout);
   explicit MessageStream(Loops loops) : socket_loop_(loops.socket), arrived_(loops.lane) {}
 
-  /// Copies the message, except for a batch with a loan. Nothing is written before flush(), so that many messages share
+  /// Copies the message, except for a batch with a loan. Messages wait for flush() or a full buffer, so that many share
   /// one system call. A batch that lies in the files of `chunk` is sent from there.
   void send(const StreamMessage& message, const std::shared_ptr<const MappedChunk>& chunk = nullptr);
   void flush();

@@ -115,6 +115,24 @@ TEST_F(MessageStreams, ASlowPeerHoldsNoRequestMemoryAndLosesNothing) {
     EXPECT_EQ(arrivals_[static_cast<std::size_t>(base)], (Arrival{base, true}));
 }
 
+TEST_F(MessageStreams, FullBuffersLeaveInOrderWithoutAFlush) {
+  sender_->send(StreamHeartbeat{});
+  std::vector<Arrival> expected;
+  for (std::int64_t base = 0; base < 60; ++base) {
+    const auto batch = batch_of(base == 40 ? kStreamFrameReservedBytesMax + 1 : 20'000);
+    const storage::BatchLoan loan{batch, std::make_shared<storage::CopyQueue>()};
+    const ReplicaBatch sent{
+        storage::Offset{base}, storage::Offset{base + 1}, {}, *batch, base % 3 == 0 ? &loan : nullptr};
+    sender_->send(StreamAppend{{}, sent});
+    expected.push_back({base, true});
+  }
+  receive();
+  ASSERT_TRUE(run_until([this] { return arrivals_.size() > 40; }));
+  sender_->flush();
+  ASSERT_TRUE(run_until([&] { return arrivals_.size() == expected.size(); }));
+  EXPECT_EQ(arrivals_, expected);
+}
+
 TEST_F(MessageStreams, TheFirstFrameMustBeAsSmallAsAHello) {
   send(0, batch_of(20'000));
   receive();
