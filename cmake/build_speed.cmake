@@ -55,6 +55,17 @@ function(braid_unit name)
   set(braid_is_cold_${name} ${ARG_COLD} PARENT_SCOPE)
 endfunction()
 
+# braid_link_hot_first(program units library ...): the linker keeps the first copy of each inline function and template instance. Without this, that is
+# the copy from a COLD unit, because the command line comes first, and the data path would call it. `units` are separated by |.
+function(braid_link_hot_first program units)
+  if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT BRAID_UNITY OR BRAID_PCH)
+    return()
+  endif()
+  foreach(library ${ARGN})
+    target_sources(${program} PRIVATE "$<FILTER:$<TARGET_OBJECTS:${library}>,INCLUDE,/unity_(${units})_cxx>")
+  endforeach()
+endfunction()
+
 # braid_speed_up(target): groups the sources into units. Names in anonymous namespaces must therefore be unique within a unit.
 function(braid_speed_up target)
   get_target_property(sources ${target} SOURCES)
