@@ -22,6 +22,14 @@ inline constexpr std::int64_t kUnmergedEntryBytesMin = 32 * 1024;
 /// higher.
 inline constexpr std::size_t kMappedEntryBytesMin = 512;
 
+/// A mapped read has the CPU load the start of the entry that is this far ahead. The hardware finds the rest of a long
+/// entry by itself, but not the next short one.
+inline constexpr std::size_t kPrefetchedEntries = 4;
+inline constexpr std::size_t kPrefetchedEntryBytesMax = 2048;
+
+/// A request's list of entries is allocated for as many as its first partition suggests, up to this.
+inline constexpr std::size_t kReservedEntriesMax = 16 * 1024;
+
 /// A mapping reads ahead only this far below the tail, so that it never loads blocks that are about to be written.
 inline constexpr std::int64_t kReadAheadMarginBytes = std::int64_t{32} << 20;
 

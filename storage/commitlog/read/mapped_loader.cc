@@ -8,6 +8,33 @@
 #include "storage/env/mapping_limits.h"
 
 namespace braid::storage {
+namespace {
+
+/// Sorts items that consist of few ascending runs, in one pass for each doubling of their number.
+template <class Item, class Less>
+void merge_runs(protocol::RecycledVector<Item>& items, Less less) {
+  protocol::RecycledVector<Item> merged;
+  while (!std::is_sorted(items.begin(), items.end(), less)) {
+    merged.resize(items.size());
+    for (auto first = items.begin(); first != items.end();) {
+      const auto second = std::is_sorted_until(first, items.end(), less);
+      const auto end = std::is_sorted_until(second, items.end(), less);
+      std::merge(first, second, second, end, merged.begin() + (first - items.begin()), less);
+      first = end;
+    }
+    items.swap(merged);
+  }
+}
+
+/// Starts loading the first bytes of an entry into the CPU cache. It never faults.
+void prefetch_start(ByteView entry, std::size_t bytes) {
+  constexpr std::size_t kCacheLineBytes = 64;
+  const std::size_t last = std::min(bytes, entry.size()) - 1;
+  for (std::size_t at = 0; at < last; at += kCacheLineBytes) __builtin_prefetch(entry.data() + at);
+  __builtin_prefetch(entry.data() + last);
+}
+
+}  // namespace
 
 void MappedLoader::add(std::size_t index, const ReadPlan& plan, const PartitionIdentity& identity, Offset from,
                        std::span<const Extent> extents) {
@@ -20,6 +47,7 @@ void MappedLoader::add(std::size_t index, const ReadPlan& plan, const PartitionI
 
   mappings_ = plan.mappings;
   offered_bytes_ += bytes;
+  if (reads_.empty()) entries_.reserve(std::min(count_ * extents.size(), kReservedEntriesMax));
   reads_.resize(count_);
   Read& read = reads_[index];
   read.identity = &identity;
@@ -34,7 +62,7 @@ void MappedLoader::add(std::size_t index, const ReadPlan& plan, const PartitionI
 void MappedLoader::load() {
   if (offered_bytes_ < kMappedReadBytesMin) return reads_.clear();
   const auto position_of_entry = [](const Entry& entry) { return entry.extent.begin; };
-  std::ranges::sort(entries_, {}, position_of_entry);
+  merge_runs(entries_, [](const Entry& left, const Entry& right) { return left.extent.begin < right.extent.begin; });
   for (std::span<const Entry> rest = entries_; !rest.empty();) {
     const LogPosition file_end = log_.geometry.next_file(rest.front().extent.begin);
     const std::span<const Entry> in_file(rest.begin(), std::ranges::lower_bound(rest, file_end, {}, position_of_entry));
@@ -76,6 +104,10 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
 
   protocol::RecycledVector<std::reference_wrapper<Read>> reached;
   for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (const std::size_t ahead = i + kPrefetchedEntries; ahead < entries.size()) {
+      const Read& later = *entries[ahead].read;
+      prefetch_start(views[ahead], later.next < later.verified_end ? kEntryHeaderBytes : kPrefetchedEntryBytesMax);
+    }
     Read& read = *entries[i].read;
     if (!read.is_good) continue;
     if (read.file != file.get()) {
@@ -97,22 +129,27 @@ void MappedLoader::load_from_one_file(std::span<const Entry> entries) {
 }
 
 bool MappedLoader::verify(Read& read, const Extent& extent, ByteView entry) const {
-  ReadHeader found;
-  const EntryHeader& header = found.header;
-  bool is_right = false;
+  ByteView batch;
+  Offset base;
+  Offset end;
   const bool is_readable = access_mapped([&] {
-    found = read_header(entry, log_.seed, extent.begin);
-    is_right = found.fault == HeaderFault::kNone && header.type == EntryType::kBatch &&
-               header.size_bytes == extent.size_bytes && header.topic == read.identity->topic &&
-               header.queue == read.identity->queue && header.base <= read.next &&
-               read.next.value - header.base.value < header.count &&
-               (read.result.batches.empty() || header.base == read.next) &&
-               (read.next < read.verified_end || payload_matches(header, entry));
+    const ReadHeader found = read_header(entry, log_.seed, extent.begin);
+    const EntryHeader& header = found.header;
+    const bool is_right = found.fault == HeaderFault::kNone && header.type == EntryType::kBatch &&
+                          header.size_bytes == extent.size_bytes && header.topic == read.identity->topic &&
+                          header.queue == read.identity->queue && header.base <= read.next &&
+                          read.next.value - header.base.value < header.count &&
+                          (read.result.batches.empty() || header.base == read.next) &&
+                          (read.next < read.verified_end || payload_matches(header, entry));
+    if (!is_right) return;
+    batch = payload_of(header, entry);
+    base = header.base;
+    end = Offset{header.base.value + header.count};
   });
-  if (!is_readable || !is_right) return false;
-  read.next = Offset{header.base.value + header.count};
-  read.result.batches.push_back(payload_of(header, entry));
-  read.result.offsets.push_back({header.base, read.next});
+  if (!is_readable || batch.data() == nullptr) return false;
+  read.next = end;
+  read.result.batches.push_back(batch);
+  read.result.offsets.push_back({base, end});
   return true;
 }
 
