@@ -48,7 +48,8 @@ Result<void> CommitLogBackground::start(protocol::WallTime now) {
       .before_first_write =
           [this, is_current] { return is_current ? protocol::ok() : update_identity(shard_.files, shard_.identity); },
       .free_space = [this] { return space_reserve_.release(); }};
-  TRY(writer_, LogWriter::create(shard_.files, shard_.tail, shard_.progress, writing));
+  TRY(writer_,
+      LogWriter::create(shard_.files, shard_.tail, shard_.progress, writing, shard_.options.page_cache_bypass));
   EntryHeader incarnation;
   incarnation.type = EntryType::kIncarnation;
   incarnation.epoch = LeaderEpoch{shard_.report.was_cut && shard_.options.raises_epochs ? 1 : 0};

@@ -8,6 +8,7 @@
 #include "storage/commitlog/read/log_reader.h"
 #include "storage/commitlog/recovery/recovery.h"
 #include "storage/commitlog/write/control_log.h"
+#include "storage/commitlog/write/page_cache_bypass.h"
 #include "storage/consumequeue/limits.h"
 #include "storage/flush_policy.h"
 #include "storage/limits.h"
@@ -36,6 +37,7 @@ struct CommitLogOptions {
   std::size_t queues_checked_at_open = kQueuesCheckedAtOpenMax;
   std::int64_t queue_rebuild_step_bytes = kQueueRebuildStepBytes;
   std::int64_t queue_seek_bytes = kQueueSeekBytes;
+  PageCacheBypass::Options page_cache_bypass = {};
 };
 
 /// The log and the queues of an open CommitLogStore, which its LogStore calls and its maintenance share. The members

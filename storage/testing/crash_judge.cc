@@ -19,6 +19,13 @@ using Key = StoreModel::Key;
 
 constexpr int kChangesNearRecycling = 400;  // until the log goes on in the file
 
+/// Makes every write slow, so that the writer switches between buffered and direct writes within a short run.
+ThreadTimes slow_machine_times() {
+  thread_local std::chrono::milliseconds time{0};
+  ++time;
+  return {.cpu = time, .elapsed = time};
+}
+
 Key key_of(const CommitLogStore& store, PartitionId id) {
   const PartitionView view = store.view(id);
   return {view.topic, view.queue.value};
@@ -95,6 +102,8 @@ void CrashJudge::open() {
     history_.recovered((*tried)->report().end, (*tried)->report().was_cut);
   CommitLogOptions options = small_store_options();
   options.queue_rebuild_step_bytes = 64 * 1024;
+  if (options_.seed % 2 == 1)
+    options.page_cache_bypass = {.window_bytes = 1024, .write_bytes_min = 1, .read_times = &slow_machine_times};
   auto opened = CommitLogStore::open(files_, options, {});
   if (opened.has_error()) {
     failure_ = "open: " + opened.error().message();

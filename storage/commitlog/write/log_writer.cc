@@ -1,6 +1,7 @@
 #include "storage/commitlog/write/log_writer.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "protocol/base/check.h"
@@ -13,18 +14,20 @@ using protocol::check;
 using protocol::Instant;
 
 Result<std::unique_ptr<LogWriter>> LogWriter::create(FileSystem& files, Tail& tail, LogProgress& progress,
-                                                     Options options) {
+                                                     Options options, const PageCacheBypass::Options& bypass) {
   TRY(AlignedBuffer block, AlignedBuffer::allocate(kBlockBytes));
-  return std::unique_ptr<LogWriter>(new LogWriter(files, tail, progress, std::move(options), std::move(block)));
+  return std::unique_ptr<LogWriter>(new LogWriter(files, tail, progress, std::move(options), bypass, std::move(block)));
 }
 
-LogWriter::LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options, AlignedBuffer last_block)
+LogWriter::LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options,
+                     const PageCacheBypass::Options& bypass, AlignedBuffer last_block)
     : files_(files),
       tail_(tail),
       progress_(progress),
       options_(std::move(options)),
       last_block_(std::move(last_block)),
-      written_(progress.written()) {}
+      written_(progress.written()),
+      bypass_(bypass) {}
 
 Result<Step> LogWriter::step(Instant now) {
   if (progress_.failed()) return make_error_code(StorageErrc::failed);
@@ -83,7 +86,7 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
   const std::size_t partial = last.size() % kBlockBytes;
   if (partial != 0) {
     const MutableBytes block = last_block_.bytes();
-    std::ranges::copy(last.last(partial), block.begin());
+    std::memcpy(block.data(), last.last(partial).data(), partial);
     std::ranges::fill(block.subspan(partial), std::byte{0});
     last = last.first(last.size() - partial);
     if (last.empty()) gathered_.pieces.pop_back();
@@ -101,12 +104,19 @@ Result<void> LogWriter::write_group(LogPosition published, Instant now) {
 Result<void> LogWriter::write_gathered(LogPosition begin) {
   const auto at = static_cast<std::uint64_t>(round_down(options_.geometry.place_in_file(begin), kBlockBytes));
   std::unique_lock lock(progress_.page_cache_mutex(), std::defer_lock);
-  if (!prefers_page_cache(begin) || !lock.try_lock()) return file_->write(at, gathered_.pieces);
-  buffered_end_ = gathered_.end;
-  return buffered_file_->write(at, gathered_.pieces);
+  const bool is_buffered = prefers_page_cache(begin) && lock.try_lock();
+  if (is_buffered) buffered_end_ = gathered_.end;
+  File& file = is_buffered ? *buffered_file_ : *file_;
+  const std::int64_t bytes = gathered_.end.value - begin.value;
+  if (!bypass_.judges(bytes, is_buffered)) return file.write(at, gathered_.pieces);
+  const ThreadTimes before = bypass_.read_times();
+  TRY_DO(file.write(at, gathered_.pieces));
+  bypass_.wrote(bytes, before, bypass_.read_times());
+  return protocol::ok();
 }
 
 bool LogWriter::prefers_page_cache(LogPosition begin) const {
+  if (bypass_.is_active()) return false;
   // A direct write would first wait for the write-back of the dirty block that it continues.
   if (buffered_end_ > progress_.synced()) return true;
   const bool is_only_a_mark = gathered_.end.value - begin.value <= kEntryHeaderBytes;

@@ -13,6 +13,7 @@
 #include "storage/background_work.h"
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/commitlog/write/log_progress.h"
+#include "storage/commitlog/write/page_cache_bypass.h"
 #include "storage/commitlog/write/tail.h"
 #include "storage/env/aligned_buffer.h"
 #include "storage/env/file_system.h"
@@ -22,7 +23,8 @@ namespace braid::storage {
 
 /// Takes the log from the tail to the disk: all that has gathered as one write into blocks that exist, then one sync if
 /// it is due. While that is on its way the next group gathers; nobody waits on purpose. A group that is about to be
-/// fsynced uses direct I/O. Others go to the page cache, so their acknowledgements do not wait for the device.
+/// fsynced uses direct I/O. Others go to the page cache, so their acknowledgements do not wait for the device,
+/// unless the PageCacheBypass finds that slower.
 ///
 /// Used by the writer thread, except where noted. A write that finds the disk full is repeated from the tail until it
 /// succeeds; any other error, and any failed fsync, is final.
@@ -37,7 +39,7 @@ class LogWriter {
   };
   /// All outlive it; progress says where the log ends.
   static Result<std::unique_ptr<LogWriter>> create(FileSystem& files, Tail& tail, LogProgress& progress,
-                                                   Options options);
+                                                   Options options, const PageCacheBypass::Options& bypass = {});
 
   /// One group, one sync at most. kIdle: there was nothing to do.
   Result<Step> step(protocol::Instant now);
@@ -52,7 +54,8 @@ class LogWriter {
   Result<void> sync();
 
  private:
-  LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options, AlignedBuffer last_block);
+  LogWriter(FileSystem& files, Tail& tail, LogProgress& progress, Options options,
+            const PageCacheBypass::Options& bypass, AlignedBuffer last_block);
 
   Result<Step> work(protocol::Instant now);
   Result<void> write_or_wait(LogPosition published, protocol::Instant now);
@@ -88,6 +91,7 @@ class LogWriter {
   bool syncs_in_background_ = false;
   std::atomic<std::int64_t> delegated_{0};
   protocol::Instant unsynced_since_{};
+  PageCacheBypass bypass_;
 };
 
 }  // namespace braid::storage
