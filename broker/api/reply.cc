@@ -2,6 +2,7 @@
 
 #include "broker/limits.h"
 #include "broker/runtime/mailbox.h"
+#include "protocol/base/recycled_memory.h"
 
 namespace braid::broker {
 
@@ -83,14 +84,16 @@ void EffectNotice::give() const {
 }
 
 void ReplyPromise::complete(Completion completion) {
-  const std::shared_ptr<ReplySink> sink = address_.sink.lock();
+  std::shared_ptr<ReplySink> sink = address_.sink.lock();
   if (!sink) return;
   if (address_.loop->get_executor().running_in_this_thread()) {
     sink->complete(slot_, std::move(completion));
     return;
   }
-  Mailbox::of(*address_.loop).post([sink, slot = slot_, moved = std::move(completion)]() mutable {
-    sink->complete(slot, std::move(moved));
+  // In recycled memory, because a Job would put so large a capture on the heap.
+  auto boxed = std::allocate_shared<Completion>(protocol::RecyclingAllocator<Completion>(), std::move(completion));
+  Mailbox::of(*address_.loop).post([owner = std::move(sink), slot = slot_, moved = std::move(boxed)] {
+    owner->complete(slot, std::move(*moved));
   });
 }
 

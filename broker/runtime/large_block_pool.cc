@@ -1,6 +1,9 @@
 #include "broker/runtime/large_block_pool.h"
 
+#include <malloc.h>
+
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
 #include <new>
 
@@ -25,11 +28,12 @@ LargeBlockPool::~LargeBlockPool() {
 void* LargeBlockPool::take(std::size_t bytes) {
   if (is_pooled(bytes)) {
     const std::lock_guard lock(mutex_);
-    const auto newest = std::ranges::find(free_.rbegin(), free_.rend(), bytes, &Block::bytes);
-    if (newest != free_.rend()) {
-      void* const memory = newest->memory;
-      free_.erase(std::prev(newest.base()));
-      free_bytes_ -= bytes;
+    const auto excess = [bytes](const Block& block) { return block.bytes >= bytes ? block.bytes - bytes : SIZE_MAX; };
+    const auto best = std::ranges::min_element(free_.rbegin(), free_.rend(), {}, excess);
+    if (best != free_.rend() && excess(*best) <= bytes / 2) {
+      void* const memory = best->memory;
+      free_bytes_ -= best->bytes;
+      free_.erase(std::prev(best.base()));
       return memory;
     }
     const std::size_t before = free_bytes_;
@@ -40,10 +44,13 @@ void* LargeBlockPool::take(std::size_t bytes) {
 
 void LargeBlockPool::give(void* memory, std::size_t bytes) noexcept {
   if (!is_pooled(bytes)) return ::operator delete(memory);
+  // The block may be larger than its last user asked for. Rounding removes the heap's own padding.
+  constexpr std::size_t kGrainBytes = kBlockBytesMin / 8;
+  const std::size_t whole_bytes = std::max(bytes, ::malloc_usable_size(memory) / kGrainBytes * kGrainBytes);
   const std::lock_guard lock(mutex_);
-  while (free_bytes_ + bytes > kBytesMax) release_oldest();
-  free_.push_back({memory, bytes, now_});
-  free_bytes_ += bytes;
+  while (free_bytes_ + whole_bytes > kBytesMax) release_oldest();
+  free_.push_back({memory, whole_bytes, now_});
+  free_bytes_ += whole_bytes;
 }
 
 void LargeBlockPool::release_idle(protocol::Instant now) {

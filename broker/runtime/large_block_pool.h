@@ -31,7 +31,7 @@ class LargeBlockPool {
   LargeBlockPool(const LargeBlockPool&) = delete;
   LargeBlockPool& operator=(const LargeBlockPool&) = delete;
 
-  /// Reuses a block of exactly this size, or allocates one.
+  /// Reuses the smallest block that is at most half as large again, or allocates one.
   void* take(std::size_t bytes);
   void give(void* memory, std::size_t bytes) noexcept;
   /// Frees the blocks that were unused for kIdleTimeMax. To be called regularly.

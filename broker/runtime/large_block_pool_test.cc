@@ -30,6 +30,21 @@ TEST(LargeBlockPool, StaysBoundedAndMakesWayForOtherSizes) {
   pool.give(larger, 8 * kMiB);
 }
 
+TEST(LargeBlockPool, ReusesTheSmallestBlockThatIsAtMostHalfAsLargeAgainAndKeepsItsSize) {
+  LargeBlockPool pool;
+  void* const larger = pool.take(6 * kMiB);
+  void* const smaller = pool.take(5 * kMiB);
+  pool.give(smaller, 5 * kMiB);
+  pool.give(larger, 6 * kMiB);
+  void* const reused = pool.take(4 * kMiB);
+  EXPECT_EQ(reused, smaller);
+  void* const fresh = pool.take(3 * kMiB);
+  EXPECT_EQ(pool.free_bytes(), 6 * kMiB);
+  pool.give(reused, 4 * kMiB);
+  pool.give(fresh, 3 * kMiB);
+  EXPECT_EQ(pool.free_bytes(), 14 * kMiB);
+}
+
 TEST(LargeBlockPool, ReleasesOnlyIdleBlocks) {
   LargeBlockPool pool;
   pool.give(pool.take(kMiB), kMiB);

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstring>
 #include <thread>
 #include <vector>
@@ -65,6 +66,22 @@ std::size_t kept_blocks() {
 TEST(RecycledMemory, KeepsNoMoreThanItsBound) {
   if (!AllocationCount::available()) GTEST_SKIP() << "a sanitizer owns the allocator";
   std::thread([] { EXPECT_EQ(kept_blocks(), kRecycledBytesMax / kRecycledBlockBytesMax); }).join();
+}
+
+TEST(RecycledMemory, ReturnsSmallBlocksFromTheThreadThatFreesThem) {
+  if (!AllocationCount::available()) GTEST_SKIP() << "a sanitizer owns the allocator";
+  constexpr std::size_t kBytes = 700;
+  std::vector<void*> blocks(160);
+  for (void*& block : blocks) block = take_recycled(kBytes);
+  std::thread([&] {
+    for (void* const block : blocks) give_recycled(block, kBytes);
+  }).join();
+  const AllocationCount counted;
+  for (void*& block : blocks) block = take_recycled(kBytes);
+  EXPECT_LE(counted.allocations(), 64U) << "what the other thread kept";
+  std::ranges::sort(blocks);
+  EXPECT_EQ(std::ranges::adjacent_find(blocks), blocks.end());
+  for (void* const block : blocks) give_recycled(block, kBytes);
 }
 
 TEST(RecycledMemory, MayBeGivenBackOnAnotherThread) {

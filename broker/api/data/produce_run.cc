@@ -111,7 +111,7 @@ struct ProduceFrame {
 
 protocol::Result<std::unique_ptr<OwnedProduce>> own_produce(const RequestContext& context) {
   auto owned = std::make_unique<OwnedProduce>();
-  auto frame = std::make_shared<ProduceFrame>();
+  auto frame = std::allocate_shared<ProduceFrame>(protocol::RecyclingAllocator<ProduceFrame>());
   if (context.frame_memory != nullptr) {
     frame->memory.swap(*context.frame_memory);
     owned->body = context.body;

@@ -16,6 +16,7 @@
 #include "broker/partition/produce_appender.h"
 #include "broker/partition/store_set.h"
 #include "broker/partition/transaction_guard.h"
+#include "protocol/base/recycled_memory.h"
 #include "protocol/messages/00_produce.h"
 #include "protocol/records/batch_validation.h"
 #include "storage/batch_loan.h"
@@ -35,6 +36,9 @@ struct OwnedProduce {
   protocol::MutableBytes body;
   protocol::Arena arena;
   protocol::ProduceRequest message;
+
+  static void* operator new(std::size_t bytes) { return protocol::take_recycled(bytes); }
+  static void operator delete(void* block, std::size_t bytes) noexcept { protocol::give_recycled(block, bytes); }
 };
 
 /// Takes over the buffer that the request was received into, and decodes it. A small request that lies in the loop's
@@ -73,6 +77,9 @@ class ProduceRun {
   ProduceRun(const RequestContext& context, std::unique_ptr<OwnedProduce> owned);
   ProduceRun(ProduceRun&&) = default;
   ProduceRun& operator=(ProduceRun&&) = delete;
+
+  static void* operator new(std::size_t bytes) { return protocol::take_recycled(bytes); }
+  static void operator delete(void* block, std::size_t bytes) noexcept { protocol::give_recycled(block, bytes); }
 
   /// Judges every part, and puts right what the broker writes into batches. Any loop.
   void check(LoopTools& tools, const Permissions& permissions);
