@@ -39,6 +39,8 @@ Result<std::size_t> SocketChannel::try_read(protocol::MutableBytes into) {
 
 Result<std::size_t> SocketChannel::try_write(std::span<const protocol::ByteView> pieces) {
   if (tls_) return tls_->try_write(pieces);
+  if (pieces.size() == 1)  // spares the kernel the copies of a message header and a vector
+    return transferred(::send(descriptor_, pieces[0].data(), pieces[0].size(), MSG_DONTWAIT | MSG_NOSIGNAL));
   std::array<iovec, kWritePiecesMax> vectors;
   msghdr message{};
   message.msg_iov = vectors.data();
