@@ -33,11 +33,12 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "tls": ["security --cases tls --bytes 256MiB --jvm-warm-up 30"],
     "share-groups": ["share --cases backlog --records 2000000 --jvm-warm-up 30", "share --cases idle --no-kafka --seconds 5"],
     "tags": ["tags --records 4000000"],
+    "schedule": ["schedule --cases lateness,burst", "schedule --cases waiting,failover,idle"],
     "clusters": ["cluster throughput failover --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB --jvm-warm-up 45",
                  "cluster paused --only braid --seconds 2 --warm-up 0.5",
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
 }
-WITHOUT_SINGLE_KAFKA = ("cores", "tags", "clusters")
+WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "clusters")
 
 
 def program_revision() -> str:

@@ -14,7 +14,7 @@ import tempfile
 import unittest
 import unittest.mock
 
-from bench import commands, json_output, method, page, publish
+from bench import arguments, commands, json_output, method, page, publish
 from bench.__main__ import run_benchmark
 from bench.lab import Lab, Run
 from bench.processes import Child, Failed
@@ -166,6 +166,13 @@ class CommandLine(RunnerCase):
         runner.send_signal(number)
         eventually(lambda: all(servers.birth(pid) != born for pid, born in children.items()), "the children to end")
         return runner.wait(PATIENCE_SECONDS)
+
+    def test_dev_accepts_and_describes_every_benchmark(self):
+        script = (arguments.ROOT / "dev").read_text()
+        accepted = next(line for line in script.splitlines() if line.strip().startswith("micro | "))
+        for name in commands.BENCHMARKS:
+            self.assertIn(f"| {name} |", accepted)
+            self.assertIn(f"\n  bench {name} ", script)
 
     def test_sigterm_leaves_no_process_and_no_data(self):
         self.assertEqual(self.ended_by(signal.SIGTERM), 128 + signal.SIGTERM)
