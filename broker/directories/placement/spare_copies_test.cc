@@ -12,6 +12,7 @@
 
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/replication/service/limits.h"
 #include "broker/testing/memory_volumes.h"
 #include "broker/testing/test_requests.h"
 #include "storage/inspect/read_only_files.h"
@@ -111,7 +112,10 @@ TEST_F(DivergedCopies, AFullDiskKeepsTheCopyAndHoldsBackAMoveUntilTheRecordsAreS
   storage::MemoryFileSystem& disk = volumes.shard("/b");
   const storage::DiskSpace space = *disk.space();
   const std::uint64_t used_bytes = space.total_bytes - space.available_bytes;
-  disk.set_capacity(used_bytes + used_bytes / 40);              // less than side files leave free
+  // The store replaces its preallocated files at startup. Even without them, less is free than side files leave free.
+  const std::uint64_t ballast_bytes = (kSideFileHeadroomDivisor + 2) * used_bytes;
+  ASSERT_TRUE((*disk.open("ballast", {.mode = storage::OpenMode::kCreate}))->allocate(0, ballast_bytes).has_value());
+  disk.set_capacity(ballast_bytes + used_bytes + used_bytes / 40);
   const auto removals = std::make_shared<std::atomic<int>>(0);  // each failed attempt begins and ends with one
   disk.observe([removals](const storage::MemoryCall& call) {
     if (call.path.ends_with(".part")) ++*removals;
