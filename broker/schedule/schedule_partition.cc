@@ -7,6 +7,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/data_directory.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/replication/protocol/safety_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "broker/schedule/schedule_router.h"
@@ -14,6 +15,15 @@
 #include "protocol/wire/reader.h"
 
 namespace braid::broker {
+namespace {
+
+bool accepts_deliveries(const MetadataImage& image, const TopicImage& target, std::int32_t index) {
+  if (image.leader(target, index) < 0) return false;
+  const PartitionState* const state = image.clustered() ? target.partitions.find(index) : nullptr;
+  return state == nullptr || (accepts_appends(*state) && has_enough_replicas(*state));
+}
+
+}  // namespace
 
 std::string timer_index_path(const ScheduleKey& key) {
   return std::string(kTimerIndexFolder) + "/" + protocol::to_text(key.topic) + "." + std::to_string(key.partition);
@@ -42,17 +52,31 @@ void SchedulePartition::lead() {
   is_leader_ = true;
   ++term_;
   status_ = {.partition = key_.partition, .is_loading = partition_->view().end.value > 0};
+  scanned_end_ = partition_->view().start.value;
+  log_end_ = partition_->view().end.value;
   start_if_needed();
 }
 
 void SchedulePartition::resign() {
+  if (is_leader_ && context_.metadata.image()->find(key_.topic) == nullptr) report_deleted_records();
   is_leader_ = false;
   ++term_;
   if (partition_ != nullptr) partition_->set_retained_from(storage::Offset{0});
   wake();
 }
 
+/// The log may be gone already. Offsets that were not scanned count as waiting, so the figure is an upper bound.
+void SchedulePartition::report_deleted_records() {
+  const std::int64_t unscanned = std::max<std::int64_t>(0, log_end_ - scanned_end_);
+  const std::int64_t dropped = status_.waiting + unscanned;
+  if (dropped == 0) return;
+  context_.records[static_cast<std::size_t>(ScheduleFate::kDeleted)] += static_cast<std::uint64_t>(dropped);
+  report(std::string("the topic was deleted with ") + (unscanned > 0 ? "up to " : "") + std::to_string(dropped) +
+         " waiting records, which are not delivered");
+}
+
 void SchedulePartition::partition_changed(std::size_t /*bytes*/) {
+  if (is_leader_) log_end_ = partition_->view().end.value;
   start_if_needed();
   wake();
 }
@@ -159,7 +183,7 @@ void SchedulePartition::prepare(ScheduleStep& step) const {
   facts.steady = context_.lane.clock().now();
   const auto image = context_.metadata.image();
   const TopicImage* const target = find_schedule_target(*image, key_.topic);
-  facts.target_has_leader = target != nullptr && image->leader(*target, key_.partition) >= 0;
+  facts.target_is_writable = target != nullptr && accepts_deliveries(*image, *target, key_.partition);
   if (target != nullptr) {
     const protocol::BatchRules& rules = target->settings->rules;
     facts.target_batch_bytes_max = std::min(rules.batch_bytes_max, rules.decompressed_bytes_max);
@@ -182,6 +206,7 @@ void SchedulePartition::publish(ScheduleStep& step) {
 
   context_.memory_entries -= std::exchange(memory_entries_, step.scheduler.memory_entries());
   context_.memory_entries += memory_entries_;
+  scanned_end_ = std::max(step.scheduler.scanned_end(), step.facts.log_start);
   const ScheduleStatus before = std::exchange(status_, step.scheduler.status());
   if (!status_.problem.empty() && status_.problem != before.problem &&
       context_.problem_rate.admit(context_.lane.clock().now()))

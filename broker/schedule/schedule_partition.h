@@ -43,6 +43,7 @@ class SchedulePartition final : public Follower, public std::enable_shared_from_
  private:
   void partition_changed(std::size_t bytes) override;
   void partition_removed() override;
+  void report_deleted_records();
   void start_if_needed();
   static boost::asio::awaitable<void> run(std::shared_ptr<SchedulePartition> self);
   boost::asio::awaitable<void> run_scheduler();
@@ -63,6 +64,8 @@ class SchedulePartition final : public Follower, public std::enable_shared_from_
   bool is_running_ = false;
   std::size_t memory_entries_ = 0;
   ScheduleStatus status_;
+  std::int64_t scanned_end_ = 0;  // status_ counts the waiting records below this offset
+  std::int64_t log_end_ = 0;
 };
 
 }  // namespace braid::broker

@@ -113,7 +113,7 @@ class Simulation {
         return fail_target_over();
       case 4:
         world_.target_error = chance(50) ? ErrorCode::kKafkaStorageError : ErrorCode::kNotLeaderOrFollower;
-        world_.target_has_leader = chance(50);
+        world_.target_is_writable = chance(50);
         return;
       case 5:
         world_.coordinator_error = ErrorCode::kCoordinatorNotAvailable;
@@ -151,7 +151,7 @@ class Simulation {
 
   void heal() {
     world_.target_error = world_.coordinator_error = ErrorCode::kNone;
-    world_.target_has_leader = true;
+    world_.target_is_writable = true;
     for (std::size_t number = 0; number < world_.brokers.size(); ++number) {
       world_.brokers[number].files.set_capacity(UINT32_MAX);
       if (std::abs(world_.brokers[number].clock_offset_ms) > 1000) world_.set_clock(number, 0);

@@ -135,8 +135,8 @@ bool Scheduler::plan_round() {
     return false;
   }
   if (facts_.steady < std::max(next_round_at_, retry_.at())) return false;
-  if (!facts_.target_has_leader) {  // the records can still be cancelled, which those of a round cannot
-    retry_.failed(facts_.steady, "the target partition has no leader");
+  if (!facts_.target_is_writable) {  // the records can still be cancelled, which those of a round cannot
+    retry_.failed(facts_.steady, "the target partition has no leader or too few in-sync replicas");
     return false;
   }
   const std::vector<TimerEntry> due = waiting_.pop(due_ms_max);

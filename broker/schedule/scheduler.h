@@ -28,6 +28,8 @@ class Scheduler {
   ScheduleStatus status() const;
   /// Retention may delete the records below this offset.
   std::int64_t retained_from() const { return stored_floor_; }
+  /// The waiting records of status() include those below this offset.
+  std::int64_t scanned_end() const { return waiting_.scanned_end(); }
   /// The timers and tombstones in memory.
   std::size_t memory_entries() const { return waiting_.index().memory_entries() + waiting_.index().tombstone_count(); }
   ScheduleEvents take_events() { return std::exchange(events_, {}); }

@@ -32,7 +32,7 @@ struct ScheduleFacts {
   std::int32_t leader_epoch = 0;
   std::vector<storage::EpochStart> epochs = {};
 
-  bool target_has_leader = true;
+  bool target_is_writable = true;
   std::size_t target_batch_bytes_max = 0;
 
   // This partition's share of the broker's memory.

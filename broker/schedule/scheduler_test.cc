@@ -197,12 +197,12 @@ TEST_F(Scheduling, ATombstoneCancelsOnlyEarlierRecordsInMemoryAndOnDisk) {
 }
 
 TEST_F(Scheduling, DueRecordsCanBeCancelledWhileTheTargetHasNoLeader) {
-  target_has_leader = false;
+  target_is_writable = false;
   produce({due_record(kWorldBeginMs, "a", "key"), due_record(kWorldBeginMs, "b")});
   run_for(5000);
-  EXPECT_EQ(scheduler().status().problem, "the target partition has no leader");
+  EXPECT_EQ(scheduler().status().problem, "the target partition has no leader or too few in-sync replicas");
   produce({cancellation("key")});
-  target_has_leader = true;
+  target_is_writable = true;
   run_for(2000);
   EXPECT_EQ(values(), "b");
 }

@@ -55,6 +55,13 @@ class OneBroker(ScheduleCase):
         self.assertRegex(self.braid("topic describe shown-later"), rf"WAITING +NEXT-DUE +LATENESS-MS.*\n0 +3 +{iso_time(due)} +0 +0 +ok\n1 +0 +- ")
         self.assertNotIn("WAITING", self.braid("topic describe shown"))
 
+    def test_delete_says_how_many_waiting_records_it_drops(self):
+        self.create("gone", "--partitions 2")
+        self.braid("topic produce gone-later --partition 1 --delay 1h", stdin=b"a\nb\n")
+        self.await_waiting("gone-later", [0, 2])
+        self.assertEqual(self.json("topic delete gone-later gone"),
+                         [{"topic": "gone-later", "deleted": True, "dropped_waiting_records": 2}, {"topic": "gone", "deleted": True}])
+
     def test_a_copied_record_gets_the_new_due_time(self):
         self.create("copied")
         self.braid("topic produce copied-later --delay 1h", stdin=b"a\n")

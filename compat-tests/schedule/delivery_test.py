@@ -35,6 +35,11 @@ def await_waiting(broker, count, index=0):
     return eventually(status, f"{count} waiting records")
 
 
+def assert_dropped_with_topic(broker, count):
+    eventually(lambda: Page(broker.http_get("/metrics")).value("braid_schedule_records_total", outcome="deleted") == count, "the metric")
+    eventually(lambda: f"the topic was deleted with {count} waiting records" in broker.log(), "the log line")
+
+
 class DeliveryCase(unittest.TestCase):
     def producer(self, **settings):
         producer = confluent_kafka.Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True, "retry.backoff.ms": 10,
@@ -128,6 +133,7 @@ class SingleBroker(DeliveryCase):
         await_waiting(self.broker, 20)
         self.assertEqual(self.admin.delete("later"), 0)
         eventually(lambda: not indexes(), "the index to be removed")
+        assert_dropped_with_topic(self.broker, 20)
 
 
 class InACluster(DeliveryCase):
@@ -146,6 +152,23 @@ class InACluster(DeliveryCase):
             brokers[node].await_ready()
         self.send(self.producer(), [(None, "last", first + 2500)])
         self.assertEqual(self.consume_until("last"), [*map(str, range(500)), "last"])
+
+        # While the target lacks in-sync replicas, a due record can still be cancelled.
+        self.assertEqual([admin.delete("later"), admin.delete("t")], [0, 0])
+        self.assertEqual(admin.create("t", on=[[3, 2]], configs={"min.insync.replicas": 2}), 0)
+        self.assertEqual(admin.create("later", on=[[3]], configs={"schedule.target": "t"}), 0)
+        brokers[2].kill()
+        eventually(lambda: admin.partitions("t")[0]["isr_nodes"] == [3], "the ISR to shrink")
+        producer = self.producer()
+        self.send(producer, [("gone", "cancelled", first), (None, "kept", first), (None, "far", first + HOUR_MS)])
+        eventually(lambda: "in-sync" in (await_waiting(brokers[3], 3)["problem"] or ""), "delivery to be blocked")
+        self.send(producer, [("gone", None, 0)])
+        await_waiting(brokers[3], 2)
+        brokers[2].start()
+        self.assertEqual(self.consume_until("kept"), ["kept"])
+        await_waiting(brokers[3], 1)
+        self.assertEqual(admin.delete("later"), 0)
+        assert_dropped_with_topic(brokers[3], 1)
 
 
 if __name__ == "__main__":

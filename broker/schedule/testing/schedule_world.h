@@ -211,7 +211,7 @@ class ScheduleWorld {
   protocol::ErrorCode coordinator_error = protocol::ErrorCode::kNone;
   protocol::ErrorCode target_error = protocol::ErrorCode::kNone;
   std::int32_t coordinator_known_epoch = 0;  // its metadata may be behind
-  bool target_has_leader = true;
+  bool target_is_writable = true;
   std::optional<std::int64_t> corrupt_offset;
   std::vector<ScheduleCall> delayed_calls;
 
@@ -239,7 +239,7 @@ class ScheduleWorld {
     facts.now = {kWorldBeginMs + elapsed_ms + broker.clock_offset_ms};
     facts.steady = steady();
     facts.log_start = log.start;
-    facts.target_has_leader = target_has_leader;
+    facts.target_is_writable = target_has_leader;
     facts.target_batch_bytes_max = target_bytes_max;
     facts.memory_timers_max = memory_timers_max;
     facts.round_bytes_max = round_bytes_max;

@@ -109,4 +109,20 @@ std::string describe_schedule(ClientSession& session, const client::TopicMetadat
   return "\n" + text_table(rows, {"partition", "waiting", "next_due", "lateness_ms", "last_lateness_ms", "status"});
 }
 
+std::optional<std::int64_t> count_waiting_records(ClientSession& session, const std::string& topic) {
+  const auto configs = client::describe_topic_configs(session.cluster, topic, session.deadline());
+  if (configs.has_error() || schedule_setting(*configs, "schedule.target").empty()) return std::nullopt;
+  const auto metadata = session.find_topic(topic);
+  if (metadata.has_error()) return std::nullopt;
+  std::int64_t waiting = 0;
+  for (const auto& [leader_id, led] : metadata->by_leader(metadata->all_partitions())) {
+    const auto statuses = request_schedule_status(session, leader_id, topic);
+    if (statuses.has_error() || std::ranges::any_of(*statuses, &ScheduleStatus::is_loading))
+      session.note(fmt::format("warning: not all waiting records of {} could be counted", topic));
+    if (statuses.has_error()) continue;
+    for (const ScheduleStatus& status : *statuses) waiting += status.waiting;
+  }
+  return waiting;
+}
+
 }  // namespace braid::broker

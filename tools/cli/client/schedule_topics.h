@@ -40,4 +40,7 @@ class DueStamp {
 std::string describe_schedule(ClientSession& session, const client::TopicMetadata& topic,
                               const client::TopicConfigs& configs, boost::json::array& partitions);
 
+/// The waiting records that the topic's leaders report. Empty for any other topic, or if it cannot be described.
+std::optional<std::int64_t> count_waiting_records(ClientSession& session, const std::string& topic);
+
 }  // namespace braid::broker

@@ -162,6 +162,9 @@ Outcome<> run_topic_alter(ClientSession& session, const AlterTopicOptions& optio
 }
 
 Outcome<> run_topic_delete(ClientSession& session, const DeleteTopicsOptions& options) {
+  std::vector<std::optional<std::int64_t>> waiting;
+  waiting.reserve(options.topics.size());
+  for (const std::string& topic : options.topics) waiting.push_back(count_waiting_records(session, topic));
   TRY(const auto results, client::delete_topics(session.cluster, options.topics, session.deadline()));
   std::string text;
   std::string failures;
@@ -171,6 +174,9 @@ Outcome<> run_topic_delete(ClientSession& session, const DeleteTopicsOptions& op
     rows.push_back(json::object{{"topic", options.topics[i]}, {"deleted", result.has_value()}});
     if (result.has_value()) {
       text += fmt::format("Deleted topic {}.\n", options.topics[i]);
+      if (!waiting[i]) continue;
+      rows.back().as_object()["dropped_waiting_records"] = *waiting[i];
+      if (*waiting[i] > 0) text += fmt::format("Its {} waiting records will not be delivered.\n", *waiting[i]);
     } else if (!options.if_exists || result.error().code != ErrorCode::kUnknownTopicOrPartition) {
       failures.append(failures.empty() ? "" : "; ").append(result.error().message);
     }
