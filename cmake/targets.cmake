@@ -1,5 +1,6 @@
 # Rooms are named to the functions below, not files: what a file is for is said by its name, and a new one is found by the next build
-# (docs/decisions/builds_and_tests.md). x_test.cc is of the tests, x_fuzz.cc a fuzz target, main.cc or x_main.cc a program; all others are a library's.
+# (docs/internals/decisions/builds_and_tests.md). x_test.cc is of the tests, x_fuzz.cc a fuzz target, main.cc or x_main.cc a program;
+# all others are a library's.
 
 # braid_files(variable PATTERN folder ...): the files of these folders; without any, of this one.
 function(braid_files variable pattern)

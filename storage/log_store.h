@@ -19,8 +19,8 @@
 #include "storage/segment_policy.h"
 #include "storage/types.h"
 
-/// What the broker sees of a shard's storage, whatever the layout on disk. docs/storage.md tells the story; the rules
-/// below are those of store_contract_test, which every implementation passes.
+/// What the broker sees of a shard's storage, whatever the layout on disk. docs/internals/storage.md tells the story;
+/// the rules below are those of store_contract_test, which every implementation passes.
 namespace braid::storage {
 
 using protocol::Bytes;

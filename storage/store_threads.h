@@ -30,7 +30,7 @@ namespace braid::storage {
 ///       finish()
 ///
 /// While a group is on its way the next gathers: nobody waits on purpose, no timer is on the way to an acknowledgement,
-/// and a wake-up is paid for only by who finds the other asleep (docs/decisions/storage.md).
+/// and a wake-up is paid for only by who finds the other asleep (docs/internals/decisions/storage.md).
 ///
 /// A store that has ConcurrentWork gets two more threads, for block allocation and for background fsyncs.
 ///

@@ -239,7 +239,7 @@ def run(arguments):
     if action == "cpp":
         path.write_text(cpp_source(read_keys()), encoding="utf-8")
         return
-    for page, update in ((path / "configuration.md", with_tables), (path / "configuration_ignored.md", with_ignored_table)):
+    for page, update in ((path / "reference/configuration.md", with_tables), (path / "reference/configuration_ignored.md", with_ignored_table)):
         text = page.read_text(encoding="utf-8")
         if action == "docs":
             page.write_text(update(text), encoding="utf-8")

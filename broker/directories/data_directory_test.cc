@@ -87,7 +87,7 @@ TEST_F(DataDirectoryTest, IsRefusedWhenItIsAFile) {
   EXPECT_NE(problem(open()).find("cannot be created"), std::string::npos);
 }
 
-/// Both slots of an identity with another number at this place: docs/formats/commit_log.md.
+/// Both slots of an identity with another number at this place: docs/internals/formats/commit_log.md.
 std::string identity_with(std::string identity, std::size_t at, std::uint32_t number) {
   constexpr std::size_t kSlotBytes = 4096;
   const protocol::MutableBytes bytes = std::as_writable_bytes(std::span(identity));

@@ -8,7 +8,8 @@
 
 namespace braid::broker {
 
-/// The page in Prometheus' text form; docs/metrics.md lists what is on it. `before`: GrowthWindow's. Any thread.
+/// The page in Prometheus' text form; docs/reference/metrics.md lists what is on it. `before`: GrowthWindow's. Any
+/// thread.
 std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& before, const ProcessFigures& process);
 
 }  // namespace braid::broker

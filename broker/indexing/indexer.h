@@ -15,8 +15,8 @@
 namespace braid::broker {
 
 /// Builds the tag queues and the key index, and backfills tag hashes, from ordinary reads on a thread of its own. No
-/// request waits for it, and no answer depends on it: readers scan what it has not reached. docs/decisions/indexing.md
-/// gives the reasons. Belongs to the lane.
+/// request waits for it, and no answer depends on it: readers scan what it has not reached.
+/// docs/internals/decisions/indexing.md gives the reasons. Belongs to the lane.
 class Indexer {
  public:
   /// All arguments must outlive this object.

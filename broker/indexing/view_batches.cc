@@ -54,7 +54,7 @@ Result<protocol::Bytes> rebuild(const protocol::RecordBatch& batch, const Select
   return rebuilt;
 }
 
-/// A batch that clients skip. docs/decisions/indexing.md explains why there are two forms.
+/// A batch that clients skip. docs/internals/decisions/indexing.md explains why there are two forms.
 protocol::Bytes skip_marker(Offset offset, bool read_committed) {
   protocol::Bytes marker =
       protocol::build_end_txn_batch({.type = protocol::ControlType::kCommit}, {protocol::kNoTimestamp});

@@ -12,7 +12,7 @@
 #include "broker/metadata/records.h"
 #include "protocol/wire/reader.h"
 
-/// The metadata records of a cluster: docs/formats/metadata_log.md.
+/// The metadata records of a cluster: docs/internals/formats/metadata_log.md.
 namespace braid::broker {
 
 /// Adds or replaces a registration.

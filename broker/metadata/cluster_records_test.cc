@@ -53,7 +53,7 @@ class ClusterRecords : public testing::Test {
 TEST_F(ClusterRecords, PartitionsAreWrittenAsDocumented) {
   create("orders", 2);
   protocol::Bytes documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/metadata_log.md", "hex partitions"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/metadata_log.md", "hex partitions"))
     documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
   const PartitionState state{
       .replicas = {2, 3}, .isr = {2}, .broker_epoch = 9, .leader = 2, .leader_epoch = 4, .partition_epoch = 5};

@@ -10,7 +10,7 @@
 #include "broker/partition/mirror_state.h"
 #include "protocol/wire/reader.h"
 
-/// The metadata of mirrored topics, and what clients may not do with them: docs/migrating.md.
+/// The metadata of mirrored topics, and what clients may not do with them: docs/guides/migrating.md.
 namespace braid::broker {
 
 /// Appends the records that give a topic the fields of `state`. Partitions that `state` lacks stay as they are.

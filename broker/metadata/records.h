@@ -10,7 +10,7 @@
 
 namespace braid::broker {
 
-/// What a record of the metadata log says; the number stands in its value. docs/formats/metadata_log.md.
+/// What a record of the metadata log says; the number stands in its value. docs/internals/formats/metadata_log.md.
 enum class MetadataType : std::int16_t {
   kCluster = 1,
   kTopic = 2,         // exists, with so many partitions: also when they become more

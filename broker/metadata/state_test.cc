@@ -86,7 +86,8 @@ TEST_F(MetadataStateTest, CanBeSaidAgainInItsOwnRecords) {
 
 protocol::Bytes documented(std::string_view example) {
   protocol::Bytes bytes;
-  for (const auto& line : protocol::hex_examples("docs/formats/metadata_log.md", "hex " + std::string(example)))
+  for (const auto& line :
+       protocol::hex_examples("docs/internals/formats/metadata_log.md", "hex " + std::string(example)))
     bytes.insert(bytes.end(), line.bytes.begin(), line.bytes.end());
   return bytes;
 }

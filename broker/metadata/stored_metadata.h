@@ -11,7 +11,7 @@
 
 namespace braid::broker {
 
-/// A record of the local metadata partition. See docs/formats/metadata_log.md.
+/// A record of the local metadata partition. See docs/internals/formats/metadata_log.md.
 struct StoredMetadataRecord {
   std::string_view key;  // a constant; empty on a single broker
   protocol::Bytes value;

@@ -9,8 +9,8 @@
 
 namespace braid::broker {
 
-// The rules that keep tag views consistent with their sources: docs/tags.md. A source cannot be deleted while it has
-// views, so the name in view.source always means the topic that the view was created on.
+// The rules that keep tag views consistent with their sources: docs/guides/tags.md. A source cannot be deleted while it
+// has views, so the name in view.source always means the topic that the view was created on.
 
 /// The views of a topic, by name.
 std::vector<MetadataImage::TopicPointer> views_of(const MetadataImage& image, std::string_view source);

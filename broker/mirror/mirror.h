@@ -10,7 +10,7 @@ namespace braid::broker {
 
 class SourceFollower;
 
-/// Mirroring from another cluster, as the rest of the broker sees it: docs/decisions/mirroring.md. Lane only.
+/// Mirroring from another cluster, as the rest of the broker sees it: docs/internals/decisions/mirroring.md. Lane only.
 class Mirror {
  public:
   explicit Mirror(MirrorContext context);

@@ -12,7 +12,7 @@
 namespace braid::broker {
 
 /// Makes mirrored topics writable, in steps that the metadata records, so that any broker may fail on the way:
-/// docs/decisions/mirroring.md. It needs no source. Lane only.
+/// docs/internals/decisions/mirroring.md. It needs no source. Lane only.
 class Promoter {
  public:
   /// The context must outlive this object.

@@ -12,9 +12,9 @@
 
 namespace braid::broker {
 
-/// The decisions of `braid mirror promote`: docs/decisions/mirroring.md. It does no I/O and reads no clock. Its driver
-/// sends request() to any broker and passes the result to advance(), until that returns true or fails. All times are
-/// seconds on the driver's monotonic clock.
+/// The decisions of `braid mirror promote`: docs/internals/decisions/mirroring.md. It does no I/O and reads no clock.
+/// Its driver sends request() to any broker and passes the result to advance(), until that returns true or fails. All
+/// times are seconds on the driver's monotonic clock.
 class Promotion {
  public:
   struct Options {

@@ -48,7 +48,8 @@ struct MirroredPartition {
   bool has_caught_up = false;            // recorded before the batch that first reaches the source's end is appended
 };
 
-/// What the metadata says about a topic that is or was mirrored: docs/decisions/mirroring.md. Immutable once shared.
+/// What the metadata says about a topic that is or was mirrored: docs/internals/decisions/mirroring.md. Immutable once
+/// shared.
 struct MirrorState {
   protocol::Uuid source_id = {};  // unset if the source has no topic ids
   std::int32_t source_partitions = 0;

@@ -101,7 +101,7 @@ TEST(ProducerTransactions, MatchTheDocument) {
   Write{7, ControlType::kCommit, 2}.apply_to(table, 104);
   table.commit(Offset{104});
   protocol::Bytes documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/producer_state.md", "hex transactions"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/producer_state.md", "hex transactions"))
     documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
   EXPECT_EQ(protocol::to_hex(table.encode()), protocol::to_hex(documented));
   EXPECT_TRUE(table.encode_below(Offset{104}).empty());

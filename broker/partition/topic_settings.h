@@ -18,7 +18,7 @@ namespace braid::broker {
 enum class ReplicationMode : std::uint8_t;
 struct MirrorState;
 
-/// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
+/// A tag view stores nothing and serves the matching records of its source: docs/guides/tags.md.
 struct ViewSettings {
   std::string source;
   std::vector<std::string> tags;

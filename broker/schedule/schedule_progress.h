@@ -39,7 +39,7 @@ struct ScheduleRound {
   bool operator==(const ScheduleRound&) const = default;
 };
 
-/// What has become of the records of one schedule partition: docs/formats/schedule.md. A value.
+/// What has become of the records of one schedule partition: docs/internals/formats/schedule.md. A value.
 struct ScheduleProgress {
   /// No record below `end` whose key is at most `last` is waiting.
   struct Pair {

@@ -13,7 +13,7 @@
 namespace braid::broker {
 
 /// The private, unadvertised API by which a client asks a broker about the partitions of a schedule topic that it
-/// leads. Its requests have a version 1 header. The bodies are in docs/formats/schedule.md.
+/// leads. Its requests have a version 1 header. The bodies are in docs/internals/formats/schedule.md.
 inline constexpr std::int16_t kDescribeScheduleApiKey = 10'005;
 
 /// One partition of a schedule topic, as its leader sees it.

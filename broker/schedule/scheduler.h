@@ -11,7 +11,8 @@
 
 namespace braid::broker {
 
-/// Delivers the records of one schedule partition during one term of its leader: docs/decisions/schedule_topics.md.
+/// Delivers the records of one schedule partition during one term of its leader:
+/// docs/internals/decisions/schedule_topics.md.
 ///
 /// It has no clock and no sockets. Each step takes the facts and the outcome of the previous action, and returns the
 /// next action. Only its index uses files, so a step may wait for the disk. It may be destroyed between any two steps.

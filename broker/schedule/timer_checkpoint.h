@@ -8,7 +8,7 @@
 
 namespace braid::broker {
 
-/// Names the runs that hold every record below `scanned` that may still be waiting: docs/formats/schedule.md.
+/// Names the runs that hold every record below `scanned` that may still be waiting: docs/internals/formats/schedule.md.
 struct TimerCheckpoint {
   EpochedEnd scanned = {};
   std::vector<TimerRun::Summary> runs = {};

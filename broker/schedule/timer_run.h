@@ -36,8 +36,8 @@ struct TimerDirectory {
   std::string path_of(std::uint64_t run_id) const { return path + "/" + std::to_string(run_id) + ".run"; }
 };
 
-/// An immutable file of timers in the order of delivery, and a position in it: docs/formats/schedule.md. Only one
-/// block is in memory, and no descriptor stays open. Every call that takes a directory may wait for the disk, and
+/// An immutable file of timers in the order of delivery, and a position in it: docs/internals/formats/schedule.md. Only
+/// one block is in memory, and no descriptor stays open. Every call that takes a directory may wait for the disk, and
 /// reads fail with StorageErrc::corrupt if a checksum does not match.
 class TimerRun {
  public:

@@ -1,11 +1,11 @@
-"""The broker-level benchmarks of `./dev bench`. docs/benchmarking.md describes them.
+"""The broker-level benchmarks of `./dev bench`. docs/guides/benchmarking.md describes them.
 
     processes, deployment   child processes; Braid, Kafka and their clusters
     driver                  the load, which is `braid bench`
     method                  what is shared with `braid compare`: Kafka's launch and warm-up, CUBIC, the probe
     lab, results            alternating rounds; samples and their tables
     arguments, commands     the command line
-    publish, page           docs/performance.md
+    publish, page           docs/operations/performance.md
 
 Each other module is one benchmark, with SMOKE, add_options() and measure().
 """

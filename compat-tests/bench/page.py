@@ -1,4 +1,4 @@
-"""The generated blocks of docs/performance.md. The text between them is written by hand."""
+"""The generated blocks of docs/operations/performance.md. The text between them is written by hand."""
 
 import re
 

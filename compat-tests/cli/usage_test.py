@@ -31,7 +31,7 @@ class Help(CliCase):
             self.assertEqual(self.braid(f"help {command}"), self.braid(f"{command} --help"))
 
     def test_the_manual_names_every_subcommand_and_option(self):
-        man_page, reference = (ROOT / "packaging/braid.1").read_text().replace("\\-", "-"), (ROOT / "docs/command_line.md").read_text()
+        man_page, reference = (ROOT / "packaging/braid.1").read_text().replace("\\-", "-"), (ROOT / "docs/reference/command_line.md").read_text()
         for parent in ("topic", "group", "user", "acl", "quota", "config", "transaction", "cluster", "mirror"):
             for name in subcommands(self.braid(f"help {parent}")):
                 self.assertIn(name, man_page)

@@ -1,4 +1,4 @@
-"""The Python and Java programs in docs/delayed_delivery.md print what the page says, and not before it is due."""
+"""The Python and Java programs in docs/guides/delayed_delivery.md print what the page says, and not before it is due."""
 
 import concurrent.futures
 import contextlib
@@ -16,7 +16,7 @@ from harness.broker import Broker
 from harness.share_calls import configure_group
 from harness.transaction_calls import Session
 
-PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/delayed_delivery.md").read_text()
+PAGE = (pathlib.Path(__file__).resolve().parents[2] / "docs/guides/delayed_delivery.md").read_text()
 SETTINGS = {"offsets.topic.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1, "group.share.assignment.interval.ms": 0,
             "group.share.min.heartbeat.interval.ms": 200, "group.share.heartbeat.interval.ms": 200}
 RUN_SECONDS = 300

@@ -15,7 +15,7 @@ from client_program import CLIENTS
 from harness import fetched
 from harness.broker import Broker
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/quick_start.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/quick_start.md"
 ADDRESS = "127.0.0.1:9092"
 RUN_SECONDS = 300  # Go compiles first, on a slow machine
 SETTINGS = {"group.initial.rebalance.delay.ms": "0"}

@@ -115,7 +115,8 @@ class Runs(CompareTest):
             self.assertLess(lagging["commitlog"], lagging["partition"] + 0.9, "async writes stay in the page cache, unless blocks are being zeroed")
 
         page, readme = self.directory / PAGE, self.directory / "README.md"
-        page.parent.mkdir()
+        page.parent.mkdir(parents=True)
+        (self.directory / CHART).parent.mkdir()
         readme.write_text((ROOT / "README.md").read_text())
         page.write_text(f"above\n{BEGIN}outdated\n{END}below\n")
         before = page.read_text(), readme.read_text()

@@ -16,7 +16,7 @@ from harness.group_calls import GroupClient
 from harness.records_on_the_wire import delete_records, delete_topic
 from harness.wire import Client
 
-REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/http_api.md"
+REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/http_api.md"
 NO_CLEANING = {"log.initial.task.delay.ms": 3_600_000}
 ENTRY_HEADER_BYTES = 88
 STAMPED_BYTES = 16  # The broker sets the base offset and leader epoch.

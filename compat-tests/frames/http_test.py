@@ -1,4 +1,4 @@
-"""The pages of monitoring: what is on them, that docs/metrics.md says the same, and how the HTTP server is bounded."""
+"""The pages of monitoring: what is on them, that docs/reference/metrics.md says the same, and how the HTTP server is bounded."""
 
 import contextlib
 import http.client
@@ -17,7 +17,7 @@ from harness.share_calls import set_start_offsets
 from harness.transaction_calls import Session
 from harness.wire import Client, api_versions
 
-METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
+METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/metrics.md"
 HEADER_BYTES_MAX = 8 * 1024  # as broker/limits.h says
 MANY_BYTES = 500_000
 
@@ -160,7 +160,7 @@ class Metrics(unittest.TestCase):
         text = METRICS_PAGE.read_text(encoding="utf-8")
         table = text.split("<!-- metrics: begin -->\n")[1].split("<!-- metrics: end -->")[0].strip().splitlines()[2:]
         self.maxDiff = None
-        self.assertEqual(table, expected, "copy the lines that are served into docs/metrics.md")
+        self.assertEqual(table, expected, "copy the lines that are served into docs/reference/metrics.md")
 
 
 class Health(unittest.TestCase):

@@ -231,7 +231,7 @@ class Kubernetes(unittest.TestCase):
         self.assertEqual([name for (kind, name), each in OBJECTS.items() if kind == "Service" and not each["spec"].get("publishNotReadyAddresses")], [])
 
     def test_the_manuals_recipe_replaces_an_etcd_member_that_lost_its_volume(self):
-        recipe = re.search(r"## Replacing an etcd member.*?```sh\n(.*?)```", (HERE.parents[1] / "docs/deployment.md").read_text(), re.DOTALL)[1]
+        recipe = re.search(r"## Replacing an etcd member.*?```sh\n(.*?)```", (HERE.parents[1] / "docs/operations/deployment.md").read_text(), re.DOTALL)[1]
         members = [Pod("braid-etcd", index) for index in range(3)]
         with ContainerNetwork() as network:
             for pod in members:

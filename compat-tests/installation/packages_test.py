@@ -157,7 +157,7 @@ class Packages(unittest.TestCase):
 
     def test_the_version_names_the_release_and_the_format_version(self):
         release = output("dpkg-deb", "--field", self.deb, "Version").strip()
-        documented, = re.findall(r"format version of the data directory, (\d+)", (ROOT / "docs/formats/commit_log.md").read_text())
+        documented, = re.findall(r"format version of the data directory, (\d+)", (ROOT / "docs/internals/formats/commit_log.md").read_text())
         self.assertRegex(run("--version").stdout, rf"^braid {release} \(commit \w+\), format version {documented}\n$")
 
     def test_cmake_install_serves(self):

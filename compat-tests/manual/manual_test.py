@@ -27,7 +27,7 @@ class Manual(unittest.TestCase):
 
     def test_the_first_pages_have_commands_and_output(self):
         self.assertTrue(manual.has_commands("README.md"))
-        for page in ("docs/quick_start.md", "docs/tags.md", "docs/security.md"):
+        for page in ("docs/guides/quick_start.md", "docs/guides/tags.md", "docs/guides/security.md"):
             self.assertTrue(any(block.output and block.lines_to_run() for block in manual.blocks(page)), page)
 
 

@@ -26,7 +26,7 @@ from harness.server_process import ServerProcess, clean_environment, wait_until
 from harness.transaction_calls import Producer, Session
 
 BLOCK_SECONDS = 300
-CLUSTER_PAGES = {"docs/benchmarking.md": 3, "docs/cluster.md": 3, "docs/cluster_operations.md": 4}
+CLUSTER_PAGES = {"docs/guides/benchmarking.md": 3, "docs/operations/cluster.md": 3, "docs/operations/cluster_operations.md": 4}
 FEW_PARTITIONS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "group.initial.rebalance.delay.ms": 0}
 KAFKA_TOOLS = {"acls": "AclCommand", "cluster": "ClusterTool", "configs": "ConfigCommand", "console-consumer": "consumer.ConsoleConsumer",
                "console-producer": "ConsoleProducer", "consumer-groups": "consumer.group.ConsumerGroupCommand", "features": "FeatureCommand",

@@ -269,7 +269,7 @@ class Settings(unittest.TestCase):
             self.assertIn(setting.partition("=")[0], done.stderr)
 
     def test_the_way_back_excludes_every_topic_key_that_kafka_refuses(self):
-        patterns = re.search(r"config.properties.exclude=(.*)", (ROOT / "docs/migrating.md").read_text().replace("\\\n", ""))[1].split(",")
+        patterns = re.search(r"config.properties.exclude=(.*)", (ROOT / "docs/guides/migrating.md").read_text().replace("\\\n", ""))[1].split(",")
         own = re.findall(r'"(.*?)"', re.search(r"OWN_TOPIC_KEYS = \((.*?)\)", (ROOT / "broker/config/generate_key_table.py").read_text(), re.S)[1])
         self.assertIn("tag.header", own)
         self.assertEqual([key for key in own if not any(re.fullmatch(pattern.strip(), key) for pattern in patterns)], [])

@@ -211,7 +211,7 @@ class FromKafka(KafkaCase):
             name = committable["transactional_id"]
             self.assertEqual(ours.describe(name), theirs.describe(name))
             for version in (3, 4, 5):
-                # Braid fences a version 2 commit after an abort, where Kafka returns INVALID_TXN_STATE: docs/kafka_differences.md.
+                # Braid fences a version 2 commit after an abort, where Kafka returns INVALID_TXN_STATE: docs/reference/kafka_differences.md.
                 expected = FENCED if (key, version) == ((2, False), 5) else recommit(theirs, committable, version)
                 self.assertEqual(recommit(ours, committable, version), expected, (key, version))
 
@@ -245,7 +245,7 @@ class FromKafka(KafkaCase):
         ours.create("orders", 3, {"tag.header": "tag", "flush.mode": "async", "index.enable": "true", "retention.ms": -1})
         send(ours, "orders", keyed(("k", "book")), 2)
         port = self.server(kafka_applications.SourceKafka, "kafka", KAFKA)
-        documented, = re.findall(r"```properties\n(.*?)```", (HERE.parents[1] / "docs/migrating.md").read_text(), re.S)
+        documented, = re.findall(r"```properties\n(.*?)```", (HERE.parents[1] / "docs/guides/migrating.md").read_text(), re.S)
         settings = {"braid.bootstrap.servers": braid.address, "kafka.bootstrap.servers": f"{HOST}:{port}", "plugin.discovery": "service_load",
                     **{f"kafka.{key}": value for key, value in kafka_applications.WORKER.items()}}
         file = kafka_applications.Workspace(braid.address, self.folder).properties(settings, documented)

@@ -2,7 +2,7 @@
 """The long versions of everything: `./dev full [WORD ...]`, hours on two cores.
 
 It goes on where it was interrupted: a part that passed at this revision is not run again. WORD: the parts with one of them in their names, whether
-they passed or not. After each part it replaces that part's rows in docs/test_results.md, which is committed with the change that it speaks for.
+they passed or not. After each part it replaces that part's rows in docs/internals/test_results.md, which is committed with the change that it speaks for.
 
 BRAID_FUZZ_SECONDS is the time for each fuzz target (600), BRAID_FULL_SEEDS are the seeds of the conformance runs (1 2 3 4 5), BRAID_FULL_MIXES says how
 many mixes of random requests Apache Kafka and Braid are asked (300).
@@ -206,7 +206,7 @@ def without_seeds(detail: str) -> str:
 def with_rows(page: str, rows: list[tuple[str, Outcome]]) -> str:
     """The page with these rows in its table of steps. A row replaces the one of the same name; the others stay."""
     before, head, rest = page.partition(TABLE_HEAD)
-    assert head, "docs/test_results.md has no table of steps"
+    assert head, "docs/internals/test_results.md has no table of steps"
     old = list(itertools.takewhile(lambda line: line.startswith("|"), rest.splitlines(keepends=True)))
     table = {line.split("|")[1].strip(): line for line in old}
     for revision, outcome in rows:
@@ -216,7 +216,7 @@ def with_rows(page: str, rows: list[tuple[str, Outcome]]) -> str:
 
 
 def write_summary(part):
-    page = ROOT / "docs/test_results.md"
+    page = ROOT / "docs/internals/test_results.md"
     page.write_text(with_rows(page.read_text(), rows_of(part)))
     say(f"wrote {page.relative_to(ROOT)}")
 

@@ -74,7 +74,7 @@ class Steps(unittest.TestCase):
     def test_a_result_replaces_its_row_and_keeps_the_rest_of_the_page(self):
         page = full.with_rows(f"text\n{full.TABLE_HEAD}| a | old |\n| b | kept |\n\nmore\n", [("abc", steps.Outcome("a", 3, 1, 0, 7, "x|y; seed 12"))])
         self.assertEqual(page, f"text\n{full.TABLE_HEAD}| a | 3 passed, 1 failed, 0 not run | 7 | abc | x/y |\n| b | kept |\n\nmore\n")
-        self.assertIn(full.TABLE_HEAD, (steps.ROOT / "docs/test_results.md").read_text())
+        self.assertIn(full.TABLE_HEAD, (steps.ROOT / "docs/internals/test_results.md").read_text())
 
 
 class Stages(unittest.TestCase):

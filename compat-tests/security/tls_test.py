@@ -154,7 +154,7 @@ class Tls(unittest.TestCase):
             self.assertEqual(polite.socket.unwrap().recv(1), b"")
 
     def test_the_metrics_are_documented(self):
-        guide = (pathlib.Path(__file__).resolve().parents[2] / "docs/authentication.md").read_text()
+        guide = (pathlib.Path(__file__).resolve().parents[2] / "docs/operations/authentication.md").read_text()
         with SecureBroker() as broker:
             served = re.findall(r"^# TYPE (\w*(?:authentication|expired_connections|_tls_)\w*)", broker.metrics(), re.MULTILINE)
         self.assertEqual(served, re.findall(r"^\| `((?:kafka|braid)_\w+)`", guide, re.MULTILINE))

@@ -9,7 +9,7 @@ import scope
 from judging import Judged, judge
 from suite import PASS
 
-PAGE = recorded.ROOT / "docs/compatibility.md"
+PAGE = recorded.ROOT / "docs/reference/compatibility.md"
 
 
 @dataclasses.dataclass

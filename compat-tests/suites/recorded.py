@@ -1,4 +1,4 @@
-"""braid.tsv: each test's latest result on Braid, with the revision that it ran on. docs/compatibility.md is generated from it."""
+"""braid.tsv: each test's latest result on Braid, with the revision that it ran on. docs/reference/compatibility.md is generated from it."""
 
 import dataclasses
 import pathlib

@@ -1,4 +1,4 @@
-# etcd, three brokers, Prometheus and Grafana on one machine; see docs/deployment.md.
+# etcd, three brokers, Prometheus and Grafana on one machine; see docs/operations/deployment.md.
 # Nothing authenticates its clients, so the ports are published on 127.0.0.1 only.
 name: braid
 

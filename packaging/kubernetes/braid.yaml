@@ -1,4 +1,4 @@
-# Three brokers and three etcd members, for Kubernetes 1.28 or later; see docs/deployment.md. Replace the two image names.
+# Three brokers and three etcd members, for Kubernetes 1.28 or later; see docs/operations/deployment.md. Replace the two image names.
 apiVersion: v1
 kind: Service
 metadata:

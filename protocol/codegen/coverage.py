@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/protocol_coverage.md: every request type of Kafka, and how far this project goes with it.
+"""Writes docs/reference/protocol_coverage.md: every request type of Kafka, and how far this project goes with it.
 
 usage: coverage.py [--check]        with --check: exit status 1 if the page is not current, or if broker/api/skipped.md
                                     does not give a reason for each API that is not served, and for no other
@@ -18,7 +18,7 @@ from generate import load_all
 from names import pascal_case
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-PAGE = ROOT / "docs" / "protocol_coverage.md"
+PAGE = ROOT / "docs/reference/protocol_coverage.md"
 SKIPPED = ROOT / "broker" / "api" / "skipped.md"
 NAMED = re.compile(r"(\w+) \((\d+)\)")
 CAPPED = re.compile(r"up_to\((\d+), whole\(ApiKey::k(\w+)")
@@ -28,7 +28,7 @@ _INTRODUCTION = """\
 
 This page lists every API of Apache Kafka 4.4. `protocol/codegen/coverage.py` generates it, and a test checks that it is current.
 
-- **served**: Braid implements the API and advertises it in ApiVersions. [Unsupported APIs](../broker/api/skipped.md) explains the others.
+- **served**: Braid implements the API and advertises it in ApiVersions. [Unsupported APIs](../../broker/api/skipped.md) explains the others.
 - **messages**: Braid's codec encodes and decodes all versions of the request and the response.
 - **listeners**: the listeners on which Kafka serves the API. Braid has no controller listener.
 

@@ -4,7 +4,7 @@
 usage: import_from_kafka.py [--release X.Y.Z] [--jars FOLDER] [--out FOLDER] [--check]
 
 FOLDER of --jars (default: Maven's local repository) is searched for the jars of kafka-clients and of the group,
-transaction and share coordinator; docs/adding_an_api.md says how to get them. With --check nothing is written: the exit
+transaction and share coordinator; docs/internals/adding_an_api.md says how to get them. With --check nothing is written: the exit
 status is 1 when the text would change, 77 when a jar is missing. A leading block of `#` lines in an existing file is kept.
 """
 
@@ -124,7 +124,7 @@ def find_jar(folder, name, release):
     for suffix in ("", "_2.13"):
         for path in sorted(folder.rglob(f"{name}{suffix}-{release}.jar")):
             return path
-    raise JarMissing(f"no {name}-{release}.jar below {folder}; docs/adding_an_api.md says how to get it")
+    raise JarMissing(f"no {name}-{release}.jar below {folder}; docs/internals/adding_an_api.md says how to get it")
 
 
 def import_all(folder, release):

@@ -27,7 +27,7 @@ struct EndTxnMarker {
 inline constexpr std::size_t kEndTxnBatchBytes = 78;
 
 /// A batch of one control record; never compressed. Stamp it like any other batch. Hex example:
-/// docs/formats/record_batch.md.
+/// docs/internals/formats/record_batch.md.
 Bytes build_end_txn_batch(const EndTxnMarker& marker, WallTime now);
 
 /// The type in a control record's key. Errc::malformed: no key, or one too short.

@@ -11,7 +11,7 @@
 namespace braid::protocol {
 
 /// The layout of a record batch (magic 2), big-endian: where each header field begins. Grammar, invariants and worked
-/// examples: docs/formats/record_batch.md.
+/// examples: docs/internals/formats/record_batch.md.
 namespace batch_layout {
 inline constexpr std::size_t kBaseOffset = 0;             // int64
 inline constexpr std::size_t kBatchLength = 8;            // int32, bytes from kPartitionLeaderEpoch to the end

@@ -1,5 +1,5 @@
 // The header view, patching in place, building and walking, against bytes that Kafka's own classes wrote: those of
-// docs/formats/record_batch.md.
+// docs/internals/formats/record_batch.md.
 #include "protocol/records/record_batch.h"
 
 #include <gtest/gtest.h>
@@ -22,7 +22,7 @@ namespace {
 /// The example of this name in the document; what follows // explains its line.
 Bytes documented(const std::string& name) {
   std::string hex;
-  for (const std::string& line : example_lines("docs/formats/record_batch.md", "hex " + name))
+  for (const std::string& line : example_lines("docs/internals/formats/record_batch.md", "hex " + name))
     hex += line.substr(0, line.find("//"));
   const auto bytes = from_hex(hex);
   EXPECT_TRUE(!hex.empty() && bytes.has_value()) << "no example " << name;

@@ -29,7 +29,7 @@ struct CleanerStatus {
 };
 
 /// Frees disk space. A round surveys the partitions, applies retention, and schedules compaction and relocation. These
-/// two take turns in short steps, between which further rounds run on time. See docs/retention.md.
+/// two take turns in short steps, between which further rounds run on time. See docs/operations/retention.md.
 class Cleaner {
  public:
   /// Runs on the lane before the store is served, and does not use the disk. The arguments must outlive this object.

@@ -13,7 +13,8 @@ namespace braid::storage {
 inline constexpr std::string_view kCleanerStatePath = "cleaner-state";
 
 /// Holds back the deletion of existing topics' records when the operator may not expect it. The period is counted in
-/// broker uptime, across restarts, so no change of the wall clock can end it. Format: docs/formats/relocation.md.
+/// broker uptime, across restarts, so no change of the wall clock can end it. Format:
+/// docs/internals/formats/relocation.md.
 struct GracePeriod {
   enum class Reason : std::uint8_t {
     kNone,

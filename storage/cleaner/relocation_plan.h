@@ -26,7 +26,7 @@ struct DiskPressure {
   bool full = false;               // records have been refused, so even a small gain is worth a move
 };
 
-/// A pure function. docs/retention.md describes the rules.
+/// A pure function. docs/operations/retention.md describes the rules.
 RelocationPlan plan_relocation(const Survey& survey, std::span<const SharedFile> files, DiskPressure pressure,
                                std::int64_t now_ms, std::int64_t retention_interval_ms);
 

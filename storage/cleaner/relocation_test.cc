@@ -145,7 +145,7 @@ TEST(RelocationEntry, MatchesTheDocumentAndRejectsEveryTruncation) {
                               .age_mark = {Offset{9}, 1000},
                               .epochs = {{LeaderEpoch{0}, Offset{5}}}};
   Bytes documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/relocation.md", "catalog-entry"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/relocation.md", "catalog-entry"))
     documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
   protocol::Compressor compressor;
   const auto batch_of = [&](std::size_t size) {

@@ -15,7 +15,7 @@
 
 namespace braid::storage {
 
-/// The shared log of a shard with its queues: docs/storage.md. Contract and threads: LogStore.
+/// The shared log of a shard with its queues: docs/internals/storage.md. Contract and threads: LogStore.
 class CommitLogStore final : public LogStore {
  public:
   /// Opens the store in the root of `files`, which outlives it; makes it when there is nothing. Recovers, takes a new

@@ -9,7 +9,7 @@
 
 #include "storage/types.h"
 
-/// The bytes of a compact ConsumeQueue, as docs/formats/consume_queue.md describes them. Pure; any thread.
+/// The bytes of a compact ConsumeQueue, as docs/internals/formats/consume_queue.md describes them. Pure; any thread.
 namespace braid::storage {
 
 inline constexpr std::size_t kCompactEntryBytes = 32;

@@ -22,7 +22,7 @@ constexpr LogPosition kAllSynced{INT64_MAX};
 constexpr const char* kFirstFile = "cq/orders/3.compact/00000000000000000000.batches";
 
 TEST(CompactFormat, EntriesAreTheDocumentsBytes) {
-  const auto examples = protocol::hex_examples("docs/formats/consume_queue.md", "hex batches");
+  const auto examples = protocol::hex_examples("docs/internals/formats/consume_queue.md", "hex batches");
   ASSERT_EQ(examples.size(), 3U);
   for (const protocol::HexExample& example : examples) {
     CompactEntry entry;

@@ -29,8 +29,9 @@ struct QueueScan {
   std::size_t bytes_wanted = 0;
 };
 
-/// The files of all consume queues of a shard, in both formats, as docs/formats/consume_queue.md describes them. It
-/// knows no queue by itself: callers say which, and up to where its files count; what lies beyond is never read.
+/// The files of all consume queues of a shard, in both formats, as docs/internals/formats/consume_queue.md describes
+/// them. It knows no queue by itself: callers say which, and up to where its files count; what lies beyond is never
+/// read.
 ///
 /// Reads: any thread. Everything else: maintenance, one call at a time, and only for what the log is synced beyond.
 /// Nothing is durable before FileSystem::sync_all (a sync a queue would cost more than all the rest). Errors of the

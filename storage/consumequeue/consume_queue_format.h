@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-/// The bytes of a consume queue, RocketMQ's to the bit: docs/formats/consume_queue.md has the grammar and hex examples.
-/// Pure; any thread.
+/// The bytes of a consume queue, RocketMQ's to the bit: docs/internals/formats/consume_queue.md has the grammar and hex
+/// examples. Pure; any thread.
 namespace braid::storage {
 
 /// One record in a consume queue, big-endian on disk. Unit i belongs to offset i; all records of a batch carry the same

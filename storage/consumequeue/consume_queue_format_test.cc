@@ -1,4 +1,4 @@
-// Exact bytes: those of docs/formats/consume_queue.md, and those that Apache RocketMQ wrote (fixtures/).
+// Exact bytes: those of docs/internals/formats/consume_queue.md, and those that Apache RocketMQ wrote (fixtures/).
 #include "storage/consumequeue/consume_queue_format.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@
 namespace braid::storage::consume_queue_format_test {
 namespace {
 
-constexpr const char* kDocument = "docs/formats/consume_queue.md";
+constexpr const char* kDocument = "docs/internals/formats/consume_queue.md";
 
 QueueUnit unit_of(const protocol::Bytes& bytes) { return decode(std::span(bytes).first<kQueueUnitBytes>()); }
 

@@ -7,7 +7,7 @@
 #include "storage/types.h"
 
 /// What stands beside a queue file: for each of its whole pages the greatest timestamp, so that a look-up by time reads
-/// one page and not all. docs/formats/consume_queue.md. Pure; any thread.
+/// one page and not all. docs/internals/formats/consume_queue.md. Pure; any thread.
 namespace braid::storage {
 
 /// Of one page on disk: timestamp 8, check 4, big-endian.

@@ -18,7 +18,7 @@ namespace braid::storage {
 /// Keeps some of many files open, and closes the least recently used one for the next. Operations take logarithmic
 /// time.
 ///
-/// Any thread: a mutex guards the table, never a call to the disk (docs/decisions/storage.md).
+/// Any thread: a mutex guards the table, never a call to the disk (docs/internals/decisions/storage.md).
 class OpenFiles {
  public:
   /// `files` outlives it. At most `files_max` > 0 are kept open; one more a thread while it uses a file that was closed

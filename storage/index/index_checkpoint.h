@@ -43,7 +43,7 @@ struct IndexFileInfo {
   std::map<IndexedId, Offset> ends = {};  // the file has entries of these partitions, below these offsets
 };
 
-/// Describes all index files of a shard: docs/formats/index_checkpoint.md. Without it, they are rebuilt.
+/// Describes all index files of a shard: docs/internals/formats/index_checkpoint.md. Without it, they are rebuilt.
 struct IndexCheckpoint {
   std::int64_t last_queue_id = 0;
   std::map<IndexedId, std::shared_ptr<const IndexedPartition>> partitions = {};

@@ -11,7 +11,7 @@
 
 namespace braid::storage {
 
-// The bytes of RocketMQ's IndexFile: docs/formats/index_file.md.
+// The bytes of RocketMQ's IndexFile: docs/internals/formats/index_file.md.
 
 inline constexpr std::string_view kIndexFileDirectory = "index";
 inline constexpr std::size_t kIndexFileHeaderBytes = 40;

@@ -153,7 +153,7 @@ TEST(IndexWriter, CorruptFilesAreErrorsRatherThanMissingMatches) {
 }
 
 void expect_documented(FileSystem& files, const std::string& path, const std::string& page) {
-  const auto examples = protocol::hex_examples("docs/formats/" + page, "hex");
+  const auto examples = protocol::hex_examples("docs/internals/formats/" + page, "hex");
   ASSERT_FALSE(examples.empty());
   for (const auto& example : examples) {
     Bytes stored(example.bytes.size());

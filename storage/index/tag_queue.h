@@ -15,8 +15,8 @@ namespace braid::storage {
 
 inline constexpr std::string_view kTagQueueDirectory = "tags";
 
-/// The offsets of one partition whose records have one tag hash (docs/formats/tag_queue.md). This value says which part
-/// of the files is valid. The files only grow, so any thread may read through a copy while another appends.
+/// The offsets of one partition whose records have one tag hash (docs/internals/formats/tag_queue.md). This value says
+/// which part of the files is valid. The files only grow, so any thread may read through a copy while another appends.
 struct TagQueue {
   std::int64_t hash = 0;
   std::int64_t id = 0;  // names the files; never reused

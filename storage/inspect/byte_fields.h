@@ -10,7 +10,7 @@
 #include "storage/inspect/inspect.h"
 #include "storage/inspect/json_row.h"
 
-/// What single bytes of the log mean, field by field, as docs/formats has it. Pure; any thread.
+/// What single bytes of the log mean, field by field, as docs/internals/formats has it. Pure; any thread.
 namespace braid::storage {
 
 /// One field as it stands in the file, true or not.

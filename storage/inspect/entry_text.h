@@ -28,7 +28,7 @@ class TopicNames {
   std::map<TopicId, std::string> names_;
 };
 
-/// batch, filler, created, …, as docs/formats/commit_log.md calls them.
+/// batch, filler, created, …, as docs/internals/formats/commit_log.md calls them.
 std::string_view name_of(EntryType type);
 
 /// What is wrong with an entry whose header is whole and whose payload is not.

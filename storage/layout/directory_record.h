@@ -16,7 +16,7 @@ using DirectoryId = protocol::Uuid;
 /// The name of the record in a shard's directory. A broker that has only ever had one data directory has no such file.
 inline constexpr const char* kDirectoryRecordPath = "directories";
 
-/// What ties the data directories of one broker together. The format is in docs/formats/directories.md.
+/// What ties the data directories of one broker together. The format is in docs/internals/formats/directories.md.
 struct DirectoryRecord {
   using PartitionName = std::pair<TopicId, std::int32_t>;
 

@@ -42,8 +42,8 @@ enum class RunState : std::uint8_t {
 };
 
 /// The file that lists the partitions: a journal in which a later entry replaces an earlier one of the same directory.
-/// It does the job of Kafka's offset checkpoints and producer snapshots. See docs/formats/partition_layout.md. One
-/// thread at a time.
+/// It does the job of Kafka's offset checkpoints and producer snapshots. See
+/// docs/internals/formats/partition_layout.md. One thread at a time.
 class Catalog {
  public:
   /// The file system must outlive the catalog.

@@ -22,9 +22,9 @@
 
 namespace braid::storage {
 
-/// Kafka's layout: a directory of segments for each partition (docs/formats/partition_layout.md). LogStore states the
-/// contract and the threads. Unlike in a shared log, a power loss may keep an unsynced batch of one partition and lose
-/// an earlier one of another. All other operations become durable only after every earlier append.
+/// Kafka's layout: a directory of segments for each partition (docs/internals/formats/partition_layout.md). LogStore
+/// states the contract and the threads. Unlike in a shared log, a power loss may keep an unsynced batch of one
+/// partition and lose an earlier one of another. All other operations become durable only after every earlier append.
 class PartitionStore final : public LogStore, public BackgroundWork {
  public:
   /// Opens and recovers the store in the root of `files`, or creates it. `files` must outlive the store. On failure,

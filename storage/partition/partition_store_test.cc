@@ -103,7 +103,7 @@ TEST(CatalogFormat, MatchesTheDocument) {
       {.end = Offset{2}, .bytes = 1000, .first_timestamp = 5, .timestamp_max = 5, .timestamp_max_offset = Offset{1}});
   expect_ok(Catalog(files, 0).commit({&entry, 1}));
   std::string expected;
-  for (const auto& line : protocol::hex_examples("docs/formats/partition_layout.md", "catalog"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/partition_layout.md", "catalog"))
     expected += protocol::as_text(line.bytes);
   EXPECT_EQ(text_of(files, kCatalogPath), expected);
 }

@@ -27,7 +27,7 @@ struct CompactionProgress {
   std::optional<std::int64_t> horizon_ms = {};  // when the next tombstone may be removed
 };
 
-/// The durable cleaning state of one partition. Format: docs/formats/relocation.md.
+/// The durable cleaning state of one partition. Format: docs/internals/formats/relocation.md.
 struct RelocationEntry {
   PartitionKey key = {};
   Offset start = {};     // the log start

@@ -11,7 +11,7 @@
 #include "protocol/wire/writer.h"
 #include "storage/types.h"
 
-/// File names and summaries of Kafka-format segments. See docs/formats/partition_layout.md.
+/// File names and summaries of Kafka-format segments. See docs/internals/formats/partition_layout.md.
 namespace braid::storage {
 
 inline constexpr const char* kLogSuffix = ".log";

@@ -1,5 +1,5 @@
 // What can happen where a log ends: torn writes, stale bytes, damage in the newest groups. One story a test; the rules
-// are those of docs/storage.md.
+// are those of docs/internals/storage.md.
 #include <gtest/gtest.h>
 
 #include <algorithm>

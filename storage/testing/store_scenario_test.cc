@@ -1,4 +1,4 @@
-// What can happen to a shared log, one story a test; the rules are those of docs/storage.md.
+// What can happen to a shared log, one story a test; the rules are those of docs/internals/storage.md.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -63,7 +63,7 @@ const CLI::App* add_restore_command(CLI::App& app, ServeOptions& options, Texts&
       ->capture_default_str();
   restore->footer(
       "Stop all brokers, run this once with the configuration of one of them, and start them again.\n"
-      "The data directory is not modified. See docs/cluster.md.\n\n"
+      "The data directory is not modified. See docs/operations/cluster.md.\n\n"
       "Exit codes: 0 restored, 1 refused or failed, 2 invalid usage or configuration.");
   return restore;
 }
@@ -90,7 +90,7 @@ void add_serve_options(CLI::App& serve, ServeOptions& options, Texts& texts) {
   serve.footer(
       "Precedence, highest first: --override, environment, configuration file, --default.\n"
       "KAFKA_KEY_NAME or KAFKA_CFG_KEY_NAME sets key.name ('.' is _, '_' is __, '-' is ___).\n"
-      "All keys: --print-config, and docs/configuration.md.\n\n"
+      "All keys: --print-config, and docs/reference/configuration.md.\n\n"
       "Exit codes: 0 clean shutdown, 1 failure or forced shutdown, 2 invalid usage or configuration.");
 }
 

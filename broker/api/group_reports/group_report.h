@@ -13,7 +13,7 @@
 namespace braid::broker {
 
 /// What the explorer wants to know of one broker's groups. The comments name the members of each report, whose items
-/// are those of docs/http_api.md.
+/// are those of docs/reference/http_api.md.
 struct GroupReportQuery {
   enum class Kind : std::uint8_t {
     kNames = 0,      // `total`, `loading`, and as `items` the names before `end` in sorted order

@@ -12,9 +12,9 @@ namespace braid::broker {
 /// metadata may be older than the sender's. A release adds at most one level.
 enum class FeatureLevel : std::int16_t {
   kInitial = 0,        // of a broker that announces no level
-  kFaultRecovery = 1,  // safety rules 11 to 13 of docs/decisions/replication.md
-  kMigration = 2,      // what docs/upgrading.md lists for level 2
-  kScheduling = 3,     // what docs/upgrading.md lists for level 3
+  kFaultRecovery = 1,  // safety rules 11 to 13 of docs/internals/decisions/replication.md
+  kMigration = 2,      // what docs/operations/upgrading.md lists for level 2
+  kScheduling = 3,     // what docs/operations/upgrading.md lists for level 3
 };
 
 inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kScheduling;

@@ -8,7 +8,7 @@
 #include "broker/cluster/model/feature_level.h"
 #include "storage/types.h"
 
-/// The metadata that replication depends on. docs/decisions/replication.md explains the protocol.
+/// The metadata that replication depends on. docs/internals/decisions/replication.md explains the protocol.
 namespace braid::broker {
 
 using BrokerId = std::int32_t;

@@ -11,7 +11,7 @@
 #include "broker/coordinator/runtime/coordinator_record.h"
 #include "protocol/base/result.h"
 
-/// The records of consumer groups in __consumer_offsets, in Kafka's formats: docs/formats/group_records.md.
+/// The records of consumer groups in __consumer_offsets, in Kafka's formats: docs/internals/formats/group_records.md.
 namespace braid::broker {
 
 enum class ConsumerRecordType : std::int16_t {

@@ -35,7 +35,7 @@ TEST(GroupRecords, AnOffsetIsWrittenAsKafkaWritesIt) {
 
 TEST(GroupRecords, TheDocumentsExampleIsWhatIsWritten) {
   const GroupRecord record = record_of_offset({"g", "t", 0}, {5, -1, "", 1'700'000'000'000, -1});
-  const auto lines = protocol::hex_examples("docs/formats/group_records.md", "hex");
+  const auto lines = protocol::hex_examples("docs/internals/formats/group_records.md", "hex");
   ASSERT_EQ(lines.size(), 2U);
   EXPECT_EQ(lines[0].bytes, record.key);
   EXPECT_EQ(lines[1].bytes, *record.value);

@@ -11,7 +11,7 @@
 #include "broker/coordinator/streams/streams_member.h"
 #include "protocol/base/result.h"
 
-/// The records of streams groups in __consumer_offsets, in Kafka's formats: docs/formats/group_records.md.
+/// The records of streams groups in __consumer_offsets, in Kafka's formats: docs/internals/formats/group_records.md.
 namespace braid::broker {
 
 enum class StreamsRecordType : std::int16_t {

@@ -17,7 +17,7 @@
 namespace braid::broker {
 
 /// Aborts the open transactions of this broker's partitions that no coordinator will end. They arise when a partition
-/// or __transaction_state goes back in time: docs/decisions/transactions.md. Lane only.
+/// or __transaction_state goes back in time: docs/internals/decisions/transactions.md. Lane only.
 ///
 /// A coordinator lists a partition from before the transaction's first record until its marker is committed. So a
 /// transaction hangs if no coordinator lists it, and it is unchanged from before that question until after it.

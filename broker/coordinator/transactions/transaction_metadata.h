@@ -58,7 +58,7 @@ inline void set_errors(std::span<TransactionTarget> targets, protocol::ErrorCode
   for (TransactionTarget& target : targets) target.error = error;
 }
 
-/// The state of one transactional id: docs/formats/transaction_records.md.
+/// The state of one transactional id: docs/internals/formats/transaction_records.md.
 struct TransactionMetadata {
   ProducerIdentity producer = {};
   protocol::ProducerId previous_producer_id{-1};

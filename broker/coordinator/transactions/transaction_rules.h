@@ -6,7 +6,8 @@
 
 #include "broker/coordinator/transactions/transaction_metadata.h"
 
-/// The state transitions of a transactional id, as pure functions. docs/transactions.md has the diagram.
+/// The state transitions of a transactional id, as pure functions. docs/internals/decisions/transactions.md has the
+/// diagram.
 namespace braid::broker {
 
 struct TransactionInput {

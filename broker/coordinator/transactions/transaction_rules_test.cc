@@ -156,7 +156,8 @@ TEST(TransactionCopy, ItFollowsTheSourceUntilALocalProducerHasTheId) {
 TEST(TransactionRecord, TheIdentityOnTheSourceFollowsKafkasValue) {
   TransactionMetadata metadata = ongoing(kRotated);
   std::string documented = protocol::to_hex(*transaction_record("id", &metadata).value);
-  for (const auto& line : protocol::hex_examples("docs/formats/transaction_records.md", "hex source identity"))
+  for (const auto& line :
+       protocol::hex_examples("docs/internals/formats/transaction_records.md", "hex source identity"))
     documented += protocol::to_hex(line.bytes);
   metadata.source = kTheirs;
   EXPECT_EQ(protocol::to_hex(*transaction_record("id", &metadata).value), documented);
@@ -192,7 +193,8 @@ TEST(TransactionRecord, MatchesTheDocument) {
   const TransactionMetadata prepared = *decide_end(in(ongoing(producer)), producer, kV2, true).next;
   const CoordinatorRecord record = transaction_record("id", &prepared);
   std::string documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/transaction_records.md", "hex prepared commit"))
+  for (const auto& line :
+       protocol::hex_examples("docs/internals/formats/transaction_records.md", "hex prepared commit"))
     documented += protocol::to_hex(line.bytes);
   EXPECT_EQ(protocol::to_hex(record.key) + protocol::to_hex(*record.value), documented);
   for (std::size_t size = 0; size < record.value->size(); ++size)

@@ -11,7 +11,7 @@
 namespace braid::broker {
 
 /// Decides from periodic samples whether a store's disk is full or hung. It has no clock and does no I/O.
-/// docs/decisions/disk_health.md explains the rules.
+/// docs/internals/decisions/disk_health.md explains the rules.
 class DiskHealth {
  public:
   using Duration = std::chrono::nanoseconds;

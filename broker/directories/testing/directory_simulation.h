@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-/// A seeded simulation of a broker with three data directories: docs/decisions/directory_simulation.md.
+/// A seeded simulation of a broker with three data directories: docs/internals/decisions/directory_simulation.md.
 namespace braid::broker {
 
 struct SimulationOutcome {

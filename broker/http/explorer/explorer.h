@@ -14,7 +14,7 @@
 
 namespace braid::broker {
 
-/// The read-only web explorer and its JSON API (docs/explorer.md, docs/http_api.md). Used on the lane.
+/// The read-only web explorer and its JSON API (docs/guides/explorer.md, docs/reference/http_api.md). Used on the lane.
 class Explorer {
  public:
   /// `on_loopback` says where the listener is bound, which decides unless http.explorer.enable is set.

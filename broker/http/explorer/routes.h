@@ -8,7 +8,7 @@
 
 namespace braid::broker {
 
-/// Serves one route of docs/http_api.md, on the lane. The sources must outlive the request.
+/// Serves one route of docs/reference/http_api.md, on the lane. The sources must outlive the request.
 using RouteHandler = boost::asio::awaitable<HttpReply>(const ExplorerSources& sources, UrlQuery query);
 
 RouteHandler get_broker, get_topics, get_partitions, get_segments, get_configs;  // topic_routes.cc

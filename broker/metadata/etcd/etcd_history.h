@@ -36,8 +36,8 @@ struct HistoryAppend {
   std::chrono::milliseconds pause{};  // what a broker that keeps losing the race for the head asks for
 };
 
-/// A cluster's metadata history in etcd: a hash-chained log, its head and a snapshot (docs/formats/etcd.md). It keeps
-/// no state. Operations fail with a MetadataErrc and may be repeated. Their arguments must outlive the call.
+/// A cluster's metadata history in etcd: a hash-chained log, its head and a snapshot (docs/internals/formats/etcd.md).
+/// It keeps no state. Operations fail with a MetadataErrc and may be repeated. Their arguments must outlive the call.
 class EtcdHistory {
  public:
   template <class T>

@@ -11,7 +11,7 @@
 
 namespace braid::broker {
 
-// The keys and values of the metadata history in etcd. See docs/formats/etcd.md. Decoding fails with
+// The keys and values of the metadata history in etcd. See docs/internals/formats/etcd.md. Decoding fails with
 // MetadataErrc::corrupt.
 
 struct HistoryHead {

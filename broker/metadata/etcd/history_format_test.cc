@@ -18,9 +18,9 @@ TEST(HistoryFormat, AnEntryAndItsHeadMatchTheDocument) {
   const std::string payload = encode_history_payload(std::vector<MetadataRecord>{record_of_producer_ids(1000)});
   const std::string value = encode_history_value(
       {2, 0x1122334455667788, protocol::uuid_from_halves(7, 1), history_hash(0, payload), 0, payload});
-  EXPECT_EQ(value, documented("docs/formats/etcd.md", "hex entry"));
+  EXPECT_EQ(value, documented("docs/internals/formats/etcd.md", "hex entry"));
   EXPECT_EQ(std::vector{encode_history_head({"example", {0, 2, history_hash(0x1122334455667788, value)}})},
-            protocol::example_lines("docs/formats/etcd.md", "text head"));
+            protocol::example_lines("docs/internals/formats/etcd.md", "text head"));
 }
 
 TEST(HistoryFormat, OnlyACanonicalHeadIsAccepted) {
@@ -45,7 +45,7 @@ void replay_in_single_batches(StoredMetadata& stored, std::span<const StoredMeta
 TEST(HistoryFormat, AFrameOfTheLocalCopyCountsOnlyWhenItIsComplete) {
   const ClusterMembership member{3, protocol::uuid_from_halves(7, 1), {0, 2, 0x1122334455667788}, 5};
   const auto frame = frame_metadata({record_of_producer_ids(1000)}, MetadataExtent::kSnapshot, member);
-  EXPECT_EQ(protocol::as_text(frame.back().value), documented("docs/formats/etcd.md", "hex membership"));
+  EXPECT_EQ(protocol::as_text(frame.back().value), documented("docs/internals/formats/etcd.md", "hex membership"));
   for (std::size_t count = 0; count <= frame.size(); ++count) {
     StoredMetadata stored{MetadataState{Config()}};
     replay_in_single_batches(stored, frame_metadata({record_of_cluster("old")}, MetadataExtent::kUpdate, std::nullopt));

@@ -13,8 +13,8 @@
 #include "broker/security/acl/acl.h"
 #include "broker/security/quota/quota_set.h"
 
-/// Decides which differences in ACLs and quotas the mirror removes: docs/decisions/mirroring.md. The functions are
-/// pure, and their results borrow from their arguments.
+/// Decides which differences in ACLs and quotas the mirror removes: docs/internals/decisions/mirroring.md. The
+/// functions are pure, and their results borrow from their arguments.
 namespace braid::broker {
 
 /// How far the move has come.

@@ -13,7 +13,7 @@
 #include "broker/partition/mirror_state.h"
 #include "protocol/base/uuid.h"
 
-/// Decides what becomes of one group's offsets: docs/decisions/mirroring.md. There is no I/O and no clock.
+/// Decides what becomes of one group's offsets: docs/internals/decisions/mirroring.md. There is no I/O and no clock.
 namespace braid::broker {
 
 /// A topic's name and a partition.

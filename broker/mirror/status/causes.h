@@ -8,7 +8,8 @@
 
 namespace braid::broker {
 
-/// The values of MirrorError::cause. They are stored and shown to programs, so they never change: docs/migrating.md.
+/// The values of MirrorError::cause. They are stored and shown to programs, so they never change:
+/// docs/guides/migrating.md.
 struct MirrorCause {
   // These pass without an operator.
   static constexpr std::string_view kSourceUnavailable = "source_unavailable";

@@ -8,7 +8,7 @@
 
 namespace braid::broker {
 
-/// The values of Finding::kind and Finding::status. Programs read them, so they never change: docs/migrating.md.
+/// The values of Finding::kind and Finding::status. Programs read them, so they never change: docs/guides/migrating.md.
 struct FindingKind {
   static constexpr std::string_view kTopic = "topic";
   static constexpr std::string_view kGroup = "group";

@@ -18,9 +18,9 @@ namespace braid::broker {
 
 class TransactionLog;
 
-/// Copies the source's transactional ids that this broker coordinates: docs/decisions/mirroring.md. A refresh describes
-/// all of them. Other rounds describe those that look changed and a sample, so that little is lost with the source.
-/// Lane only.
+/// Copies the source's transactional ids that this broker coordinates: docs/internals/decisions/mirroring.md. A refresh
+/// describes all of them. Other rounds describe those that look changed and a sample, so that little is lost with the
+/// source. Lane only.
 class TransactionCopier {
  public:
   /// All arguments must outlive this object.

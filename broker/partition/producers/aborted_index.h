@@ -25,7 +25,7 @@ class AbortedIndex {
   /// -1 if the index is empty.
   storage::Offset last_marker() const { return blocks_.empty() ? storage::Offset{-1} : blocks_.back().last_marker; }
 
-  /// docs/formats/producer_state.md.
+  /// docs/internals/formats/producer_state.md.
   std::size_t encoded_bytes() const;
   void encode(protocol::Writer& out) const;
   /// Fails the reader if the bytes are invalid.

@@ -120,7 +120,7 @@ class ProducerTable {
   };
   std::vector<Listed> list() const;
 
-  // -- snapshots; docs/formats/producer_state.md
+  // -- snapshots; docs/internals/formats/producer_state.md
 
   /// The offset of the first batch that can still be rolled back.
   std::optional<storage::Offset> reversible_from() const;

@@ -1,4 +1,4 @@
-// The snapshot of a ProducerTable: docs/formats/producer_state.md.
+// The snapshot of a ProducerTable: docs/internals/formats/producer_state.md.
 #include <algorithm>
 #include <map>
 #include <span>

@@ -174,7 +174,7 @@ TEST(ProducerTable, MatchesTheDocument) {
   table.stored({ProducerId{4000}, 0, kSequenceMax - 1, 0, 2, kNow.milliseconds + 1}, Offset{104}, LogPosition{3},
                {kNow.milliseconds + 1});
   protocol::Bytes documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/producer_state.md", "hex two producers"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/producer_state.md", "hex two producers"))
     documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
   EXPECT_EQ(protocol::to_hex(table.encode()), protocol::to_hex(documented));
   ProducerTable read;

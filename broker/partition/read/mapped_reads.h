@@ -22,7 +22,7 @@ class Config;
 class HostedStore;
 
 /// The broker's file mappings, through which fetches and replica catch-up send batches without copying them
-/// (docs/decisions/zero_copy.md). Thread-safe unless a function says otherwise.
+/// (docs/internals/decisions/zero_copy.md). Thread-safe unless a function says otherwise.
 class MappedReads {
  public:
   /// The lane's loop, the clock and the stores that are given to mappings() must outlive this object.

@@ -2,8 +2,8 @@
 
 #include "broker/replication/protocol/safety_rules.h"
 
-/// Rules 11 and 12 of docs/decisions/replication.md, for logs that have gone back in time: after a repair, or a
-/// return from an old directory or a disk snapshot. The simulation must detect faulty versions of them.
+/// Rules 11 and 12 of docs/internals/decisions/replication.md, for logs that have gone back in time: after a repair, or
+/// a return from an old directory or a disk snapshot. The simulation must detect faulty versions of them.
 namespace braid::broker {
 
 /// Rule 11: a replica may remove the tombstones and transaction markers below this offset.

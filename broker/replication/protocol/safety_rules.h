@@ -7,8 +7,8 @@
 #include "broker/cluster/model/partition_state.h"
 #include "storage/types.h"
 
-/// The conditions that the safety of replication rests on, numbered as in docs/decisions/replication.md. Leaders,
-/// followers and elections share them. The simulation must detect faulty versions of rules 1 to 8.
+/// The conditions that the safety of replication rests on, numbered as in docs/internals/decisions/replication.md.
+/// Leaders, followers and elections share them. The simulation must detect faulty versions of rules 1 to 8.
 namespace braid::broker {
 
 /// Valid until the log changes. It includes changes that are not durable yet, except that `start` may lag.

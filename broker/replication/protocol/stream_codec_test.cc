@@ -35,7 +35,7 @@ Bytes body_of(const StreamMessage& message) {
 
 TEST(StreamCodec, MatchesTheDocumentedExample) {
   Bytes documented;
-  for (const auto& line : protocol::hex_examples("docs/formats/replication_stream.md", "stream-open"))
+  for (const auto& line : protocol::hex_examples("docs/internals/formats/replication_stream.md", "stream-open"))
     documented.insert(documented.end(), line.bytes.begin(), line.bytes.end());
   EXPECT_EQ(frame_of(open_with({epoch(2, 16), epoch(5, 256)})), documented);
 }

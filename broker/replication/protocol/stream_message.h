@@ -9,7 +9,8 @@
 #include "storage/batch_loan.h"
 #include "storage/types.h"
 
-/// The messages between two brokers. docs/formats/replication_stream.md has their encoding. Byte views are borrowed.
+/// The messages between two brokers. docs/internals/formats/replication_stream.md has their encoding. Byte views are
+/// borrowed.
 namespace braid::broker {
 
 inline constexpr storage::Offset kNoReplicaOffset{-1};

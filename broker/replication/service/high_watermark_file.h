@@ -9,7 +9,7 @@
 #include "storage/log_store.h"
 
 /// High watermarks across restarts, so that committed records are readable before the other replicas are back, and
-/// a follower can tell that its leader has lost some. Format: docs/formats/high_watermarks.md.
+/// a follower can tell that its leader has lost some. Format: docs/internals/formats/high_watermarks.md.
 namespace braid::broker {
 
 inline constexpr std::string_view kHighWatermarkPath = "high-watermarks";

@@ -10,7 +10,7 @@
 #include "storage/env/file_system.h"
 
 /// The files that hold a replica's records outside its log: new copies, and records that it had to discard. Format:
-/// docs/formats/replica_copies.md. All functions that take a file system wait for the disk.
+/// docs/internals/formats/replica_copies.md. All functions that take a file system wait for the disk.
 namespace braid::broker {
 
 inline constexpr std::string_view kCopyDirectory = "copies";

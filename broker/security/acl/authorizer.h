@@ -16,8 +16,8 @@ namespace braid::broker {
 
 class AclSet;
 
-/// Applies ACLs with the semantics of Kafka's StandardAuthorizer: docs/authorization.md. It can be used on any thread,
-/// and must outlive every use of the Permissions that it fills in.
+/// Applies ACLs with the semantics of Kafka's StandardAuthorizer: docs/operations/authorization.md. It can be used on
+/// any thread, and must outlive every use of the Permissions that it fills in.
 class Authorizer {
  public:
   /// Returns the source of a topic that is a view now, and otherwise an empty string. Called on any thread.

@@ -29,7 +29,7 @@ Config config_of(bool allow_if_no_acl) {
   return config;
 }
 
-/// The rules of docs/authorization.md for User:ann at 10.0.0.1, applied to one ACL after another.
+/// The rules of docs/operations/authorization.md for User:ann at 10.0.0.1, applied to one ACL after another.
 bool model_allows(const std::set<Acl>& acls, bool allow_if_no_acl, AclOperation operation, AclResource resource) {
   bool covered = false;
   bool allowed = false;

@@ -12,7 +12,7 @@
 #include "broker/coordinator/consumer/consumer_member.h"
 #include "broker/coordinator/groups/group_kind.h"
 
-/// The records of share groups in __consumer_offsets, in Kafka's formats: docs/formats/group_records.md.
+/// The records of share groups in __consumer_offsets, in Kafka's formats: docs/internals/formats/group_records.md.
 namespace braid::broker {
 
 enum class ShareRecordType : std::int16_t {

@@ -10,7 +10,7 @@
 #include "storage/commitlog/format/log_geometry.h"
 #include "storage/types.h"
 
-/// The bytes of an entry: docs/formats/commit_log.md has the table and a hex example. Pure; any thread.
+/// The bytes of an entry: docs/internals/formats/commit_log.md has the table and a hex example. Pure; any thread.
 namespace braid::storage {
 
 using protocol::ByteView;

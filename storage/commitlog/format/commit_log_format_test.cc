@@ -1,4 +1,4 @@
-// The bytes of entries: the examples of docs/formats/commit_log.md, and what damage looks like.
+// The bytes of entries: the examples of docs/internals/formats/commit_log.md, and what damage looks like.
 #include "storage/commitlog/format/commit_log_format.h"
 
 #include <gtest/gtest.h>
@@ -55,7 +55,7 @@ Bytes batch_entry(EntryHeader& header) {
 
 Bytes documented(const char* fence) {
   std::string digits;
-  for (const std::string& line : protocol::example_lines("docs/formats/commit_log.md", fence))
+  for (const std::string& line : protocol::example_lines("docs/internals/formats/commit_log.md", fence))
     digits += line.substr(0, line.find('#'));
   const auto bytes = protocol::from_hex(digits);
   return bytes.has_value() ? *bytes : Bytes{};

@@ -10,7 +10,7 @@
 #include "storage/commitlog/format/partition_record.h"
 #include "storage/types.h"
 
-/// Payloads of the control entries that have one: docs/formats/commit_log.md. Pure; any thread.
+/// Payloads of the control entries that have one: docs/internals/formats/commit_log.md. Pure; any thread.
 namespace braid::storage {
 
 /// Flags in the count of a "truncated" entry.

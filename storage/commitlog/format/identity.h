@@ -25,7 +25,7 @@ constexpr bool is_readable_format(std::uint32_t version) {
 inline constexpr std::uint32_t kCommitLogLayoutId = 1;
 inline constexpr std::uint32_t kPartitionLayoutId = 2;
 
-/// Who a store is: what nothing else could say again. docs/formats/commit_log.md. A value.
+/// Who a store is: what nothing else could say again. docs/internals/formats/commit_log.md. A value.
 struct Identity {
   std::uint32_t layout = kCommitLogLayoutId;
   protocol::Uuid store;

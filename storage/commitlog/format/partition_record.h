@@ -34,7 +34,7 @@ struct PartitionRecordView {
 };
 
 /// All of a partition but where its batches lie: what a snapshot in the log and a checkpoint say about it. Grammar:
-/// docs/formats/checkpoint.md. A value.
+/// docs/internals/formats/checkpoint.md. A value.
 struct PartitionRecord {
   TopicId topic;
   QueueId queue;

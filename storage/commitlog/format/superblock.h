@@ -7,7 +7,7 @@
 #include "protocol/base/uuid.h"
 #include "storage/types.h"
 
-/// The first block of a log file: whose it is and where it belongs. docs/formats/commit_log.md. Pure.
+/// The first block of a log file: whose it is and where it belongs. docs/internals/formats/commit_log.md. Pure.
 namespace braid::storage {
 
 struct Superblock {

@@ -18,7 +18,7 @@ namespace braid::storage {
 
 /// Keeps blocks ahead of the log's end, so that no append waits for the disk to give them: as many as were lately
 /// appended. They are zeroed first where that pays, or come with a freed file that is used again; why is told in
-/// docs/decisions/storage.md. It decides, and maintenance does it. The lane's.
+/// docs/internals/decisions/storage.md. It decides, and maintenance does it. The lane's.
 class BlockSupply {
  public:
   /// The arguments must outlive this object. Nothing is there before start().

@@ -13,8 +13,8 @@
 namespace braid::storage {
 
 /// Log files in which nothing lives any more, on their way out: step by step, each synced before the next, as
-/// docs/storage.md has it under "Freeing a file". In the end maintenance removes them, or keeps them for the log. The
-/// lane's.
+/// docs/internals/storage.md has it under "Freeing a file". In the end maintenance removes them, or keeps them for the
+/// log. The lane's.
 class DeadFiles {
  public:
   /// The shard and the blocks must outlive this object. `freed`: before the open, and still there. They go when a

@@ -11,8 +11,8 @@
 namespace braid::storage {
 
 /// Finds queues whose files don't lead to what they should, by what reads met and by a look at those that an open left
-/// unread, and builds them anew from the log: each once while the store is open. docs/storage.md, "A damaged queue".
-/// The lane's.
+/// unread, and builds them anew from the log: each once while the store is open. docs/internals/storage.md, "A damaged
+/// queue". The lane's.
 class QueueRepair {
  public:
   /// What an open left unread: queues, the last ones first, and a checkpoint slot.

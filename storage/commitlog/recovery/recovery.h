@@ -25,9 +25,9 @@ struct RecoveredShard {
   RecoveryReport report;
 };
 
-/// Rules 2 to 6 of docs/storage.md: finds the end of the log and all that follows from it, cuts the torn tail, writes
-/// again what may be only in the page cache. Killed at any step and run again, it comes to the same. Errors: foreign,
-/// and those of the machine where something must be written.
+/// Rules 2 to 6 of docs/internals/storage.md: finds the end of the log and all that follows from it, cuts the torn
+/// tail, writes again what may be only in the page cache. Killed at any step and run again, it comes to the same.
+/// Errors: foreign, and those of the machine where something must be written.
 Result<RecoveredShard> recover(FileSystem& files, const RecoveryOptions& options);
 
 /// The log says by now that there was a cut at `end`: the file that remembered it goes when nothing could be kept in

@@ -11,8 +11,8 @@
 
 namespace braid::storage {
 
-/// Reads the log from a position to its end and applies what it finds to a state: rules 3 and 4 of docs/storage.md. It
-/// changes no file.
+/// Reads the log from a position to its end and applies what it finds to a state: rules 3 and 4 of
+/// docs/internals/storage.md. It changes no file.
 class Replay {
  public:
   /// All outlive it. `synced`: proven so far.

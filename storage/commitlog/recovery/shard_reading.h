@@ -38,8 +38,8 @@ struct ShardReading {
   LogScan::Range headerless = {};         // behind the end: it need not be searched again
 };
 
-/// Rules 2 to 4 of docs/storage.md: the newest checkpoint that is of use, and all that the log says behind it. Changes
-/// no file; adds what it finds to `report`. StorageErrc::foreign for an entry of a newer program.
+/// Rules 2 to 4 of docs/internals/storage.md: the newest checkpoint that is of use, and all that the log says behind
+/// it. Changes no file; adds what it finds to `report`. StorageErrc::foreign for an entry of a newer program.
 Result<ShardReading> read_shard(FileSystem& files, const RecoveryOptions& options,
                                 const std::set<LogPosition>& existing, RecoveryReport& report);
 

@@ -11,7 +11,7 @@
 #include "storage/env/file_system.h"
 #include "storage/types.h"
 
-/// How far everything derived from the log is complete: docs/formats/checkpoint.md.
+/// How far everything derived from the log is complete: docs/internals/formats/checkpoint.md.
 namespace braid::storage {
 
 struct CheckpointHeader {

@@ -1,4 +1,4 @@
-// Checkpoints: the example of docs/formats/checkpoint.md, all of a state there and back, and damage.
+// Checkpoints: the example of docs/internals/formats/checkpoint.md, all of a state there and back, and damage.
 #include "storage/commitlog/state/checkpoint.h"
 
 #include <gtest/gtest.h>
@@ -47,10 +47,10 @@ ShardState some_state() {
   return state;
 }
 
-/// The bytes of an example in docs/formats/checkpoint.md.
+/// The bytes of an example in docs/internals/formats/checkpoint.md.
 Bytes documented(std::string_view fence) {
   Bytes slot;
-  for (const protocol::HexExample& line : protocol::hex_examples("docs/formats/checkpoint.md", fence))
+  for (const protocol::HexExample& line : protocol::hex_examples("docs/internals/formats/checkpoint.md", fence))
     slot.insert(slot.end(), line.bytes.begin(), line.bytes.end());
   return slot;
 }

@@ -15,7 +15,7 @@
 namespace braid::storage {
 
 // A slice map lists what each partition has in one complete log file. It is written once, and checkpoints refer to it
-// by its CRC. The format is in docs/formats/checkpoint.md.
+// by its CRC. The format is in docs/internals/formats/checkpoint.md.
 
 inline constexpr std::size_t kEncodedSliceBytes = 8 + 4 + 8 + 8 + 8;
 void encode_slice(const Slice& slice, protocol::Writer& out);

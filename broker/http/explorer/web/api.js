@@ -1,4 +1,4 @@
-// Typed access to /api/v1, which docs/http_api.md describes.
+// Typed access to /api/v1, which docs/reference/http_api.md describes.
 
 /**
  * @typedef {Record<string, string>} Query
