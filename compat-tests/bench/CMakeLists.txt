@@ -1,4 +1,4 @@
-# The programs that the runner needs besides `braid bench`, and its tests. See docs/guides/benchmarking.md.
+# The programs that the runner needs besides `braid bench`, and its tests. See docs/internals/benchmarks.md.
 if(BRAID_TESTS)
   braid_program(bench_floor SOURCES bench_floor.cc DEPS braid_bench)
   braid_program(bench_groups SOURCES bench_groups.cc DEPS braid_bench braid_broker_foundation)

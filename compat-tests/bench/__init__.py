@@ -1,4 +1,4 @@
-"""The broker-level benchmarks of `./dev bench`. docs/guides/benchmarking.md describes them.
+"""The broker-level benchmarks of `./dev bench`. docs/internals/benchmarks.md describes them.
 
     processes, deployment   child processes; Braid, Kafka and their clusters
     driver                  the load, which is `braid bench`

@@ -1,8 +1,8 @@
-"""What is tried with a client, as docs/reference/compatibility.md lists it. A driver names what its client can't."""
+"""What is tried with a client, as docs/internals/testing.md lists it. A driver names what its client can't."""
 
 import pathlib
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/compatibility.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/internals/testing.md"
 # (column of the page, what the driver says that it can't: any of these makes it partial, all of them a no)
 COLUMNS = (
     ("topics", ("topics",)),

@@ -118,7 +118,7 @@ class Examples(Directory):
     def test_documented_examples_are_what_the_program_prints(self):
         shutil.copytree(self.data, self.room / "damaged")
         flip(self.room / "damaged" / DAMAGED_BYTE[0], DAMAGED_BYTE[1])
-        blocks = re.findall(r"```console\n(.*?)```", (DOCS / "operations/inspect.md").read_text(), re.S)
+        blocks = re.findall(r"```console\n(.*?)```", (DOCS / "internals/inspecting.md").read_text(), re.S)
         self.assertGreater(len(blocks), 5)
         for block in blocks:
             command, _, printed = block.partition("\n")

@@ -26,7 +26,7 @@ EXEMPTIONS = (
     Exemption(r"docs/guides/quick_start.md#(kcat|Python|Java|Node\.js|Go)$", "",
               "clients/quick_start_test.py runs them, with access to the package registries"),
     Exemption("docs/operations/deployment.md", "(docker|kubectl) ", "it needs Docker or Kubernetes; installation/deployment_test.py runs the files' settings"),
-    Exemption("docs/operations/inspect.md", "", "inspect/inspect_test.py runs them on the fixed directory that their output shows"),
+    Exemption("docs/internals/inspecting.md", "", "inspect/inspect_test.py runs them on the fixed directory that their output shows"),
     Exemption("docs/guides/migrating.md", "connect-mirror-maker.sh ", "it needs Apache Kafka; mirror/kafka_test.py runs it with the page's file"),
     Exemption("", "braid compare .*--kafka-home", "it warms up a JVM for minutes; compare/kafka_column_test.py runs a short form"),
     Exemption("", "braid compare .*--like", "it needs a cluster with traffic; compare/like_test.py runs it on one"),

@@ -199,7 +199,7 @@ def before_extract(reader: Reader) -> None:
 
 
 STEPS: dict[str, Callable[[Reader], None]] = {
-    r"braid serve(?!.*(:0\b|mirror\.bootstrap|--check-config|--print-config|--help))": Reader.stop_brokers,
+    r"braid serve(?!.*(mirror\.bootstrap|--check-config|--print-config|--help))": Reader.stop_brokers,
     r"braid convert": Reader.stop_brokers,
     r"braid inspect verify": before_backup,
     r"tar --extract": before_extract,

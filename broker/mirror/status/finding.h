@@ -8,7 +8,8 @@
 
 namespace braid::broker {
 
-/// The values of Finding::kind and Finding::status. Programs read them, so they never change: docs/guides/migrating.md.
+/// The values of Finding::kind and Finding::status. Programs read them, so they never change:
+/// docs/internals/details/mirroring.md.
 struct FindingKind {
   static constexpr std::string_view kTopic = "topic";
   static constexpr std::string_view kGroup = "group";

@@ -8,7 +8,7 @@ namespace braid::bench {
 
 /// For a terminal: the recommendation, the verdicts, and tables of medians.
 std::string comparison_text(const Results& results);
-/// The content of results.json. docs/guides/layouts.md describes its fields.
+/// The content of results.json. docs/internals/comparison.md describes its fields.
 std::string comparison_json(const Results& results);
 /// The content of report.html: one file that holds the results, the scripts and the styles.
 std::string comparison_html(const Results& results);

@@ -1,4 +1,4 @@
-# Run by ./dev bench storage; see docs/guides/benchmarking.md.
+# Run by ./dev bench storage; see docs/internals/benchmarks.md.
 if(BRAID_TESTS)
   braid_program(bench_storage
     SOURCES append_measures.cc bench_program.cc bench_storage.cc counting_file_system.cc heap_count.cc load.cc machine.cc open_measures.cc raw_disk.cc

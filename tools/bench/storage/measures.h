@@ -2,7 +2,7 @@
 
 #include "tools/bench/storage/workspace.h"
 
-/// What ./dev bench storage measures, a group each; see docs/guides/benchmarking.md.
+/// What ./dev bench storage measures, a group each; see docs/internals/benchmarks.md.
 namespace braid::storage {
 
 void measure_raw_disk(Bench& bench);
