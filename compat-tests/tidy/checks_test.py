@@ -161,6 +161,17 @@ class Links(PlantedTree):
     def test_a_dead_link_is_found_and_a_live_one_is_not(self):
         self.assertEqual(len(self.rules(links.check, "docs/a.md", "[b](b.md) [a](a.md) [web](https://kafka.apache.org)\n")), 1)
 
+    def test_a_link_must_name_a_heading_that_exists(self):
+        page = "## 2. Kafka's `keys`\n```sh\n# comment\n```\n[a](#2-kafkas-keys) [b](a.md#2-kafkas-keys) [c](#comment) [d](a.md#gone)\n"
+        self.assertEqual(self.rules(links.check, "docs/a.md", page), ["a.md has no heading #comment", "a.md has no heading #gone"])
+
+    def test_only_pages_for_users_count_toward_the_size_limit(self):
+        full = "x" * links.USER_PAGES_BYTES_MAX
+        generated = f"<!-- keys: begin -->\n{full}\n<!-- keys: end -->\n"
+        for path, text, findings in (("docs/guides/a.md", full, 0), ("docs/guides/a.md", full + "x", 1), ("docs/reference/a.md", full + "x", 1),
+                                     ("docs/internals/a.md", full + "x", 0), ("docs/reference/a.md", generated, 0), ("docs/operations/a.md", generated, 1)):
+            self.assertEqual(len(self.rules(links.check, path, text)), findings, path)
+
 
 class TestNames(unittest.TestCase):
     def test_a_printed_value_is_found_and_a_name_is_not(self):
