@@ -2,8 +2,8 @@
 
 usage: complete_package.py DEB|TGZ STAGING_DIRECTORY
 
-In both packages, links from the manual to the source tree become plain text. The tarball also gets every shared library
-that the program loads, except glibc, with their licences.
+In both packages, the instructions for a checkout are replaced, and links from the manual to the source tree become plain text. The tarball
+also gets every shared library that the program loads, except glibc, with their licences.
 """
 
 import os
@@ -16,6 +16,13 @@ import sys
 LIBRARIES = "lib/braid"  # broker/runtime/bundled_openssl.cc looks for the providers below it
 MANUAL = "share/doc/braid"
 LINK = re.compile(r"(?<!!)\[([^][]*)\]\(([^)#:\s]+)(?:#[^)]*)?\)")
+CHECKOUT_INSTRUCTIONS = re.compile(r"<!-- In a checkout: begin -->.*?<!-- In a checkout: end -->", re.DOTALL)
+PACKAGE_INSTRUCTIONS = """```sh
+braid serve --dev
+```
+
+This starts a throwaway broker on 127.0.0.1:9092, which does not wait for fsyncs and removes its data on exit. With the tarball, first add its `bin`
+directory to your `PATH`. Continue in a second terminal."""
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 
 
@@ -24,6 +31,10 @@ def output(*command: str | pathlib.Path) -> str:
         return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
     except (OSError, subprocess.CalledProcessError) as error:
         sys.exit(f"cannot complete the package: {error}")
+
+
+def replace_checkout_instructions(page: pathlib.Path) -> None:
+    page.write_text(CHECKOUT_INSTRUCTIONS.sub(PACKAGE_INSTRUCTIONS, page.read_text(encoding="utf-8")), encoding="utf-8")
 
 
 def unlink_source_files(manual: pathlib.Path, page: pathlib.Path) -> None:
@@ -98,6 +109,7 @@ def bundle_libraries(prefix: pathlib.Path) -> None:
 def main(generator: str, staging: str) -> None:
     manual, = pathlib.Path(staging).glob(f"**/{MANUAL}")
     for page in manual.rglob("*.md"):
+        replace_checkout_instructions(page)
         unlink_source_files(manual, page)
     if generator == "TGZ":
         bundle_libraries(manual.parents[2])
