@@ -21,8 +21,10 @@ inline constexpr std::size_t kScheduleRoundBytesMin = 4 * 1024;
 inline constexpr std::size_t kScheduleRoundBytesMax = std::size_t{2} << 20;
 /// A round's offsets are stored with the progress, at one to four bytes each.
 inline constexpr std::size_t kScheduleRoundRecordsMax = 16 * 1024;
-/// One batch for the target, whose leader validates it on the lane.
-inline constexpr std::size_t kScheduleBatchBytesMax = 512 * 1024;
+/// The batches that all partitions together have in flight, and the least share of one. Writes of other topics wait
+/// for the same fsync, so a burst must add little to it.
+inline constexpr std::size_t kScheduleBatchBytesMax = 192 * 1024;
+inline constexpr std::size_t kScheduleBatchBytesMin = 4 * 1024;
 /// A round costs two fsyncs, so records that become due within this time share one.
 inline constexpr std::chrono::milliseconds kScheduleRoundInterval{5};
 /// With this many pairs in its progress, a partition delivers its backlog before it reads newer records.

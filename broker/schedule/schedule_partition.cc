@@ -162,7 +162,8 @@ void SchedulePartition::prepare(ScheduleStep& step) const {
   facts.target_has_leader = target != nullptr && image->leader(*target, key_.partition) >= 0;
   if (target != nullptr) {
     const protocol::BatchRules& rules = target->settings->rules;
-    facts.target_batch_bytes_max = std::min(rules.batch_bytes_max, rules.decompressed_bytes_max);
+    const std::size_t batch_share = std::max(kScheduleBatchBytesMax / context_.busy_count, kScheduleBatchBytesMin);
+    facts.target_batch_bytes_max = std::min({rules.batch_bytes_max, rules.decompressed_bytes_max, batch_share});
   }
   const std::size_t share = kScheduleMemoryTimers / context_.running_count;
   facts.memory_timers_max = context_.memory_entries < kScheduleMemoryTimers
