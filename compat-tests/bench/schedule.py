@@ -29,6 +29,8 @@ VALUE_BYTES, WAITING_VALUE_BYTES = 100, 16
 HOUR_MS = 3_600_000
 SLOWEST_FILL_PER_SECOND = 500_000  # a burst is due once it has been written at this rate
 WARM_UP_SECONDS = 0.5
+# The generator does not batch. With five requests in flight it would fall behind whenever one takes 2.5 ms, and measure its own backlog.
+OTHER_LOAD = "--mode latency --in-flight 128"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -106,7 +108,7 @@ def deliver_burst(run: Run, target: Deployment, records: int, other_seconds: flo
     if time.time() > due - WARM_UP_SECONDS:
         run.results.note("A burst was not written well before its due time, so its rate may be too low.")
     sleep_until(due - WARM_UP_SECONDS)
-    with driver.start(target.address, "--mode latency", other_seconds, warm_up=WARM_UP_SECONDS) if other_seconds else contextlib.nullcontext() as other:
+    with driver.start(target.address, OTHER_LOAD, other_seconds, warm_up=WARM_UP_SECONDS) if other_seconds else contextlib.nullcontext() as other:
         sleep_until(due)
         wait_until(lambda: target.records(TARGET, PARTITIONS) >= expected, "the burst", WAIT_SECONDS, 0.02)
         seconds = time.time() - due
@@ -128,7 +130,7 @@ def burst(run: Run) -> None:
                 seconds, p99 = deliver_burst(run, target, records, window)
                 add(run, f"{records:,} records due at once, records/s", records / seconds)
             else:
-                p99 = driver.bench(target, "--mode latency", window, warm_up=WARM_UP_SECONDS)["end_to_end_ms"]["p99"]
+                p99 = driver.bench(target, OTHER_LOAD, window, warm_up=WARM_UP_SECONDS)["end_to_end_ms"]["p99"]
             table.add("2,000 records/s", "during a burst" if has_burst else "without a burst", p99)
 
 
