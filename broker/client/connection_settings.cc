@@ -60,6 +60,9 @@ Outcome<broker::ClientSecurity> apply_command_config(std::string_view source, bo
       const bool needs_protocol = key.starts_with("ssl.") || key.starts_with("sasl.");
       settings.warnings.push_back(fmt::format("{} in {} has no effect{}", broker::excerpt(key), source,
                                               needs_protocol ? "; check security.protocol" : ""));
+    } else if (broker::is_librdkafka_key(key)) {
+      settings.warnings.push_back(
+          fmt::format("librdkafka's {} in {} has no effect; do not mix it with a Java client's keys", key, source));
     }
   }
   return security;

@@ -89,7 +89,7 @@ TextFile load_text_file(const std::string& path, std::size_t bytes_max) {
 }
 
 TextFile load_typed_file(const std::string& path) {
-  TextFile file = load_narrow_text(path, kConfigFileBytesMax, Pipes::kRead);
+  TextFile file = load_narrow_text(path == "-" ? "/dev/stdin" : path, kConfigFileBytesMax, Pipes::kRead);
   file.text = std::string(without_byte_order_mark(file.text));
   return file;
 }

@@ -12,12 +12,16 @@ namespace {
 
 constexpr std::int16_t kMetadataVersionOfKafka44 = 33;  // 4.4-IV2
 
+/// Shows the cluster's FeatureLevel to clients. It rises by itself, so no request or record can name it.
+constexpr std::string_view kOwnLevelFeatureName = "braid.version";
+
 constexpr std::array kServedFeatures = {
     Feature{"metadata.version", kMetadataVersionOfKafka44, kMetadataVersionOfKafka44},
     Feature{"group.version", 0, 1},
     Feature{"transaction.version", 0, 2},
     Feature{"share.version", 0, 2, FeatureLevel::kFaultRecovery},
     Feature{"streams.version", 0, 1, FeatureLevel::kFaultRecovery},
+    Feature{kOwnLevelFeatureName, 0, static_cast<std::int16_t>(kSupportedFeatureLevel)},
 };
 
 FeatureLevel common_feature_level(const MetadataImage& image) {
@@ -30,7 +34,7 @@ std::span<const Feature> served_features() { return kServedFeatures; }
 
 const Feature* find_feature(std::string_view name) {
   const auto* const found = std::ranges::find(kServedFeatures, name, &Feature::name);
-  return found == kServedFeatures.end() ? nullptr : found;
+  return found == kServedFeatures.end() || name == kOwnLevelFeatureName ? nullptr : found;
 }
 
 bool all_brokers_support(const MetadataImage& image, FeatureLevel level) {
@@ -38,6 +42,7 @@ bool all_brokers_support(const MetadataImage& image, FeatureLevel level) {
 }
 
 std::int16_t finalized_level(const MetadataImage& image, const Feature& feature) {
+  if (feature.name == kOwnLevelFeatureName) return static_cast<std::int16_t>(common_feature_level(image));
   if (!all_brokers_support(image, feature.needs)) return 0;
   const auto updated = image.cluster->updated_features.find(feature.name);
   return updated == image.cluster->updated_features.end() ? feature.level_max : updated->second;

@@ -110,6 +110,10 @@ class Users(Case):
         self.assertEqual(self.changes("user create ann --if-not-exists", "status"), [("unchanged",)] * 2)
         self.assertEqual(self.changes("user delete ann --dry-run", "status"), [("planned",)] * 2)
         self.assertEqual(self.changes("user delete ann --mechanism scram-sha-256", "status"), [("done",)])
+        self.assertIn("only for SCRAM-SHA-512", self.json("user create ann --if-not-exists")["warnings"][0])
+        added = self.json("user create ann --if-not-exists --mechanism SCRAM-SHA-256 --mechanism SCRAM-SHA-512 --password-file -", stdin=b"new")
+        self.assertEqual(columns(added["changes"], "mechanism", "status"), [("SCRAM-SHA-256", "done")])
+        self.braid("user delete ann --mechanism SCRAM-SHA-256")
         self.assertEqual(self.changes("user delete ann nobody", "user", "status", code=1), [("ann", "done"), ("nobody", "failed")])
         self.assertEqual(self.changes("user delete ann --if-exists", "status"), [("unchanged",)])
         self.assert_fails("user list ann", "no user ann")
@@ -331,6 +335,21 @@ class Deletions(Case):
         self.braid("config set --topic old cleanup.policy=compact")
         self.assert_fails("topic delete-records old --all", "must include delete")
 
+    def test_the_time_of_a_deletion_is_printed(self):
+        self.fill("dated", 1)
+        self.assert_fails("topic delete-records dated --before @1700000000", "the time is 2023-11-14T22:13:20Z", code=0)
+        self.assertEqual(self.json("topic delete-records dated --before @1700000000")["timestamp"], 1_700_000_000_000)
+
+    @needs_sasl
+    def test_groups_that_acls_hide_get_a_warning(self):
+        self.fill("guarded", 1)
+        self.braid("group reset-offsets unseen --topic guarded --to-earliest --execute")
+        self.new_user("janitor")
+        for right, warning in (("Delete --topic guarded", "groups that you may not describe"), ("Describe --cluster", "cannot tell whether group")):
+            self.braid(f"acl create --user janitor --operation {right}")
+            with self.logged_in("janitor") as login:
+                self.assert_fails(f"topic delete-records guarded --all {login}", warning, code=0)
+
     def test_offsets(self):
         self.fill("read", 1, 2, 3)
         self.braid("group reset-offsets reader --topic read --to-latest --execute")
@@ -404,7 +423,21 @@ class Transactions(Case):
         with self.logged_in("blind") as login:
             self.assert_fails(f"transaction abort --topic hidden:0 --start-offset 0 --execute {login}", "may not describe all transactional ids")
             self.braid(f"transaction abort --topic hidden:0 --start-offset 0 --execute --force {login}")
+            self.assert_fails(f"transaction find-hanging {login}", "cannot describe all topics", code=11)
         self.assertEqual([each.marker for each in self.session.batches("hidden")], [None, "abort"])
+
+
+class LikelyMistakes(Case):
+    def test_they_get_a_warning(self):
+        self.braid("topic create joined")
+        for command, name, warning in (("quota set producer_byte_rate=1000 --user", "*", "--default-user covers"),
+                                       ("quota set producer_byte_rate=1000 --client-id", "<default>", "--default-client-id covers"),
+                                       ("quota set producer_byte_rate=1000 --user", "User:ann", "without its type"),
+                                       ("quota set producer_byte_rate=1000 --user", "ann\r", "white space"), ("user create", "ann\r", "white space"),
+                                       ("acl create --producer --topic t --user", "ann\r", "white space"),
+                                       ("acl create --producer --user ann --topic", " t", "white space"),
+                                       ("config set --topic joined", "cleanup.policy=delete,retention.ms=5", "separate settings with spaces")):
+            self.assertRegex(self.attempt(command, name, "--dry-run").stderr.decode(), f"warning: .*{warning}")
 
 
 class BadUsage(CliCase):

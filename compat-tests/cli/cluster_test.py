@@ -168,9 +168,19 @@ class SecuredCluster(ClusterCase):
         self.await_counts("brokers", "replicas", [15, 0, 15, 15])
         self.assertEqual([move for move in self.json("cluster balance")["moves"] if 2 in move["to"]], [])
         self.assert_fails("cluster unregister 2", "is running")
+        self.log_in("root")
+        self.braid("cluster uncordon 2")
+        wait_until(lambda: self.attempt("topic create secret --replica-assignment 2").returncode == 0, "broker 2 to take a replica")
+        self.braid("acl create --user operator --deny --operation All --topic secret")
         self.brokers[2].stop()
+        self.log_in("operator")
         self.await_state(lambda state: "Broker 2 is down." in state["problems"], "broker 2 to be down")
-        self.braid("cluster unregister 2")
+        for command in ("unregister 2", "drain 2 --execute"):
+            self.assert_fails(f"cluster {command}", "describe topic secret: TOPIC_AUTHORIZATION_FAILED")
+        self.log_in("root")
+        self.braid("topic delete secret")
+        self.log_in("operator")
+        wait_until(lambda: self.attempt("cluster unregister 2").returncode == 0, "the topic to be gone")
         self.await_state(lambda state: state["status"] == "healthy" and [each["broker"] for each in state["brokers"]] == [1, 3, 4], "three brokers")
         load.await_more()
         load.stop()
@@ -192,7 +202,9 @@ class OneBroker(ClusterCase):
         directory = f"{self.folder}/node-1/b"
         self.assertIn("Nothing was changed", self.braid(f"cluster drain 1 --directory {directory}"))
         self.await_counts("directories", "state", ["online", "online"])
-        self.braid(f"cluster drain 1 --directory {directory}/ --execute")
+        drained = self.braid(f"cluster drain 1 --directory {directory}/ --execute")
+        self.assertIn(f"stays cordoned until `braid cluster uncordon 1 --directory {directory}/`", drained)
+        self.assertEqual(self.json("cluster cancel")["result"]["cordons_left"], [{"broker": 1, "directory": directory}])
         rows = sorted((each["directory"][-1], each["state"], each["replicas"]) for each in self.state()["directories"])
         self.assertEqual(rows, [("a", "online", 6), ("b", "cordoned", 0)])
         self.assertEqual(self.json("cluster balance")["moves"], [])
@@ -213,19 +225,25 @@ class OneBroker(ClusterCase):
             self.braid(f"cluster features --set group.version={wanted} --execute")
             self.assertEqual(level(), wanted)
 
-        for command, message in {"drain 1": "needs 1 broker, but", "drain 7": "no broker 7", "cordon 1 --directory /nowhere": "no directory /nowhere",
+        for command, message in {"drain 1,1": "but no broker can", "drain 7": "no broker 7", "cordon 1 --directory /nowhere": "no directory /nowhere",
                                  "replicas orders 2": "from 1 to 1", "replicas missing 1": "does not exist", "elect --topic orders:6": "no partition 6",
                                  "unregister 1": "all records: orders-0", "features --set group.versoin=1": "group.version",
                                  "features --set group.version=9": "INVALID_UPDATE_VERSION"}.items():
             self.assert_fails(f"cluster {command}", message)
         for command in ("balance --throttle 50", "balance --throttle 5Mbit", "balance --max-moves 0", "drain one", "replicas orders 0"):
             self.assert_fails(f"cluster {command}", "is n|expected", code=2)
+        for rate in ("100Mb", "100mb/s", "1Gbps", "1GBit", "800Kib"):
+            self.assert_fails(f"cluster balance --throttle {rate}", "looks like bits", code=2)
+        if not ON_KAFKA:
+            (own,) = (each for each in self.state()["features"] if each["feature"] == "braid.version")
+            self.await_state(lambda state: own | {"level": own["max_level"]} in state["features"], "the highest feature level")
+            self.assert_fails("cluster features --set braid.version=1 --execute", "rises by itself")
 
 
 @unittest.skipUnless(LONG, "only in the long form")
 class Interruptions(ClusterCase):
     def start_slow_drain(self):
-        process = self.start("cluster drain 2 --execute --throttle 10kB --max-moves 2")
+        process = self.start("cluster drain 2 --execute --throttle 10kB --max-moves 2 --format json")
         self.await_state(lambda state: state["moves"], "a move to run")
         return process
 
@@ -245,6 +263,7 @@ class Interruptions(ClusterCase):
         self.assertGreater(len(self.throttles()), 2)
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT_SECONDS), 130)
+        self.assertEqual(json.load(process.stdout)["result"]["cordons_left"], [{"broker": 2, "directory": None}])
         self.assertEqual(self.state()["moves"], [])
         wait_until(lambda: self.throttles() == own, "only the operator's throttles")
         for command in ("cluster cancel", "cluster drain 2 --execute --throttle 1GB"):
@@ -265,6 +284,30 @@ class Interruptions(ClusterCase):
         self.await_state(lambda state: sum(each["replicas"] for each in state["brokers"]) == 6, "two replicas")
         self.assertEqual(len(self.braid("topic consume orders").splitlines()), 9000)
         self.check_elections()
+
+    def test_what_an_interrupted_move_leaves_is_restored_or_named(self):
+        self.configure(3, {"auto.leader.rebalance.enable": "false", "replica.fetch.max.bytes": 65536})
+        self.start_brokers(1, 2, 3)
+        self.braid("topic create orders --replica-assignment 2:1")
+        self.fill("orders", 1, 3000)
+        for is_cordoned in (False, True):
+            process = self.start_slow_drain()
+            process.kill()
+            process.wait()
+            if not is_cordoned:
+                self.braid("cluster uncordon 2")
+            reordered = self.json("cluster cancel")["result"]["reordered"]
+            replicas = [1, 2] if reordered else [2, 1]
+            wait_until(lambda wanted=replicas: self.json("topic describe orders")["partitions"][0]["replicas"] == wanted, "the reported order")
+            self.assertTrue(is_cordoned or ON_KAFKA or not reordered)  # Kafka's controller learns late that a cordon has ended
+
+        process = self.start("cluster drain 2 --execute --throttle 10kB --stall-timeout 5s --format json")
+        self.await_state(lambda state: state["moves"], "a move to run")
+        self.brokers[3].stop()
+        self.assertEqual(process.wait(TIMEOUT_SECONDS), 1)
+        result = json.load(process.stdout)["result"]
+        self.assertRegex(result["errors"][-1], "throttles? could not be removed")
+        self.assertEqual(result["cordons_left"], [{"broker": 2, "directory": None}])
 
     def check_elections(self):
         self.braid("topic create audit --replica-assignment 2:3 --config min.insync.replicas=1")

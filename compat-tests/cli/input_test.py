@@ -77,6 +77,11 @@ class Produce(OneBroker):
             self.assertEqual(self.stored(f"split{number}", rf"-K {typed} --null-marker \N", rf"key{meant}\N".encode()), [("key", None)], typed)
         self.assert_fails(r"topic produce t -K \n", "line break", code=2)
 
+    def test_a_carriage_return_that_an_option_names_is_data(self):
+        for number, (options, text) in enumerate(((("-K", "\r"), b"a\rNULL\n"), (("-K", r"\r", "--raw"), b"a\rNULL\n"), (("-K", ":"), b"a:NULL\r\n"))):
+            self.braid(f"topic produce return{number}", *options, "--null-marker", text[2:-1].decode(), stdin=text)
+            self.assertEqual([(each["key"], each["value"]) for each in self.records(f"return{number}")], [("a", None)], options)
+
     def test_json_is_a_lossless_round_trip(self):
         for topic, partitions in (("original", 3), ("copy", 3), ("narrow", 1)):
             self.braid(f"topic create {topic} --partitions {partitions}")
@@ -179,14 +184,27 @@ class Connection(CliCase):
                        f"ssl.certificate.location={own.certificate_file}\nssl.key.location={file_with(own.key_pem('hush'))}\nssl.key.password=hush\n")
         for text in (self.login, certificate):
             self.assert_connects(f"topic list --command-config {file_with(text)}")
-            self.assert_connects("group list --command-config /dev/stdin", BOM + text.strip().replace("\n", "\r\n").encode())
+            self.assert_connects("group list --command-config -", BOM + text.strip().replace("\n", "\r\n").encode())
+
+    def test_a_java_clients_file_ignores_librdkafkas_keys(self):
+        quoted = self.PASSWORD.replace("\\", "\\" * 4).replace('"', '\\\\"')
+        login = (f"bootstrap.servers={self.servers['SASL_SSL']}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.type=PEM\n"
+                 f'ssl.truststore.location={AUTHORITY.certificate_file}\nsasl.jaas.config={PLAIN_MODULE} username="ann" password="{quoted}";\n')
+        for text in (login, f"bootstrap.servers={self.servers['PLAINTEXT']}\n"):
+            for key in ("ssl.key.location", "ssl.certificate.location", "ssl.ca.pem"):
+                self.assert_fails(f"topic list --command-config {file_with(f'{text}{key}=/nowhere')}", "has no effect", code=0)
+
+    def test_a_broker_ignores_the_variables_of_clients(self):
+        with Broker(environment={"BRAID_BOOTSTRAP_SERVER": "nowhere", "BRAID_COMMAND_CONFIG": "/no/such/file"}) as broker:
+            self.assertNotRegex(broker.log(), "(?i)nowhere|/no/such|bootstrap.server|command.config")
 
     def test_files_that_cannot_work_are_named(self):
         wide_authority = self.login.replace(str(AUTHORITY.certificate_file), str(file_with(AUTHORITY.pem.encode("utf-16"))))
         for text, cause in ((self.login.encode("utf-16"), "is UTF-16 text"), (wide_authority.encode(), "ssl.ca.location.*is UTF-16 text"),
                             (self.login.replace("sasl.username=ann", "").encode(), "librdkafka's sasl.username")):
             self.assert_fails("topic list --command-config /dev/stdin", cause, code=2, stdin=text)
-        self.assert_fails("topic produce t --command-config /dev/stdin", "cannot hold both", stdin=self.login.encode())
+        for path in ("/dev/stdin", "-"):
+            self.assert_fails(f"topic produce t --command-config {path}", "cannot hold both", stdin=self.login.encode())
 
     def test_variables_stand_in_for_options_and_options_win(self):
         closed, login = f"127.0.0.1:{reserve_port()}", str(file_with(self.login))

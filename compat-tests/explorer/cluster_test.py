@@ -6,6 +6,7 @@ import http.client
 import json
 import unittest
 
+from harness import wire
 from harness.broker import PATIENCE_SECONDS, eventually
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
@@ -16,6 +17,7 @@ from harness.share_calls import heartbeat
 from harness.streams_member import StreamsMember
 from harness.transaction_calls import GROUP, Session
 
+GROUP_REPORT = 10_003
 GROUPS = [f"g{number}" for number in range(9)]
 # Brokers and the test connect anonymously. The second listener gives the explorer its login.
 SETTINGS = AUTHORIZER | {
@@ -83,6 +85,16 @@ class Groups(unittest.TestCase):
             self.assertEqual([column(get(broker, f"offsets?group={group}", "ann"), "topic") for group in visible], [["orders"]] * 3)
             self.assertIn("not authorized", get(broker, "offsets?group=modern", "ann")["error"])
 
+    def check_a_report_is_at_most_one_page(self):
+        def request(groups, end):
+            query = {"principal": "User:admin", "address": "127.0.0.1", "kind": 1, "filter": "", "begin": 0, "end": end, "groups": ["g0"] * groups}
+            return wire.frame(wire.header(GROUP_REPORT, 0) + json.dumps(query).encode())
+
+        for groups, end in ((501, 0), (1, 501)):
+            with wire.Client(self.brokers[1].port) as client:
+                self.assertIn(b'{"items":', client.round_trip(request(500, 500)))
+                self.assertRaisesRegex(AssertionError, "closed after 0", client.round_trip, request(groups, end))
+
     def check_a_hung_broker_is_named(self):
         self.brokers[3].pause()
         page = get(self.brokers[1], "groups?filter=g")
@@ -95,6 +107,7 @@ class Groups(unittest.TestCase):
         self.check_every_broker_lists_all()
         self.check_members_of_other_kinds()
         self.check_acls()
+        self.check_a_report_is_at_most_one_page()
         self.check_a_hung_broker_is_named()
 
 

@@ -73,7 +73,8 @@ void describe_user_set(CLI::App& command, UserCommandOptions& options) {
 
 void describe_user_create(CLI::App& command, UserCommandOptions& options) {
   describe_user_set(command, options);
-  command.add_flag("--if-not-exists", options.if_not_exists, "succeed without a change if the user exists");
+  command.add_flag("--if-not-exists", options.if_not_exists,
+                   "leave an existing user as it is, but add a missing --mechanism");
   command.footer("Example:\n  braid user create shop --password-file shop.password");
 }
 

@@ -105,7 +105,7 @@ void add_produce_input_options(CLI::App& command, ProduceOptions& options) {
       add_parsed(command, "-K,--key-separator", "TEXT", "each line is a key, this text and a value; \\t is a tab",
                  [&options](const std::string& text) -> std::string {
                    const std::string plain = unescape_separator(text);
-                   if (plain.find_first_of("\r\n") != std::string::npos) return "a line cannot contain a line break";
+                   if (plain.find('\n') != std::string::npos) return "a line cannot contain a line break";
                    return take_string(options.key_separator)(plain);
                  });
   separator->excludes(key);

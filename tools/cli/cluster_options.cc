@@ -26,6 +26,11 @@ std::optional<std::int64_t> parse_byte_rate(std::string_view text) {
   return static_cast<std::int64_t>(*number * unit->second);
 }
 
+/// Such as 100Mb, 1gbps or 1GBit.
+bool looks_like_bits(std::string_view rate) {
+  return rate.find('b') != std::string_view::npos || upper_case(rate).find("BIT") != std::string::npos;
+}
+
 void add_move_options(CLI::App& command, rebalance::MoveOptions& options) {
   rebalance::ExecutionOptions& execution = options.execution;
   auto* const execute = command.add_flag("--execute", options.execute, "carry out the plan, and wait for its end");
@@ -33,6 +38,8 @@ void add_move_options(CLI::App& command, rebalance::MoveOptions& options) {
   command.add_flag("--all", options.all, "list every move, instead of the first few");
   add_parsed(command, "--throttle", "RATE", "bytes per second for each broker, or none; default: 50MB",
              [&execution](const std::string& text) -> std::string {
+               if (looks_like_bits(text))
+                 return excerpt(text) + " looks like bits; expected bytes with a capital B, as in 125MB for 1 Gbit/s";
                execution.throttle_bytes_per_second = parse_byte_rate(text);
                if (text == "none" || execution.throttle_bytes_per_second >= rebalance::kThrottleBytesPerSecondMin)
                  return {};
@@ -59,6 +66,8 @@ void describe_drain_scope(CLI::App& command, rebalance::DrainScope& scope) {
   add_parsed(command, "BROKER", "", "the id of the broker, or several with commas",
              [&scope](const std::string& text) -> std::string {
                scope.brokers = parse_id_list(text, ',').value_or(rebalance::BrokerIds());
+               std::ranges::sort(scope.brokers);
+               scope.brokers.erase(std::ranges::unique(scope.brokers).begin(), scope.brokers.end());
                return scope.brokers.empty() ? "expected a broker id such as 3, or a list such as 3,4" : "";
              })
       ->required();

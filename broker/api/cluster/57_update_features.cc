@@ -45,6 +45,7 @@ struct Plan {
 };
 
 std::string_view why_not_served(std::string_view name) {
+  if (name == "braid.version") return "It rises by itself once all registered brokers are upgraded.";
   if (name == "kraft.version") return "Braid has no KRaft quorum.";
   if (name == "eligible.leader.replicas.version") return "Braid always tracks eligible leader replicas.";
   return "This broker does not support this feature.";

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <set>
@@ -307,25 +308,27 @@ bool groups_are_loading(const ReportSources& sources) {
 boost::asio::awaitable<json::object> report_group_names(const ReportSources& sources, const GroupReportQuery& query) {
   json::object report;
   report["loading"] = groups_are_loading(sources);
-  std::set<std::string> names;
+  std::set<std::string> names;  // only the first ones
+  std::int64_t total = 0;
   Pacer pacer;
   const auto logs = sources.node.groups.logs();
   for (const auto& group_log : logs) {
     if (!group_log->is_loaded()) continue;
     auto listed = group_log->machine().groups().list();
-    for (ListedGroup& group : listed)
-      if (group.group_id.find(query.filter) != std::string::npos &&
-          sources.may_describe(group_resource(group.group_id)) &&
-          (!query.topic || consumes_topic(group_log->machine(), group.group_id, *query.topic)))
-        names.insert(std::move(group.group_id));
+    for (ListedGroup& group : listed) {
+      if (group.group_id.find(query.filter) == std::string::npos ||
+          !sources.may_describe(group_resource(group.group_id)) ||
+          (query.topic && !consumes_topic(group_log->machine(), group.group_id, *query.topic)))
+        continue;
+      ++total;
+      names.insert(std::move(group.group_id));
+      if (std::cmp_greater(names.size(), query.end)) names.erase(std::prev(names.end()));
+    }
     if (pacer.due(listed.size())) co_await pacer.yield();
   }
   json::array items;
-  for (const std::string& name : names) {
-    if (std::cmp_greater_equal(items.size(), query.end)) break;
-    items.emplace_back(name);
-  }
-  report["total"] = static_cast<std::int64_t>(names.size());
+  for (const std::string& name : names) items.emplace_back(name);
+  report["total"] = total;
   report["items"] = std::move(items);
   co_return report;
 }

@@ -12,6 +12,9 @@
 
 namespace braid::broker {
 
+/// The groups that one query may name, and the offsets that it may ask for: one page of the explorer.
+inline constexpr std::int64_t kGroupReportItemsMax = 500;
+
 /// What the explorer wants to know of one broker's groups. The comments name the members of each report, whose items
 /// are those of docs/reference/http_api.md.
 struct GroupReportQuery {

@@ -53,7 +53,8 @@ boost::json::object report_request_json(const GroupViewer& viewer, const GroupRe
 }
 
 std::optional<std::pair<GroupViewer, GroupReportQuery>> parse_report_request(boost::json::object request) {
-  bool is_valid = request["groups"].is_array();
+  bool is_valid =
+      request["groups"].is_array() && std::cmp_less_equal(request["groups"].get_array().size(), kGroupReportItemsMax);
   const auto text = [&is_valid](const boost::json::value& value) {
     is_valid = is_valid && value.is_string();
     return is_valid ? std::string(value.get_string()) : std::string();
@@ -70,7 +71,7 @@ std::optional<std::pair<GroupViewer, GroupReportQuery>> parse_report_request(boo
   if (request.contains("topic")) query.topic = text(request["topic"]);
   query.begin = number(request["begin"], INT64_MAX);
   query.end = number(request["end"], INT64_MAX);
-  if (!is_valid) return std::nullopt;
+  if (!is_valid || query.end - query.begin > kGroupReportItemsMax) return std::nullopt;
   for (const boost::json::value& name : request["groups"].get_array()) query.groups.push_back(text(name));
   if (!is_valid) return std::nullopt;
   return std::pair(std::move(viewer), std::move(query));

@@ -8,6 +8,7 @@
 
 #include "broker/api/group_reports/remote_group_report.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/http/explorer/limits.h"
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/metadata/features.h"
@@ -16,6 +17,8 @@
 
 namespace braid::broker {
 namespace {
+
+static_assert(kPageItemsMax <= kGroupReportItemsMax);
 
 /// One broker's part of a list of groups.
 struct CoordinatorCall {

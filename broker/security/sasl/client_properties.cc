@@ -44,9 +44,30 @@ const LibrdkafkaKey* find_librdkafka_key(std::string_view name) {
   return found == kLibrdkafkaKeys.end() ? nullptr : found;
 }
 
+/// Whether the keys describe a Java client's login or certificates. That client ignores librdkafka's keys beside them.
+bool has_java_security_keys(const Config& config) {
+  // librdkafka knows a key store's location and password too, as an alternative to its own keys.
+  const bool has_own_key = config.given("ssl.key.location") || config.given("ssl.key.pem");
+  return std::ranges::any_of(config.entries(), [has_own_key](const auto& entry) {
+    const std::string_view key = entry.first;
+    if (key == "ssl.keystore.location") return has_own_key;
+    if (key == "ssl.keystore.password") return false;
+    return key == "sasl.jaas.config" || key.starts_with("ssl.truststore.") || key.starts_with("ssl.keystore.");
+  });
+}
+
+Config trimmed_client_config(std::vector<ConfigEntry> entries) {
+  Config config;
+  for (ConfigEntry& entry : entries) {
+    entry.value = std::string(trimmed(entry.value));
+    config.set(std::move(entry));
+  }
+  return config;
+}
+
 /// Reads lines of KEY=VALUE, in which a backslash is an ordinary character. None unless the file has a key that only
 /// librdkafka knows, and nothing that only Java would read.
-std::optional<std::vector<ConfigEntry>> parse_librdkafka_file(const std::string& path, std::string_view text) {
+std::optional<Config> parse_librdkafka_file(const std::string& path, std::string_view text) {
   std::vector<ConfigEntry> entries;
   LineSplitter lines(false, text.size());
   lines.append(text);
@@ -56,15 +77,17 @@ std::optional<std::vector<ConfigEntry>> parse_librdkafka_file(const std::string&
     if (line.empty() || line.starts_with('#') || line.starts_with('[')) continue;
     const std::size_t equals = line.find('=');
     const std::string_view key = trimmed(line.substr(0, equals));
-    if (equals == std::string_view::npos || key == "sasl.jaas.config" || key.starts_with("ssl.truststore.") ||
-        key.starts_with("config.providers") || line.find("-----BEGIN") != std::string_view::npos)
+    if (equals == std::string_view::npos || key.starts_with("config.providers") ||
+        line.find("-----BEGIN") != std::string_view::npos)
       return std::nullopt;
     entries.push_back({std::string(key), std::string(line.substr(equals + 1)), ConfigOrigin::kFile,
                        fmt::format("{}:{}", path, lines.count())});
   }
   const auto is_own = [](const ConfigEntry& entry) { return find_librdkafka_key(entry.key) != nullptr; };
   if (std::ranges::none_of(entries, is_own)) return std::nullopt;
-  return entries;
+  Config config = trimmed_client_config(std::move(entries));
+  if (has_java_security_keys(config)) return std::nullopt;
+  return config;
 }
 
 std::string jaas_quoted(std::string_view text) {
@@ -99,8 +122,9 @@ Outcome<ConfigEntry> renamed_entry(const ConfigEntry& entry, const LibrdkafkaKey
 
 Outcome<Config> translate_librdkafka_keys(const Config& given) {
   const ConfigEntry* const protocol_entry = given.find("security.protocol");
-  const bool needs_login = protocol_entry != nullptr && upper_case(protocol_entry->value).starts_with("SASL") &&
-                           !given.given("sasl.jaas.config");
+  const std::string security = protocol_entry == nullptr ? "" : upper_case(protocol_entry->value);
+  const bool is_java = has_java_security_keys(given);
+  const bool needs_login = security.starts_with("SASL") && !given.given("sasl.jaas.config");
   Config translated;
   for (const auto& [name, entry] : given.entries()) {
     const LibrdkafkaKey* const key = find_librdkafka_key(name);
@@ -116,8 +140,9 @@ Outcome<Config> translate_librdkafka_keys(const Config& given) {
       result.value.clear();
     } else if ((name == "sasl.username" || name == "sasl.password") && needs_login) {
       TRY(result, jaas_entry_of_login(given));
-    } else if (key != nullptr && !key->java_name.empty() && !given.given(key->java_name) &&
-               !(key->java_name.starts_with("ssl.keystore.") && given.given("ssl.keystore.location"))) {
+    } else if (key != nullptr && !key->java_name.empty() && !given.given(key->java_name) && !is_java &&
+               (!key->java_name.starts_with("ssl.keystore.") ||
+                (security.ends_with("SSL") && !given.given("ssl.keystore.location")))) {
       TRY(result, renamed_entry(entry, *key));
     }
     translated.set(std::move(result));
@@ -130,18 +155,18 @@ Outcome<Config> translate_librdkafka_keys(const Config& given) {
 Outcome<Config> load_client_properties(const std::string& path) {
   const TextFile text = load_typed_file(path);
   if (!text.problem.empty()) return Failure{text.problem};
-  auto literal = parse_librdkafka_file(path, text.text);
-  ConfigFile file = literal ? ConfigFile{*std::move(literal), {}} : parse_config_file(path, text.text);
-  if (!file.problem.empty()) return Failure{file.problem};
-  Config config;
-  for (ConfigEntry& entry : file.entries) {
-    entry.value = std::string(trimmed(entry.value));
-    config.set(std::move(entry));
+  std::optional<Config> config = parse_librdkafka_file(path, text.text);
+  if (!config) {
+    ConfigFile file = parse_config_file(path, text.text);
+    if (!file.problem.empty()) return Failure{file.problem};
+    config = trimmed_client_config(std::move(file.entries));
   }
   ConfigProblems problems;
-  resolve_config_providers(config, problems);
+  resolve_config_providers(*config, problems);
   if (!problems.empty()) return Failure{problems.front()};
-  return translate_librdkafka_keys(config);
+  return translate_librdkafka_keys(*config);
 }
+
+bool is_librdkafka_key(std::string_view key) { return find_librdkafka_key(key) != nullptr; }
 
 }  // namespace braid::broker

@@ -125,6 +125,9 @@ std::string acl_doubt(const Acl& acl) {
                        acl.principal);
   if (acl.principal.starts_with("User:User:"))
     return fmt::format("{} has its type twice; --user takes only the name", acl.principal);
+  for (const std::string_view name : {acl.principal.substr(acl.principal.find(':') + 1), acl.resource_name})
+    if (trimmed(name) != name)
+      return fmt::format("'{}' begins or ends with white space, which is part of the name", name);
   if (acl.host != kAclWildcard && !canonical_address(acl.host) && !is_cidr_block(acl.host))
     return fmt::format("the host {} never matches, because it is neither an IP address nor a CIDR block", acl.host);
   return {};

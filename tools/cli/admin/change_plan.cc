@@ -60,10 +60,11 @@ std::size_t ChangePlan::count(std::string_view status) const {
   return static_cast<std::size_t>(std::ranges::count_if(items_, has_status));
 }
 
-Outcome<> ChangePlan::report(std::initializer_list<std::string_view> columns) {
-  TRY_DO(
-      session_.report(text_table(items_, columns),
-                      boost::json::object{{"executed", is_approved_}, {"changes", items_}, {"warnings", warnings_}}));
+Outcome<> ChangePlan::report(std::initializer_list<std::string_view> columns, boost::json::object result) {
+  result["executed"] = is_approved_;
+  result["changes"] = items_;
+  result["warnings"] = warnings_;
+  TRY_DO(session_.report(text_table(items_, columns), result));
   std::set<std::string_view> errors;
   for (const boost::json::value& item : items_)
     if (const auto* const error = item.at("error").if_string(); error != nullptr && errors.emplace(*error).second)

@@ -44,8 +44,8 @@ class ChangePlan {
                      std::optional<std::int32_t> only_broker = std::nullopt);
 
   /// Prints the items with their `status`, which must be among the columns. Fails if an item has failed, or if a
-  /// lockout has stopped the changes.
-  Outcome<> report(std::initializer_list<std::string_view> columns);
+  /// lockout has stopped the changes. The JSON also has the members of `result`.
+  Outcome<> report(std::initializer_list<std::string_view> columns, boost::json::object result = {});
 
  private:
   std::size_t count(std::string_view status) const;

@@ -130,6 +130,16 @@ bool refuses_all_connections(const std::string& key, const std::optional<std::st
          parse_integer(trimmed(*value)) == 0;
 }
 
+/// Kafka's tool separates settings with commas, so its users may write one argument for several.
+void warn_of_joined_settings(const std::string& key, std::string_view value, const ConfigValues& known,
+                             ChangePlan& plan) {
+  for (const std::string_view piece : split_list(value.substr(std::min(value.find(','), value.size())))) {
+    const std::size_t equals = piece.find('=');
+    if (equals != std::string_view::npos && known.contains(std::string(piece.substr(0, equals))))
+      return plan.warn(fmt::format("{} is part of the value of {}; separate settings with spaces", piece, key));
+  }
+}
+
 /// A broker's own value takes precedence, so a change of the cluster's default would seem to have no effect on it.
 void warn_of_broker_overrides(ClientSession& session, const client::ConfigEdits& edits, ChangePlan& plan) {
   const std::vector<std::int32_t> ids = session.cluster.live_brokers();
@@ -200,6 +210,7 @@ Outcome<> run_config_change(ClientSession& session, const ConfigCommandOptions& 
                       {fmt::format("{} is not set on {}{}", key, client::config_resource_text(scope.type, options.name),
                                    config_key_suggestion(key, scope, before))});
     }
+    if (value && !is_secret_config_key(key)) warn_of_joined_settings(key, *value, before, plan);
     if (refuses_all_connections(key, value)) plan.warn_of_lockout(key + "=0 refuses new connections, also yours");
   }
   if (scope.own_origin == client::ConfigOrigin::kCluster) warn_of_broker_overrides(session, edits, plan);

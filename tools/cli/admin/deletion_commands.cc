@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "broker/client/deletions.h"
 #include "broker/client/group_commits.h"
+#include "broker/client/hidden_resources.h"
 #include "broker/client/share_groups.h"
 #include "broker/client/topics.h"
 #include "tools/cli/admin/limits.h"
@@ -22,7 +24,21 @@ boost::json::value offset_or_null(const client::PartitionOffsets& offsets, std::
   return found == offsets.end() ? boost::json::value() : boost::json::value(found->second);
 }
 
-/// It sees only the groups that the caller may describe, and does not stop the command if it cannot see any.
+/// The offsets that the deletion takes from a group before it has consumed them.
+Outcome<std::int64_t> count_unread(const client::GroupCommits& commits, const std::string& topic,
+                                   const client::PartitionOffsets& starts, const client::PartitionOffsets& new_starts) {
+  if (commits.has_error()) return commits.error();
+  std::int64_t unread = 0;
+  for (const client::GroupCommit& each : *commits) {
+    if (each.topic != topic || !new_starts.contains(each.partition)) continue;
+    TRY_DO(client::require_no_error("fetch the group's offsets", each.error));
+    const std::int64_t next = std::max(each.offset, starts.at(each.partition));
+    if (each.offset >= 0) unread += std::max<std::int64_t>(new_starts.at(each.partition) - next, 0);
+  }
+  return unread;
+}
+
+/// A group that cannot be read gets a warning too, and does not stop the command.
 void warn_of_unread_records(ClientSession& session, const std::string& topic, const client::PartitionOffsets& starts,
                             const client::PartitionOffsets& new_starts, ChangePlan& plan) {
   const client::Deadline deadline = session.deadline().within(client::kRequestSecondsMax);
@@ -32,19 +48,23 @@ void warn_of_unread_records(ClientSession& session, const std::string& topic, co
   wanted.reserve(groups->size());
   for (const client::GroupSummary& group : *groups) wanted.push_back({group.id, group.type == "share"});
   const auto commits = client::fetch_group_commits(session.cluster, wanted, /*require_stable=*/false, deadline);
-  std::size_t count = 0;
+  std::size_t behind = 0;
+  std::size_t unknown = 0;
   for (std::size_t i = 0; i < commits.size(); ++i) {
-    if (commits[i].has_error()) continue;
-    std::int64_t unread = 0;
-    for (const client::GroupCommit& each : *commits[i])
-      if (each.topic == topic && each.offset >= 0 && new_starts.contains(each.partition))
-        unread +=
-            std::max<std::int64_t>(new_starts.at(each.partition) - std::max(each.offset, starts.at(each.partition)), 0);
-    if (unread > 0 && ++count <= kSimilarWarningsMax)
-      plan.warn(fmt::format("group {} has not consumed {} of these offsets", wanted[i].id, unread));
+    const Outcome<std::int64_t> unread = count_unread(commits[i], topic, starts, new_starts);
+    if (unread.has_error() && ++unknown <= kSimilarWarningsMax)
+      plan.warn(
+          fmt::format("cannot tell whether group {} has read the records: {}", wanted[i].id, unread.error().message));
+    if (unread.has_value() && *unread > 0 && ++behind <= kSimilarWarningsMax)
+      plan.warn(fmt::format("group {} has not consumed {} of these offsets", wanted[i].id, *unread));
   }
-  if (count > kSimilarWarningsMax)
-    plan.warn(fmt::format("{} more group(s) have not consumed all of them", count - kSimilarWarningsMax));
+  if (behind > kSimilarWarningsMax)
+    plan.warn(fmt::format("{} more group(s) have not consumed all of them", behind - kSimilarWarningsMax));
+  if (unknown > kSimilarWarningsMax)
+    plan.warn(fmt::format("{} more group(s) cannot be read", unknown - kSimilarWarningsMax));
+  if (unknown > 0) return;
+  const Outcome<bool> hides = ask_any_broker(session, client::hides_groups);
+  if (hides.has_error() || *hides) plan.warn("groups that you may not describe may not have read the records");
 }
 
 /// Lets a dry run predict the most common refusal.
@@ -102,6 +122,7 @@ void delete_planned_offsets(ClientSession& session, const client::GroupSummary& 
 }  // namespace
 
 Outcome<> run_topic_delete_records(ClientSession& session, const DeleteRecordsOptions& options) {
+  boost::json::object time = announce_time(session, options.timestamp);
   TRY(const client::TopicMetadata topic, session.find_topic(options.topic));
   std::vector<std::int32_t> partitions(options.partitions.begin(), options.partitions.end());
   for (const std::int32_t partition : partitions) TRY_DO(topic.require_partition(partition));
@@ -148,7 +169,8 @@ Outcome<> run_topic_delete_records(ClientSession& session, const DeleteRecordsOp
     const auto results = client::delete_records(session.cluster, topic.name, new_starts, session.deadline());
     for (const auto& [partition, item] : planned) plan.record(item, results.at(partition));
   }
-  return plan.report({"topic", "partition", "old_start", "new_start", "end", "offset_count", "status"});
+  return plan.report({"topic", "partition", "old_start", "new_start", "end", "offset_count", "status"},
+                     std::move(time));
 }
 
 Outcome<> run_group_delete_offsets(ClientSession& session, const DeleteOffsetsOptions& options) {

@@ -1,11 +1,14 @@
 #include "tools/cli/admin/quota_commands.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cmath>
 #include <map>
 #include <tuple>
 
 #include "broker/config/suggestion.h"
+#include "broker/config/value.h"
 #include "broker/mirror/access/access_plan.h"
 #include "broker/security/acl/host_pattern.h"
 #include "broker/security/quota/quota_set.h"
@@ -54,6 +57,20 @@ std::optional<double> find_limit(const QuotaLimits& limits, const std::string& k
   return found == limits.end() ? std::nullopt : std::optional(found->second);
 }
 
+/// The cluster accepts any name, and a quota for one that no client has limits nothing.
+void warn_of_unlikely_names(const client::QuotaOwner& owner, ChangePlan& plan) {
+  for (const auto& [type, name] : owner) {
+    if (!name) continue;
+    if (name->find('*') != std::string::npos || *name == "<default>" || *name == "(default)") {
+      plan.warn(fmt::format("{0} is an ordinary name here; --default-{1} covers each {1}", *name, type));
+    } else if (type == "user" && name->starts_with("User:")) {
+      plan.warn(*name + " is an ordinary name here; --user takes the name without its type");
+    } else if (trimmed(*name) != *name) {
+      plan.warn(fmt::format("'{}' begins or ends with white space, which is part of the name", *name));
+    }
+  }
+}
+
 }  // namespace
 
 Outcome<> run_quota_list(ClientSession& session, const QuotaCommandOptions& options) {
@@ -80,6 +97,7 @@ Outcome<> run_quota_change(ClientSession& session, const QuotaCommandOptions& op
   if (wanted.empty() && !options.if_exists) return Failure{quota_entity_text({owner}) + " has no quotas"};
 
   ChangePlan plan(session, options.mode);
+  if (before.empty()) warn_of_unlikely_names(owner, plan);
   client::QuotaEdits edits;
   std::vector<std::size_t> items;
   for (const auto& [key, limit] : wanted) {

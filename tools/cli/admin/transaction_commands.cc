@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "broker/client/hidden_resources.h"
 #include "broker/client/transactions.h"
 #include "broker/config/time_text.h"
 #include "broker/mirror/status/finding.h"
@@ -103,6 +104,15 @@ Outcome<client::TopicPartitions> transaction_scope(ClientSession& session, const
   return scope;
 }
 
+Outcome<> require_scope_of_all_topics(ClientSession& session, const client::TopicPartitions& scope) {
+  const client::Deadline deadline = session.deadline();
+  const auto is_listed = [&scope](const std::string& name) { return scope.contains(name); };
+  return session.cluster.retry(deadline, [&]() -> Outcome<> {
+    TRY(client::Connection* const live, session.cluster.any_broker(deadline));
+    return client::require_no_hidden_topics(*live, is_listed, {}, deadline);
+  });
+}
+
 Outcome<> abort_through_coordinator(ClientSession& session, const TransactionCommandOptions& options) {
   TRY(const TransactionDescription transaction, find_transaction(session, options.id));
   if (transaction.state != "Ongoing")
@@ -186,6 +196,10 @@ Outcome<> run_transaction_describe(ClientSession& session, const TransactionComm
 Outcome<> run_transaction_find_hanging(ClientSession& session, const TransactionCommandOptions& options) {
   TRY(const client::TopicPartitions scope, transaction_scope(session, options));
   TRY(client::OpenTransactions open, client::find_open_transactions(session.cluster, scope, session.deadline()));
+  if (options.topics.empty()) {
+    const Outcome<> whole = require_scope_of_all_topics(session, scope);
+    if (whole.has_error()) open.unread.push_back(whole.error());
+  }
   TRY(const TransactionOwners owners, load_transaction_owners(session, open.found));
   std::erase_if(open.found,
                 [&owners](const client::OpenTransaction& each) { return coordinator_will_end(each, owners); });

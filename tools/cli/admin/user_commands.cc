@@ -84,6 +84,7 @@ Outcome<> set_password(ClientSession& session, const UserCommandOptions& options
   }
   if (mechanisms.empty()) mechanisms = {ScramMechanism::kSha256, ScramMechanism::kSha512};
   if (name.starts_with("User:")) plan.warn("clients must log in as " + name + "; a user's name normally has no type");
+  if (trimmed(name) != name) plan.warn("'" + name + "' begins or ends with white space, which is part of the name");
   PlannedCredentials planned;
   for (const ScramMechanism mechanism : mechanisms) {
     const ScramUsers old = credentials_of(existing, name, {mechanism});
@@ -141,8 +142,17 @@ Outcome<> run_user_create(ClientSession& session, const UserCommandOptions& opti
   if (existing.empty()) return set_password(session, options, existing);
   if (!options.if_not_exists)
     return Failure{"user " + options.users.front() + " already exists; `braid user set` changes its password"};
+  // Only a mechanism that is named is added, because an administrator may have removed the other one on purpose.
+  UserCommandOptions missing = options;
   ChangePlan plan(session, options.mode);
-  for (const ScramUser& user : existing) plan.add_unchanged(user_row(user));
+  for (const ScramUser& user : existing) {
+    missing.mechanisms.erase(ScramMechanism{user.mechanism});
+    plan.add_unchanged(user_row(user));
+  }
+  if (!missing.mechanisms.empty()) return set_password(session, missing, existing);
+  if (options.mechanisms.empty() && existing.size() == 1)
+    plan.warn(fmt::format("{} has a password only for {}; --mechanism adds the other", options.users.front(),
+                          scram_mechanism_text(existing.front().mechanism)));
   plan.approve();
   return plan.report({"user", "mechanism", "iterations", "status"});
 }

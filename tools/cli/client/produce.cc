@@ -30,6 +30,12 @@ constexpr double kInputLingerSeconds = 0.005;  // lets a pipe refill, so that ba
 constexpr double kFlushIntervalSeconds = 0.1;  // for input that trickles in without such a pause
 constexpr double kProduceProgressSeconds = 5;
 
+/// A carriage return in the separator or the null marker could never be found if it ended the line.
+bool keeps_all_bytes(const ProduceOptions& options) {
+  return options.raw ||
+         (options.key_separator.value_or("") + options.null_marker.value_or("")).find('\r') != std::string::npos;
+}
+
 class LineProducer {
  public:
   LineProducer(ClientSession& session, const ProduceOptions& options)
@@ -37,7 +43,7 @@ class LineProducer {
         options_(options),
         producer_(session.cluster, options.producer),
         due_(options.due),
-        lines_(options.raw, options.json_input ? kJsonLineBytesMax : kInputLineBytesMax) {}
+        lines_(keeps_all_bytes(options), options.json_input ? kJsonLineBytesMax : kInputLineBytesMax) {}
 
   Outcome<> run() {
     TRY_DO(due_.start(session_, options_.producer));
@@ -186,6 +192,7 @@ class LineProducer {
 };
 
 bool is_standard_input(const std::string& path) {
+  if (path == "-") return true;
   struct stat file{};
   struct stat input{};
   return ::stat(path.c_str(), &file) == 0 && ::fstat(STDIN_FILENO, &input) == 0 && !S_ISCHR(file.st_mode) &&

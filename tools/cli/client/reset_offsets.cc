@@ -70,12 +70,17 @@ Outcome<client::GroupOffsets> current_offsets(ClientSession& session, const std:
 
 }  // namespace
 
+boost::json::object announce_time(const ClientSession& session, std::int64_t timestamp) {
+  boost::json::object result;
+  if (timestamp < 0) return result;
+  session.note(fmt::format("the time is {} ({} ms since 1970)", format_time_ms(timestamp), timestamp));
+  result["timestamp"] = timestamp;
+  return result;
+}
+
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options) {
   namespace json = boost::json;
-  const bool has_time = options.timestamp >= 0;
-  if (has_time)
-    session.note(
-        fmt::format("the time is {} ({} ms since 1970)", format_time_ms(options.timestamp), options.timestamp));
+  json::object result = announce_time(session, options.timestamp);
   TRY_DO(client::require_inactive(session.cluster, options.group, session.deadline()));
   TRY(const auto group, client::describe_group(session.cluster, options.group, session.deadline()));
   const bool is_share_group = group && group->summary.type == "share";
@@ -97,8 +102,9 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
     const auto store = is_share_group ? client::alter_share_offsets : client::commit_offsets;
     TRY_DO(store(session.cluster, options.group, planned, session.deadline()));
   }
-  json::object result{{"group", options.group}, {"executed", options.execute}, {"offsets", rows}};
-  if (has_time) result["timestamp"] = options.timestamp;
+  result["group"] = options.group;
+  result["executed"] = options.execute;
+  result["offsets"] = rows;
   TRY_DO(session.report(text_table(rows, {"topic", "partition", "old_offset", "new_offset"}), result));
   if (!options.execute) session.note("dry run: nothing was changed; add --execute to commit these offsets");
   return {};

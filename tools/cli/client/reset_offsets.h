@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/json/object.hpp>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -25,6 +26,10 @@ struct ResetOffsetsOptions {
   std::optional<std::int64_t> shift;
   std::int64_t timestamp = client::kLatest;
 };
+
+/// Prints a time as it was understood, and returns it as the member `timestamp` of a JSON result. The negative values
+/// that stand for the start and the end of a partition are no times.
+boost::json::object announce_time(const ClientSession& session, std::int64_t timestamp);
 
 /// `braid group reset-offsets`. An offset outside a partition becomes its start or end.
 Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOptions& options);

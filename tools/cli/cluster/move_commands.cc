@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "broker/mirror/status/finding.h"
 #include "tools/cli/cluster/cluster_commands.h"
 #include "tools/cli/cluster/cluster_output.h"
 #include "tools/cli/cluster/cluster_steps.h"
@@ -54,10 +55,22 @@ std::string plan_text(const Plan& plan, const MoveOptions& options) {
                             byte_text(plan.copied_bytes()), duration_text(plan, options.execution));
 }
 
-/// What one or more executions have achieved.
+struct LeftCordon {
+  BrokerId id = kNoBroker;
+  std::string directory = {};  // empty for the whole broker
+
+  std::string sentence() const {
+    if (directory.empty()) return fmt::format("Broker {0} stays cordoned until `braid cluster uncordon {0}`.", id);
+    return fmt::format("Directory {1} of broker {0} stays cordoned until `braid cluster uncordon {0} --directory {2}`.",
+                       id, directory, broker::shell_word(directory));
+  }
+};
+
+/// What one or more executions have achieved, and what they leave behind.
 struct MoveResults {
   Progress sum = {};
   std::vector<std::string> throttles_left = {};
+  std::vector<LeftCordon> cordons_left = {};
   std::vector<std::string> errors = {};
 
   void add(const Execution& execution, const Outcome<>& driven) {
@@ -67,12 +80,14 @@ struct MoveResults {
     sum.copied_bytes += progress.copied_bytes;
     sum.cancelled.insert(sum.cancelled.end(), progress.cancelled.begin(), progress.cancelled.end());
     sum.failed.insert(sum.failed.end(), progress.failed.begin(), progress.failed.end());
-    throttles_left.clear();
+    sum.reordered.insert(sum.reordered.end(), progress.reordered.begin(), progress.reordered.end());
     for (const ConfigKey& key : execution.throttles().leftovers()) throttles_left.push_back(key.text());
     if (driven.has_error()) errors.push_back(driven.error().message);
-    if (progress.failed.empty()) return;
-    errors.push_back(fmt::format("{} failed; the first is {}: {}", counted(progress.failed.size(), "move"),
-                                 progress.failed.front().first.text(), progress.failed.front().second));
+    if (!progress.failed.empty()) {
+      errors.push_back(fmt::format("{} failed; the first is {}: {}", counted(progress.failed.size(), "move"),
+                                   progress.failed.front().first.text(), progress.failed.front().second));
+    }
+    if (!throttles_left.empty()) errors.push_back(counted(throttles_left.size(), "throttle") + " could not be removed");
   }
 
   /// Prints the result, and fails if anything has.
@@ -80,17 +95,28 @@ struct MoveResults {
     json::array failed;
     for (const auto& [partition, reason] : sum.failed)
       failed.emplace_back(partition_row(partition)).as_object()["reason"] = reason;
+    std::vector<std::string> lines;
+    if (!sum.reordered.empty())
+      lines.push_back("These partitions now have another preferred leader: " + some_partitions(sum.reordered) + ".");
+    json::array cordons;
+    for (const LeftCordon& each : cordons_left) {
+      lines.push_back(each.sentence());
+      const json::value directory = each.directory.empty() ? json::value() : json::value(each.directory);
+      cordons.push_back(json::object{{"broker", each.id}, {"directory", directory}});
+    }
     result["result"] = json::object{{"done", sum.done},
                                     {"deleted", sum.deleted},
                                     {"copied_bytes", sum.copied_bytes},
                                     {"cancelled", partition_id_rows(sum.cancelled)},
+                                    {"reordered", partition_id_rows(sum.reordered)},
                                     {"failed", std::move(failed)},
+                                    {"cordons_left", std::move(cordons)},
                                     {"throttles_left", string_array(throttles_left)},
                                     {"errors", string_array(errors)}};
     for (const std::string& key : throttles_left)
       session.note(
           fmt::format("warning: {} may still be set; a later --execute or `braid cluster cancel` removes it", key));
-    TRY_DO(session.report(text, result));
+    TRY_DO(session.report(text + as_lines(lines), result));
     std::string message;
     for (const std::string& error : errors) message.append(message.empty() ? "" : "; ").append(error);
     if (message.empty()) return {};
@@ -109,7 +135,7 @@ struct MoveResults {
 /// A command that shows a plan, and with --execute carries it out.
 struct PlannedCommand {
   MakePlan make_plan = {};
-  std::function<Outcome<>(const ClusterState&)> prepare = {};  // the first change, if any
+  std::function<Outcome<>(const ClusterState&, MoveResults&)> prepare = {};  // the first change, if any
   bool plans_until_empty = false;
   std::string success = {};
 };
@@ -117,6 +143,9 @@ struct PlannedCommand {
 MoveResults execute_plans(ClientSession& session, const MoveOptions& options, const PlannedCommand& command,
                           ClusterState state, Plan plan) {
   MoveResults results;
+  client::catch_interrupts();
+  const Outcome<> prepared = command.prepare ? command.prepare(state, results) : Outcome<>();
+  if (prepared.has_error()) results.errors.push_back(prepared.error().message);
   for (int round = 1; results.errors.empty(); ++round) {
     Execution execution(std::move(plan.moves), options.execution, state);
     const Outcome<> driven = drive(session, execution, std::move(state));
@@ -158,14 +187,12 @@ Outcome<> run_planned(ClientSession& session, const MoveOptions& options, const 
   TRY_DO(broker::write_output(text));
   for (const std::string& warning : plan.warnings)
     if (session.options.json) session.note("warning: " + warning);
-  if (command.prepare) {
-    TRY_DO(command.prepare(state));
-  }
   const MoveResults results = execute_plans(session, options, command, std::move(state), std::move(plan));
   return results.report(session, results.text() + (results.errors.empty() ? command.success : ""), std::move(result));
 }
 
-Outcome<> cordon_for_drain(ClientSession& session, const ClusterState& state, const DrainScope& scope) {
+Outcome<> cordon_for_drain(ClientSession& session, const ClusterState& state, const DrainScope& scope,
+                           MoveResults& results) {
   for (const BrokerId id : scope.brokers) {
     const BrokerState& seen = state.brokers.at(id);
     if (!seen.alive || !seen.configs.values.contains(kCordonKey)) {
@@ -173,9 +200,12 @@ Outcome<> cordon_for_drain(ClientSession& session, const ClusterState& state, co
                                seen.alive ? "lacks cordoned.log.dirs" : "is down"));
       continue;
     }
-    TRY_DO(set_cordon(session, state, id, scope.directory, true));
-    session.note(fmt::format("{}broker {} is cordoned until `braid cluster uncordon`",
-                             scope.directory.empty() ? "" : scope.directory + " of ", id));
+    const Outcome<> cordoned = set_cordon(session, state, id, scope.directory, true);
+    // Unless a broker has refused it, the change may have taken effect.
+    if (cordoned.has_value() || cordoned.error().retriable || cordoned.error().code == protocol::ErrorCode::kNone)
+      results.cordons_left.push_back({id, scope.directory});
+    TRY_DO(cordoned);
+    session.note(fmt::format("{}broker {} is cordoned", scope.directory.empty() ? "" : scope.directory + " of ", id));
   }
   return {};
 }
@@ -197,9 +227,12 @@ Outcome<> run_drain(ClientSession& session, const MoveOptions& options) {
     std::erase_if(rest.brokers, [&](BrokerId id) { return !state.brokers.contains(id); });
     return plan_drain(state, rest);
   };
+  const auto cordon = [&](const ClusterState& state, MoveResults& results) {
+    return cordon_for_drain(session, state, scope, results);
+  };
   return run_planned(session, options,
                      {.make_plan = make_plan,
-                      .prepare = [&](const ClusterState& state) { return cordon_for_drain(session, state, scope); },
+                      .prepare = cordon,
                       .plans_until_empty = true,
                       .success = as_lines({fmt::format("No replica is left on {}.", emptied)})});
 }
@@ -214,15 +247,16 @@ Outcome<> run_replication_factor(ClientSession& session, const MoveOptions& opti
 Outcome<> run_cancel(ClientSession& session, const CancelOptions& /*options*/) {
   TRY(ClusterState state, read_whole_cluster(session));
   std::vector<std::string> lines;
+  MoveResults results;
   for (const auto& [id, seen] : state.brokers) {
     if (!seen.alive && seen.registered)
       lines.push_back(fmt::format("Broker {} is down, so its throttles and its moves between directories remain.", id));
-    if (std::ranges::any_of(seen.directories, &DirectoryState::cordoned))
-      lines.push_back(fmt::format("The cordon of broker {} remains until `braid cluster uncordon {}`.", id, id));
+    if (seen.is_cordoned()) results.cordons_left.push_back({id});
+    for (const DirectoryState& directory : seen.directories)
+      if (directory.cordoned && !seen.is_cordoned()) results.cordons_left.push_back({id, directory.path});
   }
   Execution execution = Execution::cancelling(state);
   const Outcome<> driven = drive(session, execution, std::move(state));
-  MoveResults results;
   results.add(execution, driven);
   const json::object result{{"warnings", string_array(lines)}};
   const std::vector<PartitionId>& cancelled = results.sum.cancelled;

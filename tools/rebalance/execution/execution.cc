@@ -62,6 +62,16 @@ std::string stall_cause(const Move& move, const PartitionState& partition, const
                      broker_text(move.receivers()));
 }
 
+/// The cluster forgets the old order of the replicas when a reassignment begins. If this command did not see that
+/// order, the present leader is taken for the preferred one, unless the first replica is unable to lead.
+BrokerIds order_before(const Move& move, const PartitionState& partition) {
+  if (!move.running) return move.from;
+  BrokerIds order = partition.original();
+  const auto leader = std::ranges::find(order, partition.leader);
+  if (leader != order.end() && has(partition.isr, order.front())) std::rotate(order.begin(), leader, leader + 1);
+  return order;
+}
+
 }  // namespace
 
 Execution::Execution(std::vector<Move> moves, const ExecutionOptions& options, const ClusterState& state)
@@ -237,17 +247,39 @@ bool Execution::cancel(Task& task, const PartitionState& partition, Step& step) 
           id, "it is still moving, because it could not be cancelled" + (task.error.empty() ? "" : ": " + task.error));
       return true;
     }
-    if (partition.is_reassigning()) step.actions.reassignments.push_back({id, std::nullopt});
+    if (partition.is_reassigning()) {
+      if (task.old_order.empty()) task.old_order = order_before(task.move, partition);
+      step.actions.reassignments.push_back({id, std::nullopt});
+    }
     for (const StoredReplica& stored : partition.stored)
       if (!stored.future_directory.empty()) step.actions.directories.push_back({id, stored.broker, stored.directory});
     task.cancel_is_sent = true;
     return false;
   }
+  if (!restore_order(task, partition, step)) return false;
   if (!task.failure.empty()) {
     record_failure(id, task.failure);
   } else if (task.cancel_is_sent) {
     progress_.cancelled.push_back(id);
   }
+  return true;
+}
+
+// Cancelling the move from 1,2,3 to 4,2,3 leaves 2,3,1, and so another preferred leader.
+bool Execution::restore_order(Task& task, const PartitionState& partition, Step& step) {
+  const BrokerIds& order = task.old_order;
+  if (order.empty() || partition.replicas == order) return true;
+  const double waited_seconds = step.now - *task.settling_since;
+  if (!same_brokers(partition.replicas, order)) {
+    const bool may_be_outdated = without(order, partition.replicas).empty();
+    return !may_be_outdated || waited_seconds >= kUndoneSeconds;
+  }
+  if (!task.order_is_refused && waited_seconds < kSettleSecondsMax) {
+    step.actions.reassignments.push_back({task.move.partition, order});
+    task.order_is_sent = true;
+    return false;
+  }
+  if (partition.replicas.front() != order.front()) progress_.reordered.push_back(task.move.partition);
   return true;
 }
 
@@ -304,7 +336,9 @@ void Execution::on_error(const PartitionId& partition, const Failure& failure) {
   if (task == active_.end()) return;
   task->error = failure.message;
   if (failure.retriable) return;
-  if (task->cancelling) {
+  if (task->order_is_sent) {
+    task->order_is_refused = true;  // no assignment may name a cordoned broker
+  } else if (task->cancelling) {
     record_failure(partition, "it is still moving: " + failure.message);
     active_.erase(task);
   } else if (failure.code == protocol::ErrorCode::kClusterAuthorizationFailed) {

@@ -47,6 +47,7 @@ struct Progress {
   std::size_t deleted = 0;  // with their topic
   std::size_t active = 0;
   std::vector<PartitionId> cancelled = {};
+  std::vector<PartitionId> reordered = {};  // their cancellation has left them with another preferred leader
   std::vector<std::pair<PartitionId, std::string>> failed = {};  // with the reason
   std::int64_t total_bytes = 0;
   std::int64_t copied_bytes = 0;
@@ -93,6 +94,9 @@ class Execution {
     std::optional<double> settling_since = {};  // the election or the cancellation
     bool cancelling = false;
     bool cancel_is_sent = false;
+    BrokerIds old_order = {};  // of the replicas, once their reassignment is being cancelled
+    bool order_is_sent = false;
+    bool order_is_refused = false;
     std::string error = {};    // of the last request
     std::string failure = {};  // why it is given up
   };
@@ -106,6 +110,7 @@ class Execution {
   bool advance(Task& task, Step& step);
   bool elect(Task& task, const PartitionState& partition, Step& step);
   bool cancel(Task& task, const PartitionState& partition, Step& step);
+  bool restore_order(Task& task, const PartitionState& partition, Step& step);
 
   void request_missing(Task& task, const PartitionState& partition, Step& step);
   bool looks_undone(Task& task, const PartitionState& partition, const Step& step);

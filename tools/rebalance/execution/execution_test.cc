@@ -143,6 +143,31 @@ TEST(MoveExecution, ItStopsWhenAnotherClientCancels) {
   EXPECT_EQ(cluster.settings(), settings);
 }
 
+TEST(MoveExecution, ACancellationKeepsThePreferredLeaderOrNamesThePartition) {
+  for (const std::string_view ending : {"Ctrl-C", "kill and cancel", "refused"}) {
+    SCOPED_TRACE(ending);
+    SimulatedCluster cluster;
+    cluster.add_brokers(4);
+    cluster.add_partition("a", {1, 2, 3}, 100 * kMebibyte);
+    const PartitionId id{"a", 0};
+    Execution execution({{.partition = id, .from = {1, 2, 3}, .to = {4, 2, 3}}}, {}, cluster.state);
+    cluster.drive(execution, 5);
+    ASSERT_EQ(cluster.at(id).replicas, (BrokerIds{4, 2, 3, 1}));
+    execution.stop("interrupted");
+    if (ending == "kill and cancel") execution = Execution::cancelling(cluster.state);
+    if (ending == "refused") {
+      cluster.drive(execution, 1);
+      ASSERT_EQ(execution.step(cluster.state, cluster.now).reassignments.size(), 1);
+      execution.on_error(id, {"cordoned", false, protocol::ErrorCode::kInvalidReplicaAssignment});
+    }
+    ASSERT_TRUE(cluster.drive(execution));
+    EXPECT_EQ(cluster.at(id).replicas, ending == "refused" ? BrokerIds({2, 3, 1}) : BrokerIds({1, 2, 3}));
+    EXPECT_EQ(execution.progress().reordered.size(), ending == "refused" ? 1 : 0);
+    EXPECT_EQ(execution.progress().cancelled.size(), 1);
+    EXPECT_TRUE(execution.progress().failed.empty());
+  }
+}
+
 TEST(MoveExecution, TheOperatorsMovesAreNeitherThrottledNorCancelledNorOverwritten) {
   SimulatedCluster cluster;
   cluster.add_brokers(3);

@@ -16,6 +16,9 @@ inline constexpr std::int64_t kUnevenPercent = 10;
 inline constexpr std::int64_t kEvenPercent = 4;
 /// A plan leaves a tenth of each volume free, but no more than this.
 inline constexpr std::int64_t kReservedBytesMax = std::int64_t{2} << 30;
+/// Directories of one volume are measured at different moments. Their free space may differ by a hundredth of the
+/// volume, but by no more than this.
+inline constexpr std::int64_t kSameVolumeDriftBytesMax = 64 << 20;
 /// A directory with less free space than this, and than a hundredth of its volume, is reported as full.
 inline constexpr std::int64_t kFullBelowBytes = 100 << 20;
 /// Each move is the best of this many candidates. Once there is one, the search ends after that many replicas.

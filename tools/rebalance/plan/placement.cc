@@ -1,7 +1,9 @@
 #include "tools/rebalance/plan/placement.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
+#include <string_view>
 #include <utility>
 
 #include "tools/rebalance/plan/limits.h"
@@ -12,6 +14,16 @@ namespace {
 std::int64_t room_in(const DirectoryState& directory) {
   if (directory.usable_bytes < 0) return INT64_MAX / 2;
   return directory.usable_bytes - std::clamp<std::int64_t>(directory.total_bytes / 10, 0, kReservedBytesMax);
+}
+
+bool is_same_machine(const BrokerState& a, const BrokerState& b) {
+  const auto host = [](std::string_view address) { return address.substr(0, address.rfind(':')); };
+  return &a == &b || (!a.address.empty() && host(a.address) == host(b.address));
+}
+
+bool reports_same_space(const DirectoryState& a, const DirectoryState& b) {
+  return a.total_bytes > 0 && a.total_bytes == b.total_bytes &&
+         std::abs(a.usable_bytes - b.usable_bytes) <= std::min(a.total_bytes / 100, kSameVolumeDriftBytesMax);
 }
 
 }  // namespace
@@ -32,15 +44,38 @@ Placement::Placement(const ClusterState& state) {
 
 void Placement::add_brokers(const ClusterState& state) {
   std::map<std::string, std::size_t> racks;  // brokers without a rack share one
+  std::map<std::pair<BrokerId, std::string_view>, std::int64_t> stored_bytes;
+  for (const auto& [name, topic] : state.topics) {
+    for (const PartitionState& partition : topic.partitions)
+      for (const StoredReplica& each : partition.stored) stored_bytes[{each.broker, each.directory}] += each.bytes;
+  }
   for (const auto& [id, seen] : state.brokers) {
     Broker& added = brokers_.emplace_back(Broker{.id = id,
                                                  .state = &seen,
                                                  .rack = racks.emplace(seen.rack, racks.size()).first->second,
                                                  .assignable = seen.registered && !seen.is_cordoned()});
-    for (const DirectoryState& directory : seen.directories)
-      added.directories.push_back({&directory, directory.online && !directory.cordoned, room_in(directory)});
+    for (const DirectoryState& directory : seen.directories) {
+      added.directories.push_back({&directory, directory.online && !directory.cordoned,
+                                   add_to_volume(seen, directory, stored_bytes[{id, directory.path}])});
+    }
     added.open = state.is_reachable(id) && std::ranges::any_of(added.directories, &Directory::open);
   }
+}
+
+// The protocol does not name volumes. Directories of one machine that report the same space count as one volume, unless
+// they store more together than one of them has in use.
+std::size_t Placement::add_to_volume(const BrokerState& owner, const DirectoryState& directory,
+                                     std::int64_t stored_bytes) {
+  const auto found = std::ranges::find_if(volumes_, [&](const Volume& each) {
+    return reports_same_space(*each.first, directory) && is_same_machine(*each.owner, owner) &&
+           each.stored_bytes + stored_bytes <= directory.total_bytes - directory.usable_bytes;
+  });
+  const auto index = static_cast<std::size_t>(found - volumes_.begin());
+  if (index == volumes_.size())
+    volumes_.push_back({.owner = &owner, .first = &directory, .room_bytes = room_in(directory)});
+  ++volumes_[index].directories;
+  volumes_[index].stored_bytes += stored_bytes;
+  return index;
 }
 
 void Placement::add_partitions(const ClusterState& state) {
@@ -91,7 +126,8 @@ void Placement::add_home(std::size_t partition, BrokerId id) {
       if (directories[index].state->path != path) continue;
       home.directory = index;
       if (changes_directory || has(owner.state->adding, id))
-        directories[index].room_bytes -= owner.bytes - (changes_directory ? stored->future_bytes : stored->bytes);
+        volumes_[directories[index].volume].room_bytes -=
+            owner.bytes - (changes_directory ? stored->future_bytes : stored->bytes);
     }
   }
   owner.homes.push_back(home);
@@ -124,7 +160,7 @@ std::size_t Placement::best_directory(const Partition& partition, std::size_t br
   };
   std::size_t best = kNone;
   for (std::size_t index = 0; index < directories.size(); ++index) {
-    if (!directories[index].open || directories[index].room_bytes < partition.bytes) continue;
+    if (!directories[index].open || room_bytes(directories[index]) < partition.bytes) continue;
     if (best == kNone || rank(index) < rank(best)) best = index;
   }
   return best;
@@ -177,7 +213,8 @@ void Placement::account(const Replica& replica, std::int64_t sign) {
   Directory& directory = brokers_[replica.broker].directories[replica.directory];
   if (!partition.topic->internal) add_to(directory.load);
   const Replica* const home = partition.home_on(replica.broker);
-  if (home == nullptr || home->directory != replica.directory) directory.room_bytes -= sign * partition.bytes;
+  if (home == nullptr || home->directory != replica.directory)
+    volumes_[directory.volume].room_bytes -= sign * partition.bytes;
 }
 
 std::size_t Placement::add_replica(std::size_t partition) {

@@ -20,8 +20,7 @@ class Placement {
   struct Directory {
     const DirectoryState* state = nullptr;
     bool open = false;  // it takes new replicas
-    /// What it can still receive. Replicas that leave free nothing, because they may leave last.
-    std::int64_t room_bytes = 0;
+    std::size_t volume = 0;
     Load load = {};  // without internal topics, which Braid keeps together in one directory
     bool drained = false;
   };
@@ -62,6 +61,10 @@ class Placement {
   const Partition& partition_of(std::size_t index) const { return partitions_[replicas_[index].partition]; }
   std::size_t find_broker(BrokerId id) const;
 
+  /// What the directory's volume can still receive. Replicas that leave free nothing, because they may leave last.
+  std::int64_t room_bytes(const Directory& directory) const { return volumes_[directory.volume].room_bytes; }
+  bool shares_volume(const Directory& directory) const { return volumes_[directory.volume].directories > 1; }
+
   bool holds(const Partition& partition, std::size_t broker) const;
   std::size_t count_in_rack(const Partition& partition, std::size_t rack) const;
   /// The least loaded open directory of the broker that has room for the partition, or kNone.
@@ -79,13 +82,24 @@ class Placement {
   void prefer_leader(std::size_t partition, std::size_t broker);
 
  private:
+  struct Volume {
+    const BrokerState* owner = nullptr;  // of its first directory
+    const DirectoryState* first = nullptr;
+    std::size_t directories = 0;
+    std::int64_t stored_bytes = 0;
+    std::int64_t room_bytes = 0;
+  };
+
   void add_brokers(const ClusterState& state);
+  /// Returns the index of the directory's volume.
+  std::size_t add_to_volume(const BrokerState& owner, const DirectoryState& directory, std::int64_t stored_bytes);
   void add_partitions(const ClusterState& state);
   void weigh_partitions();
   void add_home(std::size_t partition, BrokerId id);
   void account(const Replica& replica, std::int64_t sign);
 
   std::vector<Broker> brokers_;  // in the order of their ids
+  std::vector<Volume> volumes_;
   std::vector<Partition> partitions_;
   std::vector<Replica> replicas_;
 };

@@ -15,6 +15,9 @@
 namespace braid::rebalance {
 namespace {
 
+constexpr const char* kSharedVolumeHint =
+    "; directories that report the same space count as one volume, until a balance has put data on separate disks";
+
 /// One plan in the making.
 class Planner {
  public:
@@ -110,9 +113,10 @@ class Planner {
     const std::int64_t mean_bytes = bytes / std::max<std::int64_t>(std::ssize(selected_), 1);
     for (const Placement::Broker& each : placement_.brokers()) {
       for (const Placement::Directory& directory : each.directories) {
-        if (!directory.open || directory.room_bytes >= mean_bytes) continue;
-        plan_.warnings.push_back(fmt::format("Directory {} of broker {} has too little free space to take more.",
-                                             directory.state->path, each.id));
+        if (!directory.open || placement_.room_bytes(directory) >= mean_bytes) continue;
+        plan_.warnings.push_back(fmt::format("Directory {} of broker {} has too little free space to take more{}.",
+                                             directory.state->path, each.id,
+                                             placement_.shares_volume(directory) ? kSharedVolumeHint : ""));
       }
     }
   }
@@ -207,22 +211,26 @@ class Planner {
   Failure no_broker_for(const Placement::Partition& partition) const {
     BrokerIds full;
     BrokerIds usable;
+    bool shares_volume = false;
     for (std::size_t index = 0; index < placement_.brokers().size(); ++index) {
       const Placement::Broker& each = placement_.brokers()[index];
       if (placement_.holds(partition, index)) {
         usable.push_back(each.id);
       } else if (each.open && partition.home_on(index) == nullptr) {
         full.push_back(each.id);
+        for (const Placement::Directory& directory : each.directories)
+          shares_volume = shares_volume || placement_.shares_volume(directory);
       }
     }
     if (!full.empty()) {
-      return {fmt::format("{} needs {}, and no directory of {} has that much free space left", partition.id().text(),
-                          byte_text(partition.bytes), broker_text(full))};
+      return {fmt::format("{} needs {}, and no directory of {} has that much free space left{}", partition.id().text(),
+                          byte_text(partition.bytes), broker_text(full), shares_volume ? kSharedVolumeHint : "")};
     }
     return {
-        fmt::format("{} needs {}, but only {} can hold it; add, start or uncordon a broker, or choose a lower "
+        fmt::format("{} needs {}, but {}{} can hold it; add, start or uncordon a broker, or choose a lower "
                     "replication factor",
-                    partition.id().text(), counted(partition.replicas.size(), "broker"), broker_text(usable))};
+                    partition.id().text(), counted(partition.replicas.size(), "broker"), usable.empty() ? "" : "only ",
+                    broker_text(usable))};
   }
 
   /// Replicas that are copied anyway can go elsewhere at no cost.

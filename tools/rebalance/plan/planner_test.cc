@@ -317,6 +317,33 @@ TEST(Drain, AnImpossiblePlanSaysWhy) {
   EXPECT_TRUE(refusal(plan_drain(example.state, {{1}})).ends_with("a reason"));
 }
 
+TEST(Drain, DirectoriesOfOneVolumeShareItsFreeSpace) {
+  ExampleCluster example;
+  example.add_brokers(3, 1, 2);
+  for (int i = 0; i < 2; ++i) example.add_partition("a", {1}, 600 * kMebibyte);
+  const auto set_free = [&](BrokerId id, std::size_t index, std::int64_t mebibytes) {
+    example.state.brokers[id].directories[index].total_bytes = 2000 * kMebibyte;
+    example.state.brokers[id].directories[index].usable_bytes = mebibytes * kMebibyte;
+  };
+  const auto fits = [&] { return plan_drain(example.state, {{1}}).has_value(); };
+  for (const std::size_t index : {0U, 1U}) set_free(3, index, 0);
+  set_free(2, 0, 1000);
+  set_free(2, 1, 1001);
+  EXPECT_TRUE(mentions({refusal(plan_drain(example.state, {{1}}))}, "count as one volume"));
+  set_free(2, 1, 1100);
+  EXPECT_TRUE(fits()) << "different volumes";
+
+  set_free(2, 1, 0);
+  set_free(3, 0, 1000);
+  example.state.brokers[2].address = "left:9092";
+  example.state.brokers[3].address = "right:9092";
+  EXPECT_TRUE(fits()) << "different machines";
+  example.state.brokers[3].address = "left:9093";
+  EXPECT_FALSE(fits());
+  for (const BrokerId id : {2, 3}) example.add_partition("b", {id}, 900 * kMebibyte);
+  EXPECT_TRUE(fits()) << "they store more than one volume has in use";
+}
+
 TEST(Drain, ADeadBrokerIsReplacedExceptWhereItHadTheOnlyReplica) {
   ExampleCluster example;
   example.add_brokers(5);

@@ -65,7 +65,7 @@ class DirectoryRules final : public LevelingRules {
 
   bool may_move(std::size_t item, std::size_t bin) const override {
     const Placement::Directory& directory = placement_.brokers()[placement_.replica(item).broker].directories[bin];
-    return !is_copied(item, bin) || directory.room_bytes >= placement_.partition_of(item).bytes;
+    return !is_copied(item, bin) || placement_.room_bytes(directory) >= placement_.partition_of(item).bytes;
   }
 
   bool is_copied(std::size_t item, std::size_t bin) const override {

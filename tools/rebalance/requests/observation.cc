@@ -9,6 +9,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/client/hidden_resources.h"
 #include "protocol/messages/03_metadata.h"
 #include "protocol/messages/18_api_versions.h"
 #include "protocol/messages/32_describe_configs.h"
@@ -82,8 +83,8 @@ class Observer {
       gap.message = fmt::format("broker {}: {}", id, gap.message);
     }
     TRY_DO(deadline_.check("the brokers' directories"));
-    if (!unlisted_.empty()) {
-      TRY_DO(tolerate(require_no_hidden_topics()));
+    if (wanted_ == nullptr) {
+      TRY_DO(tolerate(require_all_topics()));
     }
     return std::move(state_);
   }
@@ -132,19 +133,19 @@ class Observer {
     return {};
   }
 
-  Outcome<protocol::MetadataResponse> request_metadata(const std::set<std::string>* names) {
+  Outcome<protocol::MetadataResponse> request_metadata() {
     std::vector<protocol::MetadataRequestTopic> topics;
     protocol::MetadataRequest request{.topics = std::nullopt, .allow_auto_topic_creation = false};
-    if (names != nullptr) {
-      topics.reserve(names->size());
-      for (const std::string& name : *names) topics.push_back({.name = name});
+    if (wanted_ != nullptr) {
+      topics.reserve(wanted_->size());
+      for (const std::string& name : *wanted_) topics.push_back({.name = name});
       request.topics = topics;
     }
     return live_->call<protocol::MetadataResponse>(request, deadline_.within(client::kRequestSecondsMax));
   }
 
   Outcome<> read_topics() {
-    TRY(const auto response, request_metadata(wanted_));
+    TRY(const auto response, request_metadata());
     for (const auto& listed : response.topics) {
       if (listed.error_code == ErrorCode::kUnknownTopicOrPartition) continue;
       const std::string name(listed.name.value_or(""));
@@ -258,14 +259,13 @@ class Observer {
     }
   }
 
-  /// Metadata silently leaves out the topics that the user may not describe, but directories list them.
-  Outcome<> require_no_hidden_topics() {
-    TRY(const auto response, request_metadata(&unlisted_));
-    for (const auto& listed : response.topics) {
-      if (listed.error_code == ErrorCode::kTopicAuthorizationFailed)
-        return client::require_no_error(fmt::format("describe topic {}", listed.name.value_or("")), listed.error_code);
-    }
-    return {};
+  /// The directories reveal some hidden topics, but not those whose replicas are all on dead brokers or disks.
+  Outcome<> require_all_topics() {
+    TRY(live_, cluster_.any_broker(deadline_));
+    const auto is_listed = [this](const std::string& name) {
+      return state_.topics.contains(name) || state_.views.contains(name);
+    };
+    return client::require_no_hidden_topics(*live_, is_listed, unlisted_, deadline_);
   }
 
   client::Cluster& cluster_;
