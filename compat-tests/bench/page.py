@@ -1,4 +1,4 @@
-"""The generated blocks of docs/operations/performance.md. The text between them is written by hand."""
+"""The generated blocks of docs/internals/benchmark_results.md. The text between them is written by hand."""
 
 import re
 
@@ -24,7 +24,7 @@ def with_section(page: str, section: str, text: str) -> str:
 
 
 def with_labels(page: str, revision: str) -> str:
-    """Labels exactly the blocks that name another commit, including that of ./dev compare."""
+    """Labels exactly the blocks that name another commit."""
     def labelled(block: re.Match[str]) -> str:
         text = ANY_LABEL.sub("", block[2])
         is_current = all(revision.startswith(commit) for commit in re.findall(r"\bcommit ([0-9a-f]{7,}|unknown)\b", text)[:1])

@@ -1,4 +1,4 @@
-"""Measures the sections of docs/operations/performance.md, and rewrites their tables.
+"""Measures the sections of docs/internals/benchmark_results.md, and rewrites their tables.
 
 A section is a list of benchmark commands. Each command's results are saved with the revision of the program, and the page is rewritten at once.
 Commands that have succeeded at this revision are skipped, so the same command line resumes an interrupted run and repeats what failed."""
@@ -22,7 +22,7 @@ from bench.processes import Failed, output_of
 from bench.results import Results, progress
 from harness.broker import PROGRAM
 
-PAGE = arguments.ROOT / "docs/operations/performance.md"
+PAGE = arguments.ROOT / "docs/internals/benchmark_results.md"
 CATCH_UP = "throughput --catch-up --mib 512 --cases"
 SECTIONS: Mapping[str, Sequence[str]] = {
     "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",

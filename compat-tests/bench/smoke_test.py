@@ -30,7 +30,7 @@ class Smoke(unittest.TestCase):
 
     def test_every_section_of_the_page_is_measured(self):
         self.assertEqual(list(self.output_of(f"publish --results {self.folder}")), list(publish.SECTIONS))
-        text = (self.folder / "smoke/performance.md").read_text()
+        text = (self.folder / "smoke/benchmark_results.md").read_text()
         self.assertEqual(text.count(f"Measured at commit {publish.program_revision()}"), len(publish.SECTIONS))
         self.assertNotIn("Incomplete", text)
 

@@ -14,7 +14,7 @@ import unittest
 from xml.etree import ElementTree
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
-from publish import BEGIN, CHART, END, PAGE, ROOT
+from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
 
@@ -131,7 +131,8 @@ class Runs(CompareTest):
         page.write_text(before[0])
         self.assertEqual(self.dev_compare("--publish"), 0)
         self.assertEqual(page.read_text(), from_file)
-        self.assertIn(said["choice"], page.read_text())
+        self.assertNotIn(said["choice"], page.read_text(), "only the README has the recommendation")
+        self.assertEqual([title for title in COSTS.values() if f"| {title} (" not in page.read_text()], [])
         self.assertIn(results["conditions"]["loopback"], page.read_text())
         self.assertIn(said["choice"], readme.read_text())
         self.assertRegex(page.read_text(), r"(?s)^above\n.*\| \*\*Durable writes\*\* \(acks/s\) \| 70 \| \d.*below\n$")

@@ -170,6 +170,17 @@ class Pages(unittest.TestCase):
         boxes = self.evaluate("[...document.querySelectorAll('td.key, td.value, pre')].map(node => node.getBoundingClientRect().toJSON())")
         self.assertEqual([box["width"] > 250 and box["right"] <= 390 for box in boxes], [True] * 7)
 
+    def test_the_schema_id_of_a_key_or_value_is_shown(self):
+        without_id = [b"\0\0\0\1", (7).to_bytes(8, "big"), b"\1\0\0\0\7", b"\0\x80\0\0\7", b"0000000007", None]
+        records = [(b"\0\0\0\0\7\x02a", b"\0\0\1\x86\xa1" + b"x" * 2000, None), *((data, data, None) for data in without_id)]
+        self.start().create("orders")
+        self.broker.produce("orders", 0, batch(records))
+        self.open("records?topic=orders&order=oldest")
+        self.expect("0000000007")
+        self.assertEqual([text for text in self.texts("tbody .badge") if "schema" in text], ["schema 7", "schema 100001"])
+        self.click("tbody a", By.CSS_SELECTOR)
+        self.until(lambda: self.texts(".payload .badge") == ["schema 7", "schema 100001"], "the ids in the record's details")
+
     def test_truncated_json_is_indented_and_other_text_is_not(self) -> None:
         line = "[INFO] one, two " * 100
         values = ['{"id":1,"rows":[{"note":"' + "a, {b} " * 200 + '"}]}', json.dumps(list(range(1000))), line]

@@ -155,6 +155,11 @@ class Packages(unittest.TestCase):
             self.assertGreater(len(links), 100)
             self.assertEqual([(page.name, target) for page, target in links if not (page.parent / target).exists()], [])
 
+    def test_the_first_pages_start_the_installed_program(self):
+        for manual in (self.tarball / "share/doc/braid", self.root / "usr/share/doc/braid"):
+            for page in ("README.md", "docs/guides/quick_start.md"):
+                self.assertEqual(re.findall(r"```sh\n(.*)", (manual / page).read_text())[0], "braid serve --dev", page)
+
     def test_the_version_names_the_release_and_the_format_version(self):
         release = output("dpkg-deb", "--field", self.deb, "Version").strip()
         documented, = re.findall(r"format version of the data directory, (\d+)", (ROOT / "docs/internals/formats/commit_log.md").read_text())

@@ -25,6 +25,7 @@ EXEMPTIONS = (
     Exemption("docs/guides/installation.md", "", "it changes the machine or needs Docker; compat-tests/installation tests the packages"),
     Exemption(r"docs/guides/quick_start.md#(kcat|Python|Java|Node\.js|Go)$", "",
               "clients/quick_start_test.py runs them, with access to the package registries"),
+    Exemption("docs/guides/schema_registry.md", "", "clients/schema_registry_test.py runs them, with access to the package registries"),
     Exemption("docs/operations/deployment.md", "(docker|kubectl) ", "it needs Docker or Kubernetes; installation/deployment_test.py runs the files' settings"),
     Exemption("docs/internals/inspecting.md", "", "inspect/inspect_test.py runs them on the fixed directory that their output shows"),
     Exemption("docs/guides/migrating.md", "connect-mirror-maker.sh ", "it needs Apache Kafka; mirror/kafka_test.py runs it with the page's file"),

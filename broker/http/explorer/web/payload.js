@@ -1,6 +1,6 @@
 // A key or value in full: as text, indented if it is JSON, and as a hex dump.
 
-import { bytes, html } from "./components.js";
+import { badge, bytes, html } from "./components.js";
 import { size } from "./format.js";
 
 /** @import { Bytes } from "./api.js" */
@@ -72,11 +72,23 @@ function hexDump(data) {
   }).join("\n");
 }
 
+/**
+ * The serializers of a schema registry write a zero byte and a positive 32-bit schema id before the data. A zero byte is never sent as text.
+ * @param {Bytes} value
+ */
+export function schemaBadge(value) {
+  const prefix = value?.encoding === "hex" && /^00([0-7][0-9a-f]{7})/.exec(value.data);
+  const id = prefix ? parseInt(prefix[1], 16) : 0;
+  return id > 0 && badge(`schema ${id}`);
+}
+
 /** @param {Bytes} value */
 export function payload(value) {
   if (!value?.size_bytes) return bytes(value);
   const data = decode(value);
+  const schema = schemaBadge(value);
   return html("div", { class: "payload" },
+    schema && html("p", {}, schema),
     value.truncated && html("p", { class: "muted" }, `The first ${size(data.length)} of ${size(value.size_bytes)}.`),
     value.encoding === "utf8" && html("pre", { class: "text" }, indentJson(value)),
     html("pre", { class: "hex" }, hexDump(data)));

@@ -2,7 +2,7 @@
 
 import { alertBadge, bytes, facts, html, link, table } from "./components.js";
 import { count, time } from "./format.js";
-import { payload } from "./payload.js";
+import { payload, schemaBadge } from "./payload.js";
 
 /** @import { KafkaRecord } from "./api.js" */
 
@@ -58,8 +58,8 @@ export function recordTable(topic, records, emptyText) {
     ["Partition", (record) => String(record.partition), "number partition"],
     ["Offset", ({ partition, offset }) => link("trace", { topic, partition, offset }, count(offset)), "number offset"],
     ["Time (UTC)", (record) => time(record.timestamp), "time"],
-    ["Key", (record) => bytes(record.key), "key"],
-    ["Value", (record) => html("span", { class: record.transaction ?? "" }, transactionBadge(record), bytes(record.value)), "value"],
+    ["Key", (record) => html("span", {}, schemaBadge(record.key), bytes(record.key)), "key"],
+    ["Value", (record) => html("span", { class: record.transaction ?? "" }, transactionBadge(record), schemaBadge(record.value), bytes(record.value)), "value"],
     ["Headers", (record) => count(record.header_count), "number headers"],
     ["Details", detailsButton],
   ], emptyText));
