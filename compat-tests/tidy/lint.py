@@ -11,7 +11,6 @@ import argparse
 import concurrent.futures
 import functools
 import hashlib
-import itertools
 import json
 import os
 import pathlib
@@ -60,23 +59,22 @@ def inputs_digest(sources: list[pathlib.Path], flags: list[str]) -> str:
     return hashlib.sha256(repr((sorted(digests.items()), flags)).encode()).hexdigest()
 
 
-def folder_units(build: pathlib.Path) -> list[tuple[list[pathlib.Path], list[str]]]:
-    """(sources, compiler flags) of each translation unit, split by folder so that a change invalidates fewer results."""
+def build_units(build: pathlib.Path) -> list[tuple[list[pathlib.Path], list[str]]]:
+    """(sources, compiler flags) of each translation unit of the build."""
     units = []
     for entry in json.loads((build / "compile_commands.json").read_text()):
         main_file = pathlib.Path(entry["file"])
         members = re.findall(r'#include "(.+)"', main_file.read_text()) if main_file.parent.name == "Unity" else [main_file]
         words = shlex.split(entry["command"])
-        paths = (pathlib.Path(member).resolve() for member in members)
-        units += [(list(sources), words[1:words.index("-o")]) for _, sources in itertools.groupby(paths, key=lambda path: path.parent)]
+        units.append(([pathlib.Path(member).resolve() for member in members], words[1:words.index("-o")]))
     return units
 
 
 def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: bool) -> list[tuple[list[pathlib.Path], list[str]]]:
-    """(sources, compiler flags) of each clang-tidy run: the wanted sources of each folder together, or one by one."""
+    """(sources, compiler flags) of each clang-tidy run: the wanted sources of each unit of the build together, or one by one."""
     units, left = [], set(wanted)
     tests: dict[tuple[str, ...], list[pathlib.Path]] = {}
-    for members, flags in folder_units(build):
+    for members, flags in build_units(build):
         sources = [path for path in members if path in left]
         left.difference_update(sources)
         if unified and sources and all(source.name.endswith("_test.cc") for source in sources):
@@ -112,7 +110,7 @@ def main():
     options.add_argument("--build", type=pathlib.Path, required=True)
     options.add_argument("--clang-tidy", help="default: the one from PyPI. Version 22 or later: earlier ones take three times as long")
     options.add_argument("--jobs", type=int, default=2)
-    options.add_argument("--quick", action="store_true", help="check each folder as one unit, with a shallower static analysis")
+    options.add_argument("--quick", action="store_true", help="check the sources in the build's units, with a shallower static analysis")
     options.add_argument("file", nargs="*", help="these alone (default: all)")
     given = options.parse_args()
 
