@@ -62,6 +62,13 @@ class OneBroker(ScheduleCase):
         self.assertEqual(self.json("topic delete gone-later gone"),
                          [{"topic": "gone-later", "deleted": True, "dropped_waiting_records": 2}, {"topic": "gone", "deleted": True}])
 
+    def test_waiting_records_can_be_deleted_on_a_broker_that_compacts_by_default(self):
+        self.bootstrap = f"127.0.0.1:{self.enterContext(Broker({'log.cleanup.policy': 'compact'})).port}"
+        self.create("table")
+        self.braid("topic produce table-later --key k --delay 1h", stdin=b"a\n")
+        self.braid("topic delete-records table-later --all --execute")
+        self.await_waiting("table-later", [0])
+
     def test_a_copied_record_gets_the_new_due_time(self):
         self.create("copied")
         self.braid("topic produce copied-later --delay 1h", stdin=b"a\n")

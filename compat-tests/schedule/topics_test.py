@@ -3,7 +3,7 @@
 import time
 import unittest
 
-from harness.broker import Broker
+from harness.broker import Broker, eventually
 from harness.cluster_admin import TOPIC, Admin
 from harness.odd_batches import INVALID_RECORD, batch, record
 from harness.records_on_the_wire import varint
@@ -19,7 +19,8 @@ def entries(configs):
 
 class Topics(unittest.TestCase):
     def setUp(self):
-        self.admin = Admin(self.enterContext(Broker()).port)
+        self.broker = self.enterContext(Broker())
+        self.admin = Admin(self.broker.port)
         self.assertEqual(self.admin.create("t", 2, configs={"tag.header": "kind"}), 0)
         self.assertEqual(self.admin.create("later", configs=TARGET), 0)
 
@@ -81,6 +82,7 @@ class Topics(unittest.TestCase):
             self.assert_refused(result, INVALID_RECORD, cause)
             self.assertEqual([each["batch_index"] for each in result["record_errors"]], [1])
         self.assertEqual(produce(record(1))["base_offset"], 0)
+        eventually(lambda: "refused a batch: The header 'deliver-at' has the value 'tomorrow'" in self.broker.log(), "the cause in the log")
 
         self.assertEqual(self.admin.create("table", configs={"cleanup.policy": "compact"}), 0)
         self.assertEqual(self.admin.create("table-later", configs={"schedule.target": "table"}), 0)

@@ -6,7 +6,7 @@ import unittest
 
 from harness.broker import eventually
 from harness.partition_calls import delete_records
-from harness.share_calls import ACCEPT, RELEASE, configure_group, dead_letters, delivery_counts, set_start_offsets
+from harness.share_calls import ACCEPT, REJECT, RELEASE, configure_group, dead_letters, delivery_counts, set_start_offsets
 from harness.transaction_calls import GROUP
 from share_case import ShareCase
 
@@ -42,6 +42,17 @@ class Backoff(ShareCase):
         self.assertEqual(member.acknowledge((0, 0, RELEASE)), 0)
         self.await_progress(1, 0)
         self.assertEqual([each["delivery.count"] for each in dead_letters(self.session, "dlq.t")], ["3"])
+
+    def test_a_letter_without_a_value_passes_through_a_schedule_topic(self):
+        self.start()
+        self.session.create("retry")
+        self.session.create("dlq.t", configs={"errors.deadletterqueue.group.enable": "true", "schedule.target": "retry"})
+        configure_group(self.session, "g", {"errors.deadletterqueue.topic.name": "dlq.t"})
+        self.produce(2)
+        member = self.member()
+        member.fetch()
+        self.assertEqual(member.acknowledge((0, 1, REJECT)), 0)
+        eventually(lambda: [each["offset"] for each in dead_letters(self.session, "retry")] == ["0", "1"], "both letters in the target")
 
     def test_later_records_pass_an_expired_lock_and_a_shorter_backoff_wakes_a_fetch(self):
         self.start(group_configs=AN_HOUR | {"share.record.lock.duration.ms": 1000})

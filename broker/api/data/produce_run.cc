@@ -9,6 +9,8 @@
 #include "broker/api/data/replicated_produce.h"
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
+#include "broker/logging/log.h"
+#include "broker/logging/log_rate.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/producers/scheduler_producer.h"
@@ -289,6 +291,9 @@ void ProduceRun::check_due_times(ProducePart& part, const ScheduleSettings& sche
   part.record_errors = listed;
   part.error_message = arena_->copy(errors.front().message);
   part.refuse(ErrorCode::kInvalidRecord);
+  thread_local LogRate rate;  // librdkafka does not show the response's message, so the log has it too
+  if (rate.admit(std::chrono::steady_clock::now()))
+    log(LogLevel::kWarning, "schedule", "refused a batch: " + errors.front().message, {{"topic", part.image->name}});
 }
 
 void ProduceRun::recompress(ProducePart& part, const TopicSettings& settings, LoopTools& tools) {

@@ -60,7 +60,7 @@ protocol::RecordHeader text_header(std::string_view key, std::string_view value)
 
 protocol::Result<DeadLetterBatch> build_dead_letters(const DeadLetters& letters, std::string_view source_name,
                                                      protocol::ByteView originals, protocol::WallTime now,
-                                                     std::size_t bytes_max) {
+                                                     std::size_t bytes_max, bool is_scheduled) {
   constexpr std::size_t kFixedRecordBytesMax = 256;  // the headers' names, numbers and message, and all lengths
   TRY(const Originals found, collect_originals(letters.ranges, originals, bytes_max));
   const std::size_t header_bytes = kFixedRecordBytesMax + source_name.size() + letters.source.group.size();
@@ -88,6 +88,7 @@ protocol::Result<DeadLetterBatch> build_dead_letters(const DeadLetters& letters,
       record.key = original->second.key;
       record.value = original->second.value;
     }
+    if (is_scheduled && !record.value) record.value = protocol::ByteView();
     builder.add(record);
     batch.end = offset + 1;
     return true;

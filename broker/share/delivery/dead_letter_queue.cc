@@ -79,10 +79,12 @@ boost::asio::awaitable<std::optional<std::int64_t>> DeadLetterQueue::write(const
   const protocol::BatchRules& rules = topic.settings->rules;
   const std::size_t bytes_max = std::min<std::size_t>(rules.batch_bytes_max, rules.segment_bytes_max);
   const protocol::WallTime now = registry_.lane().clock().wall_now();
+  const bool is_scheduled = topic.settings->schedule.has_value();
   protocol::Result<DeadLetterBatch> batch = DeadLetterBatch{};
   const auto build = [&] {
-    batch = build_dead_letters(letters, source->name, *originals, now, bytes_max);
-    if (batch.has_error()) batch = build_dead_letters(letters, source->name, {}, now, bytes_max);  // unreadable ones
+    batch = build_dead_letters(letters, source->name, *originals, now, bytes_max, is_scheduled);
+    if (batch.has_error())  // the originals are unreadable
+      batch = build_dead_letters(letters, source->name, {}, now, bytes_max, is_scheduled);
   };
   co_await workers_.finish(registry_.lane().loop(), build);
   if (batch.has_error()) co_return drop(letters, end, batch.error().message());
