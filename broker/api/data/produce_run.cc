@@ -292,7 +292,7 @@ void ProduceRun::check_due_times(ProducePart& part, const ScheduleSettings& sche
   part.error_message = arena_->copy(errors.front().message);
   part.refuse(ErrorCode::kInvalidRecord);
   thread_local LogRate rate;  // librdkafka does not show the response's message, so the log has it too
-  if (rate.admit(std::chrono::steady_clock::now()))
+  if (rate.admit(node_->clock.now()))
     log(LogLevel::kWarning, "schedule", "refused a batch: " + errors.front().message, {{"topic", part.image->name}});
 }
 

@@ -239,7 +239,7 @@ class ScheduleWorld {
     facts.now = {kWorldBeginMs + elapsed_ms + broker.clock_offset_ms};
     facts.steady = steady();
     facts.log_start = log.start;
-    facts.target_is_writable = target_has_leader;
+    facts.target_is_writable = target_is_writable;
     facts.target_batch_bytes_max = target_bytes_max;
     facts.memory_timers_max = memory_timers_max;
     facts.round_bytes_max = round_bytes_max;
