@@ -89,7 +89,7 @@ braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups co
 braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
-braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
 
@@ -104,7 +104,7 @@ set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_IN
 
 set(folders
   .
-  security/acl security/quota
+  security/acl security/quota security/delegation
   cluster/model cluster/controller
   partition/producers partition partition/read
   metadata metadata/etcd

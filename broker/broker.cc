@@ -23,6 +23,7 @@
 #include "broker/runtime/thread_plan.h"
 #include "broker/security_startup.h"
 #include "broker/shutdown_sequence.h"
+#include "broker/token_upkeep.h"
 
 namespace braid::broker {
 
@@ -236,6 +237,7 @@ int Broker::Wiring::run() {
   ClientQuotas& quotas = parts_->quotas;
   quotas.update(parts_->metadata.image()->security->quotas);
   parts_->metadata.listen([&quotas](const MetadataChange& change) { quotas.update(change.after.security->quotas); });
+  start_token_upkeep(parts_->node);
   parts_->mirror.start();
   parts_->directories.placement().resume_moves();
   network_.start();

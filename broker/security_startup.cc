@@ -1,11 +1,13 @@
 #include "broker/security_startup.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
 #include "broker/logging/log.h"
 #include "broker/metadata/security_image.h"
+#include "broker/security/delegation/token_rules.h"
 #include "broker/security/sasl/crypto.h"
 
 namespace braid::broker {
@@ -71,6 +73,19 @@ boost::asio::awaitable<protocol::Result<void>> create_bootstrap_users(const Auth
   co_return committed;
 }
 
+void enable_delegation_tokens(Authentication& authentication, const MetadataLog& metadata) {
+  const auto config = metadata.image()->broker;
+  const std::string_view secret = config->text("delegation.token.secret.key");
+  if (secret.empty()) return;
+  if (!offers_scram(authentication))
+    log(LogLevel::kWarning, "security",
+        "nobody can log in with a delegation token because no listener has SCRAM in sasl.enabled.mechanisms");
+  const auto key = std::make_shared<const DelegationTokenKey>(secret, metadata.state().cluster_id());
+  authentication.enable_tokens(key, [&metadata, key](std::string_view id, ScramMechanism mechanism, protocol::WallTime now) {
+    return find_token_login(metadata.image()->security->tokens, *key, id, mechanism, now);
+  });
+}
+
 }  // namespace
 
 boost::asio::awaitable<std::string> start_authentication(Authentication& authentication, MetadataLog& metadata) {
@@ -90,6 +105,7 @@ boost::asio::awaitable<std::string> start_authentication(Authentication& authent
           "cannot store the secret for the salts of unknown SCRAM users, so they will change at the next start",
           {{"error", stored.error().message()}});
   }
+  enable_delegation_tokens(authentication, metadata);
   authentication.start([&metadata, secret](std::string_view user, ScramMechanism mechanism) {
     const auto image = metadata.image();
     // Computed for known users too, so that both take the same time.

@@ -68,6 +68,10 @@ constexpr VersionRange kClientVersions[] = {
     {ApiKey::kDeleteAcls, 1, 3},
     {ApiKey::kAlterClientQuotas, 0, 1},
     {ApiKey::kAlterUserScramCredentials, 0, 0},
+    {ApiKey::kCreateDelegationToken, 1, 3},
+    {ApiKey::kRenewDelegationToken, 1, 2},
+    {ApiKey::kExpireDelegationToken, 1, 2},
+    {ApiKey::kDescribeDelegationToken, 1, 3},
     {ApiKey::kDescribeProducers, 0, 0},
     {ApiKey::kWriteTxnMarkers, 1, 1},
 };

@@ -27,6 +27,7 @@ enum class MetadataType : std::int16_t {
   kAcl = 16,
   kQuota = 17,
   kScramCredential = 18,
+  kDelegationToken = 19,
   kMirror = 24,  // the state of a mirrored topic, and of some of its partitions
 };
 

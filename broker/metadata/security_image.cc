@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "broker/metadata/token_records.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_acl.h"
 #include "protocol/messages/meta_quota.h"
@@ -94,6 +95,11 @@ const ScramCredential* SecurityImage::find_scram(std::string_view user, ScramMec
 
 protocol::Result<std::shared_ptr<const SecurityImage>> SecurityImage::with_record(MetadataType type,
                                                                                   protocol::Reader& body) const {
+  if (type == MetadataType::kDelegationToken) {
+    auto changed = std::make_shared<SecurityImage>(*this);
+    TRY_DO(replay_token(body, changed->tokens));
+    return std::shared_ptr<const SecurityImage>(std::move(changed));
+  }
   if (type == MetadataType::kAcl) return security_records::replay<protocol::MetaAclData>(*this, body);
   if (type == MetadataType::kQuota) return security_records::replay<protocol::MetaQuotaData>(*this, body);
   return security_records::replay<protocol::MetaScramCredentialData>(*this, body);
@@ -118,6 +124,7 @@ void SecurityImage::append_records(std::vector<MetadataRecord>& records) const {
         records.push_back(record_of_quota(each->entity(), kind, limit));
   for (const auto& each : scram_credentials)
     records.push_back(record_of_scram_credential(each->user, each->mechanism, &each->credential));
+  for (const auto& token : tokens) records.push_back(record_of_token(*token));
 }
 
 MetadataRecord record_of_acl(const Acl& acl) { return security_records::encode_acl(acl, false, false); }

@@ -10,6 +10,7 @@
 #include "broker/metadata/records.h"
 #include "broker/runtime/shared_index.h"
 #include "broker/security/acl/acl_set.h"
+#include "broker/security/delegation/delegation_token.h"
 #include "broker/security/quota/quota_set.h"
 #include "broker/security/sasl/scram_credential.h"
 #include "broker/security/sasl/scram_decoys.h"
@@ -30,8 +31,8 @@ struct ScramCredentialsByUser {
   static bool less(const Key& a, const Key& b) { return a < b; }
 };
 
-/// The ACLs, quotas and SCRAM credentials of a MetadataImage. It is immutable once published. `acls` and `quotas` keep
-/// their addresses until they change.
+/// The ACLs, quotas, SCRAM credentials and delegation tokens of a MetadataImage. It is immutable once published. `acls`
+/// and `quotas` keep their addresses until they change.
 struct SecurityImage {
   std::shared_ptr<const AclSet> acls = std::make_shared<AclSet>();
   std::shared_ptr<const QuotaSet> quotas = std::make_shared<QuotaSet>();
@@ -41,11 +42,12 @@ struct SecurityImage {
   QuotaSet mirrored_quotas;
   SharedIndex<UserScramCredential, ScramCredentialsByUser> scram_credentials;
   ScramDecoys scram_decoys;  // imitates scram_credentials
+  DelegationTokens tokens;
 
   /// Null if the user has no credential for the mechanism.
   const ScramCredential* find_scram(std::string_view user, ScramMechanism mechanism) const;
 
-  /// A copy with one kAcl, kQuota or kScramCredential record applied. Fails if the record's body is malformed.
+  /// A copy with one kAcl, kQuota, kScramCredential or kDelegationToken record applied. Fails if its body is malformed.
   protocol::Result<std::shared_ptr<const SecurityImage>> with_record(MetadataType type, protocol::Reader& body) const;
   /// Appends the records that rebuild this image.
   void append_records(std::vector<MetadataRecord>& records) const;

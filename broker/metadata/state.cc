@@ -64,6 +64,7 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
   if (in.i16() != kVersion || !in.ok()) return make_error_code(Errc::unsupported_version);
   switch (type) {
     case MetadataType::kAcl:
+    case MetadataType::kDelegationToken:
     case MetadataType::kQuota:
     case MetadataType::kScramCredential: {
       TRY(changed_image().security, image_->security->with_record(type, in));

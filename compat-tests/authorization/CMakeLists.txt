@@ -2,3 +2,4 @@
 foreach(name acls matrix propagation quotas)
   braid_python_test(authorization.${name} ${name}_test.py)
 endforeach()
+braid_python_test(authorization.token_matrix token_matrix_test.py SYSTEM_PYTHON)

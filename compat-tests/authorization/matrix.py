@@ -139,10 +139,11 @@ def transcript(port: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def apache_kafka() -> Iterator[int]:
+def apache_kafka(given: dict[str, str] | None = None) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="braid-kafka-") as directory:
         control = [sys.executable, "-B", str(RECORDED.resolve().parents[1] / "control/kafka.py")]
-        address = subprocess.check_output([*control, "start", directory, "1", "0", *(f"{key}={value}" for key, value in settings().items())], text=True)
+        overrides = (f"{key}={value}" for key, value in (given or settings()).items())
+        address = subprocess.check_output([*control, "start", directory, "1", "0", *overrides], text=True)
         try:
             yield int(address.rpartition(":")[2])
         finally:

@@ -30,6 +30,7 @@ from harness.share_calls import GROUP_RESOURCE, RELEASE, ShareSession, delivery_
 from harness.tagged_batches import Row, encode
 from harness.transaction_calls import Session, sized
 from rules import findings
+from security.token_client import TokenClient, token_settings
 
 PREVIOUS_RELEASE = "8c9d365"
 PREVIOUS_LEVEL, LEVEL = 1, 3
@@ -38,7 +39,7 @@ SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 
 LEVEL_RAISED = "a higher feature level"
 ENTRIES_PER_SNAPSHOT = 1024
 TOPIC, BROKER = 2, 4
-INVALID_CONFIG = 40
+UNSUPPORTED_VERSION, INVALID_CONFIG = 35, 40
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.ratio": 0, "delete.retention.ms": 0}
 
 
@@ -164,6 +165,26 @@ class QueueFormatInAMixedCluster(unittest.TestCase):
             restart(other, PROGRAM)
             wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
             self.assertEqual(refusals(), [0, 0, 0])
+
+
+class DelegationTokensInAMixedCluster(unittest.TestCase):
+    def test_tokens_are_refused_until_the_level_has_risen(self):
+        with Cluster(0, token_settings(["ann"]) | {"listeners": "PLAINTEXT://127.0.0.1:{port}"}) as cluster:
+            old = cluster.add_broker(start=False)
+            old.program = previous_program()
+            old.start()
+            new = cluster.add_broker()
+
+            def create():
+                with TokenClient(new.port, "ann") as ann:
+                    return ann.call("create_delegation_token", 3)["error_code"]
+
+            self.assertEqual(create(), UNSUPPORTED_VERSION)
+            new.logged("delegation tokens need feature level 3")
+            self.assertEqual(old.stop(), 0)
+            old.program = PROGRAM
+            old.start()
+            wait_until(lambda: create() == 0, "a token at the new feature level")
 
 
 class DelayedDeliveryInAMixedCluster(unittest.TestCase):

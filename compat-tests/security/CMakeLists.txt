@@ -9,6 +9,7 @@ endforeach()
 foreach(client librdkafka librdkafka_pypi java franz_go kafkajs)
   braid_security_test(${client} mechanisms BRAID_CLIENT=${client})
 endforeach()
+braid_security_test(delegation delegation)
 braid_security_test(cluster_with_faults cluster BRAID_FULL=1)
 braid_security_test(sasl_on_kafka sasl BRAID_ON_KAFKA=1)
 set_tests_properties(security.librdkafka_pypi security.java security.franz_go security.kafkajs security.sasl_on_kafka security.cluster_with_faults

@@ -67,9 +67,9 @@ class LoginClient(Client):
         response = self.authenticate(f"{gs2}\1auth=Bearer {secret or KEY.token(sub=user)}\1\1")
         return self.authenticate("\1") if response.token else response
 
-    def scram(self, digest, user, password, gs2="n,,", final="c={binding},r={nonce}"):
+    def scram(self, digest, user, password, gs2="n,,", final="c={binding},r={nonce}", extensions=""):
         """The proof is valid for whatever `final` says."""
-        first = f"n={user},r=client"
+        first = f"n={user},r=client{extensions}"
         challenge = self.authenticate(gs2 + first)
         if challenge.error:
             return challenge

@@ -12,6 +12,7 @@
 #include "tools/cli/admin/config_commands.h"
 #include "tools/cli/admin/deletion_commands.h"
 #include "tools/cli/admin/quota_commands.h"
+#include "tools/cli/admin/token_commands.h"
 #include "tools/cli/admin/transaction_commands.h"
 #include "tools/cli/admin/user_commands.h"
 #include "tools/cli/client_subcommands.h"
@@ -82,6 +83,38 @@ void describe_user_delete(CLI::App& command, UserCommandOptions& options) {
   add_user_mechanisms(command, options, "delete only this credential");
   command.add_flag("--if-exists", options.if_exists, "ignore users that do not exist");
   add_change_mode(command, options.mode);
+}
+
+TakeText take_token_period(std::int64_t& period_ms) {
+  return [&period_ms](const std::string& text) -> std::string {
+    const Outcome<std::int64_t> parsed = parse_duration_ms(text);
+    if (parsed.has_error()) return parsed.error().message;
+    period_ms = *parsed;
+    return period_ms > 0 ? "" : "the duration must be positive";
+  };
+}
+
+void describe_token_create(CLI::App& command, TokenCommandOptions& options) {
+  const auto take_user = [](const TakeText& take) -> TakeText {
+    return [take](const std::string& text) { return take(text.starts_with("User:") ? text.substr(5) : text); };
+  };
+  add_parsed(command, "--owner", "USER", "as whom the token logs in; default: you", take_user(take_string(options.order.owner)));
+  add_parsed(command, "--renewer", "USER", "who else may renew and expire it", take_user(take_string(options.order.renewers)))->take_all();
+  add_parsed(command, "--max-lifetime", "DURATION", "default: the longest that the brokers allow", take_token_period(options.order.lifetime_ms));
+}
+
+void describe_token_list(CLI::App& command, TokenCommandOptions& options) {
+  command.add_flag("--show-hmac", options.shows_hmacs, "also print the passwords of the tokens");
+}
+
+void describe_token_renew(CLI::App& command, TokenCommandOptions& options) {
+  add_parsed(command, "ID", "", "the id of the token", take_string(options.id))->required();
+  add_parsed(command, "--period", "DURATION", "default: the longest that the brokers allow", take_token_period(options.period_ms));
+}
+
+void describe_token_expire(CLI::App& command, TokenCommandOptions& options) {
+  add_parsed(command, "ID", "", "the id of the token", take_string(options.id))->required();
+  add_parsed(command, "--after", "DURATION", "default: remove it now", take_token_period(options.period_ms));
 }
 
 void add_acl_resources(CLI::App& command, AclSelection& selection) {
@@ -397,6 +430,12 @@ void add_admin_commands(CLI::App& app, ClientCommand& chosen) {
   user.add("create", "create a user", describe_user_create, run_user_create);
   user.add("set", "set a user's password, and create the user if necessary", describe_user_set, run_user_set);
   user.add("delete", "delete users", describe_user_delete, run_user_delete);
+
+  ClientSubcommands token = add("token", "manage delegation tokens");
+  token.add("list", "list the tokens that you may see", describe_token_list, run_token_list);
+  token.add("create", "create a token, and print its id and HMAC", describe_token_create, run_token_create);
+  token.add("renew", "postpone a token's expiry", describe_token_renew, run_token_renew);
+  token.add("expire", "revoke a token", describe_token_expire, run_token_expire);
 
   ClientSubcommands acl = add("acl", "manage access rights");
   acl.add("list", "list the ACLs that match", describe_acl_list, run_acl_list, check_acl_filter);

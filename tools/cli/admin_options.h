@@ -4,7 +4,7 @@
 
 namespace braid::broker {
 
-/// Adds `braid user`, `acl`, `quota`, `config` and `transaction`, and the subcommands that delete records and offsets
+/// Adds `braid user`, `token`, `acl`, `quota`, `config` and `transaction`, and the subcommands that delete records and offsets
 /// to `braid topic` and `braid group`, which must exist. Parsing one of them sets `chosen`.
 void add_admin_commands(CLI::App& app, ClientCommand& chosen);
 

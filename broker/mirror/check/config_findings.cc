@@ -178,6 +178,9 @@ void add_broker(const SourceInventory& source, const LocalInventory& local, std:
     if (name == "super.users" || (name == kOpenAccessKey && !config.value)) {
       list.add(Status::kUnknown, name, "The source sets it. Compare it with Braid's in the configuration files.")
           .needs_action = false;  // Kafka never reveals the value
+    } else if (name == "delegation.token.secret.key") {
+      list.add(Status::kNotCopied, name, "The source issues delegation tokens. Their holders need new ones from Braid.")
+          .needs_action = false;
     } else if (concerns_clients(name) && config.value && !is_valid) {
       list.add(Status::kNotCopied, name, fmt::format("Braid does not accept the source's value {}.", *config.value));
     } else if (concerns_clients(name) && is_valid) {

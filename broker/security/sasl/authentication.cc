@@ -180,6 +180,12 @@ Outcome<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, c
   return {};
 }
 
+void Authentication::enable_tokens(std::shared_ptr<const DelegationTokenKey> key, const TokenLookup& token_lookup) {
+  token_key_ = std::move(key);
+  for (auto& [name, listener] : listeners_)
+    if (listener.sasl) listener.sasl->token_lookup = token_lookup;
+}
+
 void Authentication::start(const ScramLookup& scram_lookup) {
   for (auto& [name, listener] : listeners_)
     if (listener.sasl) listener.sasl->scram_lookup = scram_lookup;

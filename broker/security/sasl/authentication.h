@@ -20,6 +20,8 @@
 
 namespace braid::broker {
 
+class DelegationTokenKey;
+
 /// How a listener with TLS, SASL or both establishes who a client is.
 struct ListenerSecurity {
   std::shared_ptr<TlsContext> tls;
@@ -46,6 +48,8 @@ class Authentication {
   Outcome<> load(const Config& config, std::span<const ListenerSettings> listeners);
   /// The first failure of an identity provider during load(), which is retried after start(). Empty if there was none.
   const std::string& provider_problem() const { return provider_problem_; }
+  /// Lets clients use delegation tokens. Call it before the listeners start.
+  void enable_tokens(std::shared_ptr<const DelegationTokenKey> key, const TokenLookup& token_lookup);
   /// Connects SCRAM to the stored credentials, and begins reloading. Call it before the listeners start.
   void start(const ScramLookup& scram_lookup);
 
@@ -53,6 +57,8 @@ class Authentication {
   const ListenerSecurity* find(std::string_view listener) const;
   const Listeners& secured_listeners() const { return listeners_; }
   const std::vector<BootstrapUser>& bootstrap_users() const { return bootstrap_users_; }
+  /// Null without delegation.token.secret.key.
+  const DelegationTokenKey* token_key() const { return token_key_.get(); }
 
   const std::string& inter_broker_listener_name() const { return inter_broker_listener_; }
   const ClientSecurity& inter_broker_security() const { return inter_broker_; }
@@ -78,6 +84,7 @@ class Authentication {
   const protocol::Clock& clock_;
   Listeners listeners_;
   std::vector<BootstrapUser> bootstrap_users_;
+  std::shared_ptr<const DelegationTokenKey> token_key_;
   std::string inter_broker_listener_;
   ClientSecurity inter_broker_;
   std::shared_ptr<TlsContext> etcd_tls_;

@@ -43,20 +43,28 @@ class ScramExchange final : public SaslExchange {
   ScramExchange(const SaslListener& listener, ScramMechanism mechanism, std::string nonce)
       : listener_(listener), mechanism_(mechanism), server_nonce_(std::move(nonce)) {}
 
-  Outcome<SaslStep> respond(std::string_view message, protocol::WallTime /*now*/) override {
-    return auth_message_.empty() ? respond_to_first(message) : respond_to_final(message);
+  Outcome<SaslStep> respond(std::string_view message, protocol::WallTime now) override {
+    return auth_message_.empty() ? respond_to_first(message, now) : respond_to_final(message, now);
   }
 
  private:
-  Outcome<SaslStep> respond_to_first(std::string_view message) {
+  /// A user logs in like the owner of a token that never expires.
+  Outcome<TokenLogin> find_login(protocol::WallTime now) const {
+    if (!uses_token_) return TokenLogin{.user = user_, .credential = listener_.scram_lookup(user_, mechanism_)};
+    if (!listener_.token_lookup) return Failure{"delegation tokens need delegation.token.secret.key"};
+    return listener_.token_lookup(user_, mechanism_, now);
+  }
+
+  Outcome<SaslStep> respond_to_first(std::string_view message, protocol::WallTime now) {
     const auto first = parse_scram_client_first(message);
     if (!first) return malformed_message();
-    if (first->uses_delegation_token) return Failure{"delegation tokens are not supported"};
     TRY_DO(forbid_impersonation(first->authorization_id, first->user));
     user_ = first->user;
+    uses_token_ = first->uses_delegation_token;
     client_nonce_ = first->nonce;
     channel_binding_ = sasl_base64(protocol::as_bytes(first->gs2_header));
-    const ScramCredential credential = listener_.scram_lookup(user_, mechanism_);
+    TRY(const TokenLogin login, find_login(now));
+    const ScramCredential& credential = login.credential;
     std::string challenge = "r=" + client_nonce_;
     challenge.append(server_nonce_).append(",s=").append(sasl_base64(credential.salt));
     challenge.append(",i=").append(std::to_string(credential.iterations));
@@ -64,7 +72,7 @@ class ScramExchange final : public SaslExchange {
     return SaslStep{.challenge = std::move(challenge)};
   }
 
-  Outcome<SaslStep> respond_to_final(std::string_view message) {
+  Outcome<SaslStep> respond_to_final(std::string_view message, protocol::WallTime now) {
     const auto last = parse_scram_client_final(message);
     if (!last) return malformed_message();
     // Older releases of librdkafka repeat their own nonce before the combined one. That still binds the server's.
@@ -72,13 +80,14 @@ class ScramExchange final : public SaslExchange {
     if (last->nonce != nonce && last->nonce != client_nonce_ + nonce) return Failure{"the nonce has changed"};
     if (last->channel_binding != channel_binding_) return Failure{"the channel binding has changed"};
     auth_message_.append(last->without_proof);
-    // Looked up again, so that a half-finished exchange does not outlive a deleted user.
-    const ScramCredential credential = listener_.scram_lookup(user_, mechanism_);
+    // Looked up again, so that a half-finished exchange does not outlive a deleted user or a revoked token.
+    TRY(const TokenLogin login, find_login(now));
+    const ScramCredential& credential = login.credential;
     const protocol::Bytes client_key = apply_client_signature(mechanism_, credential, auth_message_, last->proof);
     if (!equal_secrets(scram_hash(mechanism_, client_key), credential.stored_key))
-      return wrong_password(user_, !credential.stored_key.empty());
+      return uses_token_ ? Failure{"wrong HMAC for the delegation token " + user_} : wrong_password(user_, !credential.stored_key.empty());
     const std::string signature = sasl_base64(scram_hmac(mechanism_, credential.server_key, auth_message_));
-    return SaslStep{.challenge = "v=" + signature, .user = user_};
+    return SaslStep{.challenge = "v=" + signature, .user = login.user, .credential_lifetime = login.lifetime, .uses_delegation_token = uses_token_};
   }
 
   const SaslListener& listener_;
@@ -86,7 +95,8 @@ class ScramExchange final : public SaslExchange {
   const std::string server_nonce_;
   std::string client_nonce_;
   std::string channel_binding_;
-  std::string user_;
+  std::string user_;  // or the id of a delegation token
+  bool uses_token_ = false;
   std::string auth_message_;
 };
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/security/sasl/mechanism.h"
+#include "broker/security/sasl/token_login.h"
 #include "broker/transport/security_config.h"
 #include "protocol/base/clock.h"
 
@@ -24,6 +25,7 @@ struct SaslListener {
   std::int32_t frame_bytes_max = 0;  // before authentication
   std::map<std::string, protocol::Bytes, std::less<>> plain_password_hashes = {};
   ScramLookup scram_lookup = {};  // set before the listener starts
+  TokenLookup token_lookup = {};  // empty without delegation.token.secret.key
   std::shared_ptr<JwtValidator> jwt_validator = {};
 
   /// Does the same work whether or not the user exists.

@@ -84,11 +84,13 @@ SaslResponse SaslSession::accept(SaslStep step) {
     return reject(excerpt(principal_).append(" cannot become ").append(excerpt(authenticated)));
   ++(principal_.empty() ? counters_.successful : counters_.successful_reauthentications);
   principal_ = std::move(authenticated);
+  uses_delegation_token_ = step.uses_delegation_token;
   exchange_.reset();
   state_ = State::kAuthenticated;
   std::chrono::milliseconds lifetime = listener_.mechanisms.at(*mechanism_);
   if (step.credential_lifetime && (lifetime.count() == 0 || *step.credential_lifetime < lifetime))
     lifetime = *step.credential_lifetime;
+  expires_at_.reset();
   if (lifetime.count() > 0) expires_at_ = clock_.now() + lifetime;
   return {.token = std::move(step.challenge), .session_lifetime = lifetime};
 }

@@ -39,6 +39,8 @@ class SaslSession {
   bool expects_raw_token() const { return raw_tokens_ && (state_ == State::kExchange || state_ == State::kErrorSent); }
   /// "User:NAME", or empty before the first login.
   const std::string& principal() const { return principal_; }
+  /// Whether the latest login used one.
+  bool uses_delegation_token() const { return uses_delegation_token_; }
   /// The connection must be closed, after the last response.
   bool has_failed() const { return state_ == State::kFailed; }
   /// For the log. OAUTHBEARER sets it one round before has_failed().
@@ -57,6 +59,7 @@ class SaslSession {
   const protocol::Clock& clock_;
   State state_ = State::kHandshake;
   bool raw_tokens_ = false;
+  bool uses_delegation_token_ = false;
   std::optional<SaslMechanism> mechanism_;
   std::unique_ptr<SaslExchange> exchange_;  // in kExchange
   std::optional<protocol::Instant> expires_at_;

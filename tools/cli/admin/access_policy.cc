@@ -15,6 +15,8 @@ namespace {
 
 std::optional<std::string> caller_principal(const ClientSession& session) {
   const SaslClientCredentials* const login = session_login(session);
+  // With a delegation token, the user name is the token's id and not its owner.
+  if (login != nullptr && as_scram(login->mechanism) && !login->extensions.empty()) return std::nullopt;
   if (login != nullptr && login->mechanism != SaslMechanism::kOAuthBearer) return "User:" + login->user;
   if (login == nullptr && session.options.servers.front().security.tls == nullptr) return "User:ANONYMOUS";
   return std::nullopt;

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+namespace braid::broker {
+
+/// The names of a token's owner, requester and renewers together. Every broker keeps them in memory.
+inline constexpr std::size_t kTokenPrincipalBytesMax = 8192;
+
+/// Expired tokens that one commit removes. Their records must fit into a quarter of the smallest log file.
+inline constexpr std::size_t kTokenRemovalsPerCommitMax = 1000;
+
+/// The pause after a broker has failed to publish the fingerprint of its secret key.
+inline constexpr std::chrono::seconds kTokenKeyRetryInterval{1};
+
+}  // namespace braid::broker
