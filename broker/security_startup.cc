@@ -81,9 +81,10 @@ void enable_delegation_tokens(Authentication& authentication, const MetadataLog&
     log(LogLevel::kWarning, "security",
         "nobody can log in with a delegation token because no listener has SCRAM in sasl.enabled.mechanisms");
   const auto key = std::make_shared<const DelegationTokenKey>(secret, metadata.state().cluster_id());
-  authentication.enable_tokens(key, [&metadata, key](std::string_view id, ScramMechanism mechanism, protocol::WallTime now) {
-    return find_token_login(metadata.image()->security->tokens, *key, id, mechanism, now);
-  });
+  authentication.enable_tokens(key,
+                               [&metadata, key](std::string_view id, ScramMechanism mechanism, protocol::WallTime now) {
+                                 return find_token_login(metadata.image()->security->tokens, *key, id, mechanism, now);
+                               });
 }
 
 }  // namespace

@@ -40,7 +40,8 @@ boost::asio::awaitable<std::size_t> remove_expired_tokens(Node& node) {
         {{"error", committed.error().message()}});
     co_return 0;
   }
-  if (count > 0) log(LogLevel::kInfo, "security", "removed expired delegation tokens", {{"count", std::to_string(count)}});
+  if (count > 0)
+    log(LogLevel::kInfo, "security", "removed expired delegation tokens", {{"count", std::to_string(count)}});
   co_return count;
 }
 
@@ -84,7 +85,8 @@ class TokenKeyWatch {
     if (conflict == std::exchange(conflict_, conflict)) return;
     if (conflict) {
       log(LogLevel::kWarning, "security",
-          "the brokers differ in delegation.token.secret.key, and each accepts only the tokens of its own key: " + *conflict);
+          "the brokers differ in delegation.token.secret.key, and each accepts only the tokens of its own key: " +
+              *conflict);
     } else {
       log(LogLevel::kInfo, "security", "the live brokers have the same delegation.token.secret.key again");
     }

@@ -16,7 +16,8 @@ namespace {
 std::optional<std::string_view> explain_token_error(protocol::ErrorCode code) {
   using protocol::ErrorCode;
   if (code == ErrorCode::kDelegationTokenAuthDisabled) return "the broker has no delegation.token.secret.key";
-  if (code == ErrorCode::kDelegationTokenRequestNotAllowed) return "log in with SASL or a client certificate, and not with a token";
+  if (code == ErrorCode::kDelegationTokenRequestNotAllowed)
+    return "log in with SASL or a client certificate, and not with a token";
   if (code == ErrorCode::kDelegationTokenAuthorizationFailed) return "this needs CreateTokens on the owner";
   if (code == ErrorCode::kDelegationTokenOwnerMismatch) return "only the owner and the renewers may do this";
   if (code == ErrorCode::kPolicyViolation) return "there are too many tokens or renewers; see the broker's log";
@@ -76,13 +77,14 @@ Outcome<std::vector<IssuedToken>> describe_tokens_on(Connection& broker, const D
   TRY_DO(require_no_error("describe the tokens", response.error_code, explain_token_error(response.error_code)));
   std::vector<IssuedToken> tokens;
   for (const auto& each : response.tokens) {
-    tokens.push_back({.id = std::string(each.token_id),
-                      .hmac = protocol::Bytes(each.hmac.begin(), each.hmac.end()),
-                      .owner = principal_text(each.principal_type, each.principal_name),
-                      .requester = principal_text(each.token_requester_principal_type, each.token_requester_principal_name),
-                      .issue_ms = each.issue_timestamp,
-                      .expiry_ms = each.expiry_timestamp,
-                      .max_ms = each.max_timestamp});
+    tokens.push_back(
+        {.id = std::string(each.token_id),
+         .hmac = protocol::Bytes(each.hmac.begin(), each.hmac.end()),
+         .owner = principal_text(each.principal_type, each.principal_name),
+         .requester = principal_text(each.token_requester_principal_type, each.token_requester_principal_name),
+         .issue_ms = each.issue_timestamp,
+         .expiry_ms = each.expiry_timestamp,
+         .max_ms = each.max_timestamp});
     for (const auto& renewer : each.renewers)
       tokens.back().renewers.push_back(principal_text(renewer.principal_type, renewer.principal_name));
   }
@@ -100,8 +102,8 @@ Outcome<std::int64_t> renew_token(Cluster& cluster, const IssuedToken& token, st
 Outcome<std::int64_t> expire_token(Cluster& cluster, const IssuedToken& token, std::int64_t period_ms,
                                    const Deadline& deadline) {
   const protocol::ExpireDelegationTokenRequest request{.hmac = token.hmac, .expiry_time_period_ms = period_ms};
-  TRY(const auto response,
-      send_token_change<protocol::ExpireDelegationTokenResponse>(cluster, "expire token " + token.id, request, deadline));
+  TRY(const auto response, send_token_change<protocol::ExpireDelegationTokenResponse>(
+                               cluster, "expire token " + token.id, request, deadline));
   return response.expiry_timestamp_ms;
 }
 

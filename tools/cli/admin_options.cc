@@ -98,9 +98,13 @@ void describe_token_create(CLI::App& command, TokenCommandOptions& options) {
   const auto take_user = [](const TakeText& take) -> TakeText {
     return [take](const std::string& text) { return take(text.starts_with("User:") ? text.substr(5) : text); };
   };
-  add_parsed(command, "--owner", "USER", "as whom the token logs in; default: you", take_user(take_string(options.order.owner)));
-  add_parsed(command, "--renewer", "USER", "who else may renew and expire it", take_user(take_string(options.order.renewers)))->take_all();
-  add_parsed(command, "--max-lifetime", "DURATION", "default: the longest that the brokers allow", take_token_period(options.order.lifetime_ms));
+  add_parsed(command, "--owner", "USER", "as whom the token logs in; default: you",
+             take_user(take_string(options.order.owner)));
+  add_parsed(command, "--renewer", "USER", "who else may renew and expire it",
+             take_user(take_string(options.order.renewers)))
+      ->take_all();
+  add_parsed(command, "--max-lifetime", "DURATION", "default: the longest that the brokers allow",
+             take_token_period(options.order.lifetime_ms));
 }
 
 void describe_token_list(CLI::App& command, TokenCommandOptions& options) {
@@ -109,7 +113,8 @@ void describe_token_list(CLI::App& command, TokenCommandOptions& options) {
 
 void describe_token_renew(CLI::App& command, TokenCommandOptions& options) {
   add_parsed(command, "ID", "", "the id of the token", take_string(options.id))->required();
-  add_parsed(command, "--period", "DURATION", "default: the longest that the brokers allow", take_token_period(options.period_ms));
+  add_parsed(command, "--period", "DURATION", "default: the longest that the brokers allow",
+             take_token_period(options.period_ms));
 }
 
 void describe_token_expire(CLI::App& command, TokenCommandOptions& options) {

@@ -37,7 +37,8 @@ void add_entry(const DelegationToken& token, const DelegationTokenKey& key, std:
   auto& entry = listing.entries.emplace_back();
   std::tie(entry.principal_type, entry.principal_name) = split_principal(token.owner);
   if (version >= kTokenRequesterVersionMin)
-    std::tie(entry.token_requester_principal_type, entry.token_requester_principal_name) = split_principal(token.requester);
+    std::tie(entry.token_requester_principal_type, entry.token_requester_principal_name) =
+        split_principal(token.requester);
   entry.issue_timestamp = token.issue_ms;
   entry.expiry_timestamp = token.expiry_ms;
   entry.max_timestamp = token.max_ms;
@@ -81,7 +82,8 @@ boost::asio::awaitable<void> describe(Node& node, std::unique_ptr<KeptRequest<Re
 }  // namespace
 
 protocol::Result<Answer> answer_describe_delegation_token(RequestContext& context) {
-  return answer_token_request<describe_tokens_api::Request, describe_tokens_api::Response>(context, describe_tokens_api::describe);
+  return answer_token_request<describe_tokens_api::Request, describe_tokens_api::Response>(
+      context, describe_tokens_api::describe);
 }
 
 }  // namespace braid::broker

@@ -44,9 +44,11 @@ void log_token_change(const ClientFacts& client, const ReplyHead& head, const To
 protocol::ErrorCode token_request_error(const RequestContext& context) {
   using protocol::ErrorCode;
   const ClientFacts& client = context.client;
-  const bool is_allowed = client.sasl != nullptr ? !client.sasl->uses_delegation_token() : client.principal != "User:ANONYMOUS";
+  const bool is_allowed =
+      client.sasl != nullptr ? !client.sasl->uses_delegation_token() : client.principal != "User:ANONYMOUS";
   if (!is_allowed) return ErrorCode::kDelegationTokenRequestNotAllowed;
-  return context.node.authentication.token_key() == nullptr ? ErrorCode::kDelegationTokenAuthDisabled : ErrorCode::kNone;
+  return context.node.authentication.token_key() == nullptr ? ErrorCode::kDelegationTokenAuthDisabled
+                                                            : ErrorCode::kNone;
 }
 
 const DelegationTokenKey& token_key_of(const Node& node) { return *node.authentication.token_key(); }

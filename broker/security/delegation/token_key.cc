@@ -22,7 +22,8 @@ ScramCredential token_credential(ScramMechanism mechanism, std::string_view toke
 DelegationTokenKey::DelegationTokenKey(std::string_view secret, std::string_view cluster_id)
     : secret_(secret),
       stretched_(salt_password(ScramMechanism::kSha512, secret, protocol::as_bytes(cluster_id), kScramIterationsMin)),
-      fingerprint_(protocol::to_hex(scram_hash(ScramMechanism::kSha256, stretched_)).substr(0, kKeyFingerprintDigits)) {}
+      fingerprint_(protocol::to_hex(scram_hash(ScramMechanism::kSha256, stretched_)).substr(0, kKeyFingerprintDigits)) {
+}
 
 protocol::Bytes DelegationTokenKey::hmac_of(std::string_view token_id) const {
   return scram_hmac(ScramMechanism::kSha512, protocol::as_bytes(secret_), token_id);

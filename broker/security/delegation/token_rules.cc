@@ -46,8 +46,8 @@ std::string describe_limit(const DelegationTokens& tokens) {
   std::map<std::string_view, std::size_t> counts;
   for (const auto& token : tokens) ++counts[token->requester];
   const auto most = std::ranges::max_element(counts, {}, [](const auto& each) { return each.second; });
-  return fmt::format("delegation.token.max.count is reached; {} has requested {} of the {} tokens", excerpt(most->first),
-                     most->second, tokens.size());
+  return fmt::format("delegation.token.max.count is reached; {} has requested {} of the {} tokens",
+                     excerpt(most->first), most->second, tokens.size());
 }
 
 }  // namespace token_rules
@@ -142,9 +142,10 @@ Outcome<TokenLogin> find_token_login(const DelegationTokens& tokens, const Deleg
   if (token->has_expired(now))
     return Failure{fmt::format("the delegation token {} expired at {}", id, format_time_ms(token->expiry_ms))};
   const std::chrono::milliseconds remaining(token->expiry_ms - now.milliseconds);
-  return TokenLogin{.user = token->owner.substr(token->owner.find(':') + 1),
-                    .credential = mechanism == ScramMechanism::kSha256 ? token->verifiers.sha256 : token->verifiers.sha512,
-                    .lifetime = std::min(remaining, kSecurityDurationMax)};
+  return TokenLogin{
+      .user = token->owner.substr(token->owner.find(':') + 1),
+      .credential = mechanism == ScramMechanism::kSha256 ? token->verifiers.sha256 : token->verifiers.sha512,
+      .lifetime = std::min(remaining, kSecurityDurationMax)};
 }
 
 }  // namespace braid::broker

@@ -62,7 +62,8 @@ TEST_F(DelegationTokenRules, TheSettingsBoundTheRequestedLifetime) {
   struct Case {
     std::int64_t requested_ms, expiry_ms, max_ms;
   };
-  for (const Case& given : {Case{-1, 1100, 1700}, Case{0, 1100, 1700}, Case{50, 1050, 1050}, Case{300, 1100, 1300}, Case{kNever, 1100, 1700}}) {
+  for (const Case& given : {Case{-1, 1100, 1700}, Case{0, 1100, 1700}, Case{50, 1050, 1050}, Case{300, 1100, 1300},
+                            Case{kNever, 1100, 1700}}) {
     ASSERT_EQ(create("a", 1000, given.requested_ms), ErrorCode::kNone);
     EXPECT_EQ(tokens_.find("a")->issue_ms, 1000);
     EXPECT_EQ(expiry_ms(), given.expiry_ms) << given.requested_ms;
@@ -143,7 +144,8 @@ TEST_F(DelegationTokenRules, TheOwnerMustBeAUserAndTheNamesAreBounded) {
 
 TEST_F(DelegationTokenRules, ExpiredTokensAreFoundInBoundedBatches) {
   settings_.count_max = 2 * kTokenRemovalsPerCommitMax;
-  for (std::size_t i = 0; i <= kTokenRemovalsPerCommitMax; ++i) ASSERT_EQ(create(std::to_string(i), 1000), ErrorCode::kNone);
+  for (std::size_t i = 0; i <= kTokenRemovalsPerCommitMax; ++i)
+    ASSERT_EQ(create(std::to_string(i), 1000), ErrorCode::kNone);
   EXPECT_TRUE(find_expired_tokens(tokens_, WallTime{1099}).empty());
   EXPECT_EQ(find_expired_tokens(tokens_, WallTime{1100}).size(), kTokenRemovalsPerCommitMax);
 }
@@ -185,8 +187,9 @@ TEST(DelegationTokenKeys, ABrokerPublishesItsKeyUnlessNobodyHasOne) {
 
 TEST(DelegationTokenKeys, AConflictNamesTheBrokersOfEachKey) {
   EXPECT_EQ(describe_token_key_conflict({{1, "x"}, {2, "x"}}), std::nullopt);
-  EXPECT_EQ(describe_token_key_conflict({{1, "x"}, {2, "none"}, {3, "x"}, {4, "y"}}),
-            "brokers 1,3 have the key with fingerprint x; broker 2 has no key; broker 4 has the key with fingerprint y");
+  EXPECT_EQ(
+      describe_token_key_conflict({{1, "x"}, {2, "none"}, {3, "x"}, {4, "y"}}),
+      "brokers 1,3 have the key with fingerprint x; broker 2 has no key; broker 4 has the key with fingerprint y");
 }
 
 }  // namespace

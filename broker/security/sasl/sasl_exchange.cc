@@ -85,9 +85,13 @@ class ScramExchange final : public SaslExchange {
     const ScramCredential& credential = login.credential;
     const protocol::Bytes client_key = apply_client_signature(mechanism_, credential, auth_message_, last->proof);
     if (!equal_secrets(scram_hash(mechanism_, client_key), credential.stored_key))
-      return uses_token_ ? Failure{"wrong HMAC for the delegation token " + user_} : wrong_password(user_, !credential.stored_key.empty());
+      return uses_token_ ? Failure{"wrong HMAC for the delegation token " + user_}
+                         : wrong_password(user_, !credential.stored_key.empty());
     const std::string signature = sasl_base64(scram_hmac(mechanism_, credential.server_key, auth_message_));
-    return SaslStep{.challenge = "v=" + signature, .user = login.user, .credential_lifetime = login.lifetime, .uses_delegation_token = uses_token_};
+    return SaslStep{.challenge = "v=" + signature,
+                    .user = login.user,
+                    .credential_lifetime = login.lifetime,
+                    .uses_delegation_token = uses_token_};
   }
 
   const SaslListener& listener_;

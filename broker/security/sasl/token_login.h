@@ -20,6 +20,7 @@ struct TokenLogin {
 };
 
 /// Finds a delegation token that is valid now. The failure is for the log. Called from any thread.
-using TokenLookup = std::function<Outcome<TokenLogin>(std::string_view id, ScramMechanism mechanism, protocol::WallTime now)>;
+using TokenLookup =
+    std::function<Outcome<TokenLogin>(std::string_view id, ScramMechanism mechanism, protocol::WallTime now)>;
 
 }  // namespace braid::broker
