@@ -7,6 +7,7 @@ find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
 find_library(unistring_LIBRARY unistring REQUIRED)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
+find_path(protozero_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(generated ${PROJECT_BINARY_DIR}/generated/broker)
@@ -65,6 +66,7 @@ braid_embed(braid_explorer_assets
   kExplorerLogo http/explorer/web/logo.svg
   kExplorerApi http/explorer/web/api.js
   kExplorerApp http/explorer/web/app.js
+  kExplorerClients http/explorer/web/clients.js
   kExplorerCluster http/explorer/web/cluster.js
   kExplorerComponents http/explorer/web/components.js
   kExplorerFormat http/explorer/web/format.js
@@ -91,7 +93,7 @@ braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(simulation COLD directories/testing)
-braid_unit(assembly COLD api/group_reports http http/explorer .)
+braid_unit(assembly COLD telemetry api/group_reports http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
 set(foundation_folders logging runtime config metrics transport security/sasl client)
@@ -113,7 +115,7 @@ set(folders
   directories/disks directories/placement directories
   coordinator/runtime coordinator/consumer coordinator/groups coordinator/streams coordinator/transactions
   share/state share/members share/delivery
-  schedule
+  schedule telemetry
   mirror/status mirror/source mirror/runtime mirror/topics mirror/records mirror/groups mirror/transactions mirror/access mirror/check mirror
   api api/cluster api/configs api/data api/group_reports api/groups api/replicas api/security api/share api/topics api/transactions
   net
@@ -136,7 +138,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
 endif()
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
-braid_fuzzers(FOLDERS mirror DEPS braid_broker)
+braid_fuzzers(FOLDERS mirror telemetry DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator

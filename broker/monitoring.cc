@@ -12,6 +12,7 @@
 #include "broker/runtime/process_figures.h"
 #include "broker/runtime/spawn.h"
 #include "broker/security/sasl/authentication.h"
+#include "broker/telemetry/telemetry.h"
 
 namespace braid::broker {
 
@@ -27,6 +28,15 @@ asio::awaitable<HttpReply> route_http(Explorer& explorer, StatusPages& pages, bo
     if (rejection) co_return *std::move(rejection);
   }
   co_return co_await pages.answer(request.target);
+}
+
+std::shared_ptr<const TelemetrySnapshot> telemetry_snapshot(const Node& node, bool with_clients) {
+  const ClientTable& table = node.telemetry.clients();
+  if (table.statistics().instances == 0 && !has_client_subscription(*node.metadata.image())) return nullptr;
+  auto snapshot = std::make_shared<TelemetrySnapshot>();
+  snapshot->statistics = table.statistics();
+  if (with_clients) snapshot->clients = table.reported_clients();
+  return snapshot;
 }
 
 }  // namespace
@@ -74,7 +84,7 @@ std::vector<std::string_view> Monitoring::unready_reasons() const {
   return reasons;
 }
 
-void Monitoring::gather(MetricsDetail detail, Done done) {
+void Monitoring::gather(MetricsDetail detail, bool with_clients, Done done) {
   Node& node = of_.parts.node;
   const auto snapshot = std::make_shared<MetricsSnapshot>();
   snapshot->detail = detail;
@@ -93,6 +103,7 @@ void Monitoring::gather(MetricsDetail detail, Done done) {
   snapshot->replication.metadata_available = node.metadata.applied().backend_available();
   if (node.config.given("mirror.bootstrap.servers"))
     snapshot->mirror = std::make_shared<const MirrorReport>(node.mirror.local_report({}));
+  snapshot->telemetry = telemetry_snapshot(node, with_clients);
   snapshot->growing.at = node.clock.now();
   spawn(of_.loops.first(), add_store_figures(node, snapshot),
         [this, snapshot, told = std::move(done)] { gather_from_loop(0, snapshot, told); });

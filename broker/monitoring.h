@@ -38,7 +38,7 @@ class Monitoring final : private StatusSource {
  private:
   std::vector<std::string_view> unready_reasons() const override;
   bool alive() const override { return !of_.parts.lane.failed(); }
-  void gather(MetricsDetail detail, Done done) override;
+  void gather(MetricsDetail detail, bool with_clients, Done done) override;
   void gather_from_loop(std::size_t index, const std::shared_ptr<MetricsSnapshot>& snapshot, const Done& done);
 
   const Sources of_;

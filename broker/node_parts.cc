@@ -58,6 +58,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       producer_expiry(registry,
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
+      telemetry(of.loop, of.clock, metadata, workers, of.config),
       directories(registry, metadata, of.directories, of.config),
       node{.facts = of.facts,
            .config = of.config,
@@ -84,6 +85,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .share_sessions = share_sessions,
            .schedules = schedules,
            .mirror = mirror,
+           .telemetry = telemetry,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {
   metadata.listen([this](const MetadataChange& change) {

@@ -18,6 +18,7 @@
 #include "broker/security/acl/authorizer.h"
 #include "broker/security/quota/client_quotas.h"
 #include "broker/share/delivery/share_sessions.h"
+#include "broker/telemetry/telemetry.h"
 
 namespace braid::broker {
 
@@ -67,6 +68,7 @@ struct NodeParts {
   Schedules schedules;
   ProducerExpiry producer_expiry;
   Mirror mirror;
+  Telemetry telemetry;
   DirectorySet directories;
   Node node;
 

@@ -9,6 +9,7 @@ install(FILES server.properties DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
 install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/braid RENAME copyright.chart.js OPTIONAL)  # embedded in the program
 install(FILES /usr/share/doc/libcli11-dev/copyright DESTINATION share/doc/braid RENAME copyright.cli11 OPTIONAL)  # compiled into the program
+install(FILES /usr/share/doc/libprotozero-dev/copyright DESTINATION share/doc/braid RENAME copyright.protozero OPTIONAL)  # compiled into the program
 install(FILES ../README.md ../CONTRIBUTING.md ../LICENSE DESTINATION share/doc/braid)
 install(DIRECTORY ../docs DESTINATION share/doc/braid)
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.

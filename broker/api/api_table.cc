@@ -108,6 +108,8 @@ std::span<const ServedApi> served_apis() {
       whole(ApiKey::kListTransactions, needs(kDescribe, kTransactionalId), answer_list_transactions),
       whole(ApiKey::kConsumerGroupHeartbeat, needs(kRead, kGroup), answer_consumer_group_heartbeat),
       whole(ApiKey::kConsumerGroupDescribe, needs(kDescribe, kGroup), answer_consumer_group_describe),
+      whole(ApiKey::kGetTelemetrySubscriptions, kAnyPrincipal, answer_get_telemetry_subscriptions),
+      whole(ApiKey::kPushTelemetry, kAnyPrincipal, answer_push_telemetry),
       whole(ApiKey::kListConfigResources, needs(kDescribeConfigs, kCluster), answer_list_config_resources),
       whole(ApiKey::kDescribeTopicPartitions, needs(kDescribe, kTopic), answer_describe_topic_partitions),
       whole(ApiKey::kShareGroupHeartbeat, needs(kRead, kGroup), answer_share_group_heartbeat),

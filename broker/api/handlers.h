@@ -64,6 +64,8 @@ protocol::Result<Answer> answer_describe_transactions(RequestContext& context);
 protocol::Result<Answer> answer_list_transactions(RequestContext& context);
 protocol::Result<Answer> answer_consumer_group_heartbeat(RequestContext& context);
 protocol::Result<Answer> answer_consumer_group_describe(RequestContext& context);
+protocol::Result<Answer> answer_get_telemetry_subscriptions(RequestContext& context);
+protocol::Result<Answer> answer_push_telemetry(RequestContext& context);
 protocol::Result<Answer> answer_list_config_resources(RequestContext& context);
 protocol::Result<Answer> answer_describe_topic_partitions(RequestContext& context);
 protocol::Result<Answer> answer_share_group_heartbeat(RequestContext& context);

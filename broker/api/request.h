@@ -57,6 +57,7 @@ struct ClientFacts {
   std::string software_version;
   std::string listener;
   std::string host;  // its address, without the port
+  std::uint16_t port = 0;
   std::string principal = "User:ANONYMOUS";
   Permissions permissions = {};                 // the dispatcher refreshes them for each request
   protocol::Instant muted_until = {};           // a quota is exceeded: no request starts before this time

@@ -63,6 +63,8 @@
 #include "protocol/messages/66_list_transactions.h"
 #include "protocol/messages/68_consumer_group_heartbeat.h"
 #include "protocol/messages/69_consumer_group_describe.h"
+#include "protocol/messages/71_get_telemetry_subscriptions.h"
+#include "protocol/messages/72_push_telemetry.h"
 #include "protocol/messages/74_list_config_resources.h"
 #include "protocol/messages/75_describe_topic_partitions.h"
 #include "protocol/messages/76_share_group_heartbeat.h"
@@ -158,6 +160,8 @@ TEST(ServedApis, AnswerEachVersionInItsLayout) {
   ask_each_version<ListTransactionsRequest, ListTransactionsResponse>(node, asked);
   ask_each_version<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(node, asked);
   ask_each_version<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(node, asked);
+  ask_each_version<GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse>(node, asked);
+  ask_each_version<PushTelemetryRequest, PushTelemetryResponse>(node, asked);
   ask_each_version<ListConfigResourcesRequest, ListConfigResourcesResponse>(node, asked);
   ask_each_version<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse>(node, asked);
   ask_each_version<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>(node, asked);

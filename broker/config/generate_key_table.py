@@ -137,6 +137,8 @@ def acting_overrides(rows: list[dict[str, str]]) -> set[str]:
 
 def resource_table(name, rows):
     acting = acting_topic_keys(TOPIC_SETTINGS.read_text(encoding="utf-8")) if name == "topic" else acting_overrides(rows)
+    if name == "client_metrics":
+        acting = {row["key"] for row in rows}
     lines = "\n".join(resource_row(row, acting) for row in rows)
     return f"""std::span<const ResourceKey> {name}_keys() {{
   static constexpr std::array<ResourceKey, {len(rows)}> kRows = {{{{

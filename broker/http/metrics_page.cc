@@ -38,6 +38,7 @@ std::string metrics_page(const MetricsSnapshot& snapshot, const GrowingFigures& 
   add_cleaner(snapshot, page);
   add_mirror(snapshot, page);
   add_process(snapshot, process, page);
+  add_telemetry(snapshot, page);
   return page.finish();
 }
 

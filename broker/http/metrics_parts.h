@@ -20,6 +20,7 @@ void add_cluster(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_mirror(const MetricsSnapshot& snapshot, MetricFamilies& page);
+void add_telemetry(const MetricsSnapshot& snapshot, MetricFamilies& page);
 void add_process(const MetricsSnapshot& snapshot, const ProcessFigures& process, MetricFamilies& page);
 
 /// The part of snapshot.partition_bytes that is outside the layout's own files.

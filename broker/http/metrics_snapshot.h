@@ -31,6 +31,7 @@ class Authentication;
 class Authorizer;
 class ClientQuotas;
 struct MirrorReport;
+struct TelemetrySnapshot;
 
 struct TopicFigures {
   std::string name;
@@ -135,6 +136,7 @@ struct MetricsSnapshot {
   std::shared_ptr<const ScheduleFigures> schedule;  // may be null
   QuorumFigures quorum;
   std::shared_ptr<const MirrorReport> mirror;  // null without a source
+  std::shared_ptr<const TelemetrySnapshot> telemetry;  // null without subscriptions and client instances
   std::vector<DirectoryFigures> directories;
   std::size_t offline_replicas = 0;
   LogFigures log;  // this and the next four cover all online directories

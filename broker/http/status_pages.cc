@@ -25,10 +25,10 @@ struct Page {
   Timer made;  // never expires; cancelled when the text is there
 };
 
-bool asks_for_partitions(std::string_view query) {
+bool query_has(std::string_view query, std::string_view parameter) {
   while (!query.empty()) {
     const std::size_t end = std::min(query.find('&'), query.size());
-    if (query.substr(0, end) == "detail=partition") return true;
+    if (query.substr(0, end) == parameter) return true;
     query.remove_prefix(std::min(end + 1, query.size()));
   }
   return false;
@@ -45,8 +45,8 @@ asio::awaitable<HttpReply> StatusPages::answer(const std::string& target) {
     co_return HttpReply{.status = kNotFound, .body = "served here: /healthz /readyz /metrics /public_metrics\n"};
   const std::string_view query = std::string_view(target).substr(std::min(path.size() + 1, target.size()));
   MetricsDetail detail = is_public ? MetricsDetail::kBroker : MetricsDetail::kTopics;
-  if (!is_public && asks_for_partitions(query)) detail = MetricsDetail::kPartitions;
-  auto answering = metrics(detail);
+  if (!is_public && query_has(query, "detail=partition")) detail = MetricsDetail::kPartitions;
+  auto answering = metrics(detail, !is_public && query_has(query, "detail=clients"));
   HttpReply reply = co_await std::move(answering);
   co_return reply;
 }
@@ -66,13 +66,13 @@ HttpReply StatusPages::readiness() const {
           .body = std::string("{\"ready\":") + (reasons.empty() ? "true" : "false") + ",\"reasons\":[" + list + "]}\n"};
 }
 
-asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail) {
+asio::awaitable<HttpReply> StatusPages::metrics(MetricsDetail detail, bool with_clients) {
   if (*pages_ >= kMetricsPagesMax)
     co_return HttpReply{.status = kUnavailable, .body = "too many concurrent metrics requests; retry later\n"};
   ++*pages_;
   std::shared_ptr<const void> ticket(this, [pages = pages_](const void*) { --*pages; });
   const auto page = std::make_shared<Page>(loop_);
-  source_.gather(detail, [this, page](std::shared_ptr<const MetricsSnapshot> gathered) {
+  source_.gather(detail, with_clients, [this, page](std::shared_ptr<const MetricsSnapshot> gathered) {
     const GrowingFigures before = growth_.before(gathered->growing);
     workers_.run([page = page, &loop = loop_, before, snapshot = std::move(gathered)]() mutable {
       page->text = metrics_page(*snapshot, before, process_figures());

@@ -27,7 +27,7 @@ class StatusSource {
   /// Whether it makes sense to let it run on.
   virtual bool alive() const = 0;
   /// Calls `done` once, unless the broker ends before.
-  virtual void gather(MetricsDetail detail, Done done) = 0;
+  virtual void gather(MetricsDetail detail, bool with_clients, Done done) = 0;
 };
 
 /// /healthz, /readyz, /metrics and /public_metrics. On the first loop; the text is made by a worker.
@@ -43,7 +43,7 @@ class StatusPages {
  private:
   HttpReply health() const;
   HttpReply readiness() const;
-  boost::asio::awaitable<HttpReply> metrics(MetricsDetail detail);
+  boost::asio::awaitable<HttpReply> metrics(MetricsDetail detail, bool with_clients);
 
   StatusSource& source_;
   boost::asio::io_context& loop_;

@@ -1,12 +1,11 @@
 #include "broker/metadata/config_rules.h"
 
 #include <algorithm>
-#include <array>
 #include <regex>
 #include <string>
 
+#include "broker/config/client_match.h"
 #include "broker/config/excerpt.h"
-#include "broker/config/regex_translation.h"
 #include "broker/config/settings.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
@@ -143,22 +142,11 @@ Reason group_reason(const OwnConfigs& own, const Config& broker) {
          ") must not be greater than share.redelivery.backoff.max.ms (" + std::to_string(longest_ms) + ")";
 }
 
-/// Each item is KEY=PATTERN, with one of these keys. No pattern is ever evaluated, so any that Java takes will do.
 Reason client_metrics_reason(const OwnConfigs& own) {
-  constexpr std::array<std::string_view, 6> kFacts = {"client_id",
-                                                      "client_instance_id",
-                                                      "client_software_name",
-                                                      "client_software_version",
-                                                      "client_source_address",
-                                                      "client_source_port"};
   const auto match = own.find("match");
   if (match == own.end()) return std::nullopt;
-  for (const std::string_view item : split_list(match->second)) {
-    const std::size_t equals = item.find('=');
-    if (equals == std::string_view::npos || std::ranges::count(kFacts, trimmed(item.substr(0, equals))) == 0 ||
-        translate_java_regex(trimmed(item.substr(equals + 1))).problem.is_invalid)
-      return "Illegal client matching pattern: " + excerpt(item);
-  }
+  const Outcome<ClientMatch> parsed = parse_client_match(match->second);
+  if (parsed.has_error()) return parsed.error().message;
   return std::nullopt;
 }
 

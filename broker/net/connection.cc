@@ -66,7 +66,7 @@ Connection::Connection(asio::ip::tcp::socket socket, Peer peer, const Connection
 
 void Connection::identify(asio::io_context& loop) {
   loop_ = &loop;
-  session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address);
+  session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address, peer_.port);
 }
 
 void Connection::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,

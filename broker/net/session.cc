@@ -23,10 +23,11 @@ bool Session::may_start(protocol::ByteView frame) const {
   return replies_.unfulfilled() == 0 || (last_overlaps_ && dispatcher_.overlaps(frame));
 }
 
-void Session::identify(ReplyAddress address, std::string listener, std::string host) {
+void Session::identify(ReplyAddress address, std::string listener, std::string host, std::uint16_t port) {
   address_ = std::move(address);
   client_.listener = std::move(listener);
   client_.host = std::move(host);
+  client_.port = port;
 }
 
 bool Session::wants_input() const { return may_take_request() && !frame_waits_; }

@@ -47,7 +47,7 @@ class Session {
         held_(dispatcher.request_bytes(), 0) {}
 
   /// Before the first byte comes: where completions are sent, and who the client is.
-  void identify(ReplyAddress address, std::string listener, std::string host);
+  void identify(ReplyAddress address, std::string listener, std::string host, std::uint16_t port);
 
   /// For a listener with TLS or SASL, before the first byte. `security` must outlive the session. Until the login,
   /// received bytes count against `login_bytes`.

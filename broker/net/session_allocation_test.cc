@@ -57,7 +57,7 @@ class Client final : public ReplySink, public std::enable_shared_from_this<Clien
 
   /// Allocations of kRounds requests.
   std::size_t run() {
-    session_.identify({weak_from_this(), &loop_}, "PLAINTEXT", "127.0.0.1");
+    session_.identify({weak_from_this(), &loop_}, "PLAINTEXT", "127.0.0.1", 0);
     boost::asio::post(loop_, [this] { step(); });
     loop_.restart();
     loop_.run();

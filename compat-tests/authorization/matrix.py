@@ -65,6 +65,8 @@ class Matrix:
     def __init__(self, port: int, admin: UserClient) -> None:
         self.port, self.admin = port, admin
         self.served = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in admin.call("api_versions", 0)["api_keys"]}
+        # Both brokers serve these, although Braid lists them only with a subscription and Kafka only with a plug-in.
+        self.served |= {api_named(api).key: range(1) for api in ("get_telemetry_subscriptions", "push_telemetry")}
 
     def versions(self, api: str) -> list[int]:
         return [version for version in self.served.get(api_named(api).key, ()) if version in api_named(api).messages[0].versions]

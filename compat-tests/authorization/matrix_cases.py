@@ -205,4 +205,6 @@ CASES = [
     Case("api_versions", "", lambda f: {"client_software_name": "test", "client_software_version": "1"}),
     Case("sasl_handshake", "", lambda f: {"mechanism": "PLAIN"}, versions=range(1, 2)),
     Case("sasl_authenticate", "", lambda f: {}),
+    Case("get_telemetry_subscriptions", "", lambda f: {}),
+    Case("push_telemetry", "", lambda f: {"client_instance_id": b"a-client-of-test"}),
 ]

@@ -6,6 +6,7 @@ import unittest
 
 from harness.broker import Broker
 from harness.schema_client import PROTOCOL, api_named, call
+from harness.telemetry_calls import subscribe
 from matrix import RECORDED, apache_kafka, settings, transcript
 from matrix_cases import CASES
 
@@ -32,6 +33,7 @@ class AuthorizationMatrix(unittest.TestCase):
 
     def test_every_served_api_has_a_case(self):
         with Broker() as broker:
+            subscribe(broker.port)
             served = {api["api_key"] for api in call(broker.port, "api_versions", 0, {})["api_keys"]}
         self.assertEqual(served, {api_named(case.api).key for case in CASES})
 

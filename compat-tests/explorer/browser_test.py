@@ -13,6 +13,7 @@ from explored_broker import NOW, ExploredBroker, batch
 from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
+from harness.telemetry_calls import Instance, counter, gauge, payload, subscribe
 from harness.transaction_calls import GROUP, Session
 
 NOT_RUN = 77
@@ -149,6 +150,26 @@ class Pages(unittest.TestCase):
         self.submit("topic", MARKUP)
         self.expect("does not exist", "error")
         self.assertEqual(self.count("#parsed"), 0)
+
+    def test_clients_show_their_indicators_and_their_names_stay_text(self):
+        self.start()
+        self.open("clients")
+        self.expect("braid config set --client-metrics")
+        subscribe(self.broker.port)
+        with Instance(self.broker.port, MARKUP.encode()) as instance:
+            metrics = (gauge("org.apache.kafka.producer.request.latency.avg", 12.34), counter("org.apache.kafka.producer.record.error.total", 7),
+                       gauge(MARKUP, 1234.5, [(MARKUP, MARKUP)]))
+            self.assertEqual(instance.push(payload(*metrics, resource=[("group_id", MARKUP)])), 0)
+        self.expect("12.3 ms\t–\t7\t", "clients")
+        self.assertEqual(self.count("#parsed"), 0)
+        self.click(MARKUP)
+        self.expect(f"group_id={MARKUP}", "client")
+        self.expect(f"={MARKUP}\tgauge\t1,234.5")
+        self.assertEqual(self.count("#parsed"), 0)
+        self.submit("filter", "error")
+        self.until(lambda: self.count("tbody tr") == 1)
+        self.open("client?instance=unknown")
+        self.expect("unknown or has expired")
 
     def test_a_record_opens_as_json_and_hex_and_fits_a_phone(self):
         value = '{"id":12345678901234567891,"note":"a \\"b\\", {é}","items":[1,{}]}'

@@ -1,4 +1,4 @@
-"""The groups of a whole cluster, in the explorer of any broker."""
+"""The groups and clients of a whole cluster, in the explorer of any broker."""
 
 import base64
 import contextlib
@@ -14,6 +14,7 @@ from harness.schema_client import call
 from harness.secure_broker import AUTHORIZER, PLAIN_MODULE
 from harness.share_calls import heartbeat
 from harness.streams_member import StreamsMember
+from harness.telemetry_calls import Instance, counter, payload, subscribe
 from harness.transaction_calls import GROUP, Session
 
 GROUPS = [f"g{number}" for number in range(9)]
@@ -96,6 +97,36 @@ class Groups(unittest.TestCase):
         self.check_members_of_other_kinds()
         self.check_acls()
         self.check_a_hung_broker_is_named()
+
+
+class Clients(unittest.TestCase):
+    def push(self, broker, client_id, errors, instance_id=b""):
+        eventually(lambda: get(broker, "clients")["has_subscription"], "the subscription")
+        with Instance(broker.port, client_id, instance_id) as instance:
+            self.assertEqual(instance.push(payload(counter("org.apache.kafka.producer.record.error.total", errors))), 0)
+        return instance
+
+    def test_any_broker_shows_the_latest_values_of_all_clients(self):
+        brokers = self.enterContext(Cluster(3, SETTINGS)).brokers
+        subscribe(brokers[1].port)
+        eventually(lambda: get(brokers[1], "clients")["whole_cluster"], "feature level 3")
+        moved = self.push(brokers[1], b"b", 1)
+        self.push(brokers[2], b"c", 2)
+        self.push(brokers[3], b"a", 3)
+        eventually(lambda: get(brokers[1], "clients?filter=" + moved.text_id)["items"][0]["age_ms"] > 1000, "the first values to age")
+        self.push(brokers[2], b"b", 4, moved.id)
+
+        page = get(brokers[1], "clients")
+        self.assertEqual([(each["client_id"], each["broker"], each["errors"]) for each in page["items"]], [("a", 3, 3), ("b", 2, 4), ("c", 2, 2)])
+        self.assertEqual((page["total"], page["unreachable_brokers"]), (3, []))
+        self.assertEqual(column(get(brokers[3], "clients?skip=1&limit=1"), "client_id"), ["b"])
+        self.assertEqual(column(get(brokers[3], f"clients/metrics?instance={moved.text_id}"), "value"), [4])
+        for target in ("clients", f"clients/metrics?instance={moved.text_id}"):
+            self.assertIn("not authorized to Describe this Cluster", get(brokers[1], target, "ann")["error"])
+
+        brokers[3].kill()
+        page = get(brokers[1], "clients")
+        self.assertEqual((column(page, "client_id"), page["unreachable_brokers"]), (["b", "c"], [3]))
 
 
 if __name__ == "__main__":

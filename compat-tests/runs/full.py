@@ -118,6 +118,7 @@ PARTS = {
     "full disks": lambda: script("the ways out of a full disk", "directories/full_disk_test.py"),
     "groups under kills": lambda: script("groups whose members and broker are killed", "frames/group_soak_test.py"),
     "authorization matrix": lambda: script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),
+    "client metrics tool": lambda: script("kafka-client-metrics.sh beside Apache Kafka", "clients/client_metrics_tool_test.py"),
     "authorization cost": lambda: benchmark("throughput with 10,000 ACLs", "security", "--cases", "acls"),
     "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
     "maintenance cost": lambda: random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),

@@ -43,6 +43,7 @@ def fuzz(seconds, *names):
         return [Outcome("fuzz targets", 0, 1, 0, 0, why)]
     built = (build("fuzz", "fuzzers") and run(sys.executable, "compat-tests/codec_conformance/seeds.py", "build/fuzz/seeds") == 0 and
              run(sys.executable, "compat-tests/security/store_seeds.py", "build/fuzz/seeds") == 0 and
+             run(sys.executable, "compat-tests/frames/telemetry_seeds.py", "build/fuzz/seeds") == 0 and
              run("build/fuzz/storage_seeds", "build/fuzz/seeds") == 0)
     if not built:
         return [Outcome("fuzz targets", 0, 1, 0, 0, NOT_BUILT)]

@@ -10,6 +10,7 @@ from steps import Batch
 
 # The fields that hold what a broker makes up, and what that is.
 KINDS = {
+    "client_instance_id": "client_instance_id",
     "cluster_id": "cluster_id",
     "leader": "member_id",  # of a group; a partition's is leader_id
     "log_dir": "log_dir",
@@ -17,6 +18,7 @@ KINDS = {
     "port": "port",
     "producer_id": "producer_id",
     "session_id": "session_id",
+    "subscription_id": "subscription_id",
     "topic_id": "topic_id",
 }
 # Arrays whose order means nothing: Kafka takes them out of hash tables. They are told as objects, by the first of LABELS that their elements have.

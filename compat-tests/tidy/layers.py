@@ -37,7 +37,7 @@ ORDER = {
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
-               "schedule",
+               "schedule", "telemetry",
                "mirror/limits", "mirror/status", "mirror/source", "mirror/runtime",
                "mirror/topics", "mirror/records", "mirror/groups", "mirror/transactions", "mirror/access", "mirror/check", "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",

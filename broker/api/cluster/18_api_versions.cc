@@ -8,6 +8,7 @@
 // - Below 4, features whose lowest level is 0 are left out: clients of those versions can't read them.
 // - From 5 on the client may say which cluster and node it means. One without the other is INVALID_REQUEST; another
 //   than this is REBOOTSTRAP_REQUIRED, and the client starts again from its bootstrap servers.
+// - The two telemetry APIs are listed only while a client metrics subscription exists.
 #include "broker/api/handlers.h"
 
 #include <algorithm>
@@ -18,6 +19,7 @@
 #include "broker/api/api_table.h"
 #include "broker/api/node.h"
 #include "broker/limits.h"
+#include "broker/telemetry/subscriptions.h"
 #include "protocol/messages/18_api_versions.h"
 
 namespace braid::broker {
@@ -79,8 +81,14 @@ void remember_software(const ApiVersionsRequest& request, ClientFacts& client) {
 
 void list_apis(const RequestContext& context, ApiVersionsResponse& response) {
   const auto rows = context.arena.array<ApiVersionsResponse::ApiVersion>(context.apis.size());
-  std::ranges::transform(context.apis.first(rows.size()), rows.begin(), row_of);
-  response.api_keys = rows;
+  const bool has_subscription = has_client_subscription(*context.node.metadata.image());
+  std::size_t count = 0;
+  for (const ServedApi& served : context.apis.first(rows.size())) {
+    const protocol::ApiKey key = served.api->key;
+    const bool is_telemetry = key == protocol::ApiKey::kGetTelemetrySubscriptions || key == protocol::ApiKey::kPushTelemetry;
+    if (has_subscription || !is_telemetry) rows[count++] = row_of(served);
+  }
+  response.api_keys = rows.first(count);
 }
 
 void list_features(const RequestContext& context, ApiVersionsResponse& response) {

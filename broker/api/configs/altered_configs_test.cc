@@ -206,7 +206,8 @@ TEST(AlteredClientMetrics, AreDescribedAndListedAsLongAsTheySaySomething) {
   TestNode node;
   EXPECT_EQ(described(node, ConfigResource::kClientMetrics, "m"), (Lines{"interval.ms=300000", "match=", "metrics="}));
   EXPECT_EQ(set(node, ConfigResource::kClientMetrics, "m", "match", "client_id=*"), ErrorCode::kInvalidConfig);
-  EXPECT_EQ(set(node, ConfigResource::kClientMetrics, "m", "match", "client_id=(?!test).*"), ErrorCode::kNone);
+  EXPECT_EQ(set(node, ConfigResource::kClientMetrics, "m", "match", "client_id=(?!test).*"), ErrorCode::kInvalidConfig)
+      << "a pattern that cannot be evaluated is refused";
   EXPECT_EQ(set(node, ConfigResource::kClientMetrics, "m", "match", "client_id=a, client_source_port=9.*"),
             ErrorCode::kNone);
   EXPECT_EQ(alter(node, {.type = ConfigResource::kClientMetrics,

@@ -12,17 +12,19 @@
 
 namespace braid::broker {
 
-/// What the explorer wants to know of one broker's groups. The comments name the members of each report, whose items
-/// are those of docs/reference/http_api.md.
+/// What the explorer wants to know of one broker's groups or clients. The comments name the members of each report,
+/// whose items are those of docs/reference/http_api.md.
 struct GroupReportQuery {
   enum class Kind : std::uint8_t {
     kNames = 0,      // `total`, `loading`, and as `items` the names before `end` in sorted order
     kSummaries = 1,  // `items`: a summary of each of `groups`
     kOffsets = 2,    // `loading`; if `groups` has one that exists, also `group`, its members, `total` and `items`
+    kClients = 3,    // `total`, and as `items` the clients before `end`, sorted by client id and instance id
+    kClientSeries = 4,  // `total` and `items`; if `groups` has a known client instance id, also `client`
   };
 
   Kind kind = Kind::kNames;
-  std::string filter = {};                // kNames: a part of the name
+  std::string filter = {};                // a part of the name
   std::optional<std::string> topic = {};  // only the groups that consume it, and their lag on it
   std::vector<std::string> groups = {};
   std::int64_t begin = 0;  // the items of a long list that are wanted

@@ -1,5 +1,5 @@
 // GroupReport, private key 10003, version 0: both sides of the request with which the explorer asks another group
-// coordinator. ApiVersions does not list it.
+// coordinator, or another broker for its clients' metrics. ApiVersions does not list it.
 //
 // - It needs ClusterAction on the cluster. The report has only what the user that the request names may describe.
 // - Both bodies are JSON objects, because the explorer passes the report on as it is. A refusal has only `error`.
@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "broker/api/group_report_api.h"
+#include "broker/api/group_reports/client_report.h"
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/logging/log.h"
 #include "broker/metadata/security_image.h"
@@ -65,7 +66,7 @@ std::optional<std::pair<GroupViewer, GroupReportQuery>> parse_report_request(boo
   GroupViewer viewer{text(request["principal"]), text(request["address"])};
   GroupReportQuery query;
   query.kind =
-      static_cast<GroupReportQuery::Kind>(number(request["kind"], static_cast<int>(GroupReportQuery::Kind::kOffsets)));
+      static_cast<GroupReportQuery::Kind>(number(request["kind"], static_cast<int>(GroupReportQuery::Kind::kClientSeries)));
   query.filter = text(request["filter"]);
   if (request.contains("topic")) query.topic = text(request["topic"]);
   query.begin = number(request["begin"], INT64_MAX);
@@ -90,6 +91,9 @@ bool is_group_report(boost::json::object& report, GroupReportQuery::Kind kind) {
           [](boost::json::value& item) { return item.is_object() && item.get_object()["name"].is_string(); });
     case GroupReportQuery::Kind::kOffsets:
       return report["loading"].is_bool();
+    case GroupReportQuery::Kind::kClients:
+    case GroupReportQuery::Kind::kClientSeries:
+      return is_client_report(report, kind);
   }
   return false;
 }
@@ -99,7 +103,9 @@ boost::asio::awaitable<void> serve_group_report(const Node& node, GroupViewer vi
   Permissions permissions;
   node.authorizer.refresh(permissions, node.metadata.image()->security->acls, viewer.principal, viewer.address,
                           "Explorer");
-  const boost::json::object report = co_await report_local_groups(node, permissions, query);
+  const bool is_of_clients = query.kind == GroupReportQuery::Kind::kClients || query.kind == GroupReportQuery::Kind::kClientSeries;
+  const auto report_local = is_of_clients ? report_local_clients : report_local_groups;
+  const boost::json::object report = co_await report_local(node, permissions, query);
   promise.complete(make_encoded_reply(head, encode_report_body(report)));
 }
 

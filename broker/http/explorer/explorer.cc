@@ -44,6 +44,8 @@ constexpr std::array kRoutes{
     Route{"/api/v1/transactions", get_transactions, RouteAccess::kPerResource},
     Route{"/api/v1/groups", get_groups, RouteAccess::kPerResource},
     Route{"/api/v1/offsets", get_offsets, RouteAccess::kPerResource},
+    Route{"/api/v1/clients", get_clients},
+    Route{"/api/v1/clients/metrics", get_client_metrics},
     Route{"/api/v1/mirror", get_mirror},
 };
 
@@ -63,6 +65,7 @@ constexpr std::array kAssets{
     Asset{"/assets/logo.svg", &embedded::kExplorerLogo, "image/svg+xml"},
     Asset{"/assets/api.js", &embedded::kExplorerApi},
     Asset{"/assets/app.js", &embedded::kExplorerApp},
+    Asset{"/assets/clients.js", &embedded::kExplorerClients},
     Asset{"/assets/cluster.js", &embedded::kExplorerCluster},
     Asset{"/assets/components.js", &embedded::kExplorerComponents},
     Asset{"/assets/format.js", &embedded::kExplorerFormat},

@@ -311,7 +311,9 @@ SUBSCRIPTIONS = [Case({"kind": "subscription", "pattern": pattern, "topics": TOP
     "(?!__).*", r"(a)\1",
     "a*+", "*", "(", "[^_].*", "a{1,2}", "a{1001}", "", r"\w+", r"(?U)o.*")]
 CLIENT_MATCHES = [Case({"kind": "client_match", "pattern": pattern}) for pattern in (
-    "app-.*", "(?!test).*", r"(a)\1", r"\p{IsLatin}+", "a++", "*", "(", "[a", "a{", r"\y", "a)", "[z-a]", "(?<1>a)")]
+    "app-.*", "*", "(", "[a", "a{", r"\y", "a)", "[z-a]", "(?<1>a)")]
+CLIENT_MATCHES += [Case({"kind": "client_match", "pattern": pattern}).refused("unsupported in a regular expression")
+                   for pattern in ("(?!test).*", r"(a)\1", r"\p{IsLatin}+", "a++")]
 
 TABLES = {"properties": PROPERTIES, "jaas_strings": JAAS_STRINGS, "jaas_files": JAAS_FILES, "providers": PROVIDERS, "prefixes": PREFIXES,
           "variables": VARIABLES,

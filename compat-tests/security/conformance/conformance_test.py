@@ -38,8 +38,8 @@ def as_expected(case, theirs, ours):
 
 
 def contradicts(case, theirs, ours):
-    if case.given["kind"] == "client_match":  # never evaluated, so only a refusal can be wrong
-        return "value" in theirs and "refused" in ours
+    if case.given["kind"] == "client_match":  # Braid may refuse a valid pattern only as unsupported
+        return "value" in theirs and "unsupported" not in ours.get("refused", "unsupported")
     if "refused" in theirs or "refused" in ours:
         return False
     if case.given["kind"] == "rules":

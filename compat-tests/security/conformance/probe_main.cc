@@ -14,7 +14,7 @@
 
 #include "broker/config/config_file.h"
 #include "broker/config/environment.h"
-#include "broker/config/regex_translation.h"
+#include "broker/config/java_regex.h"
 #include "broker/coordinator/consumer/topic_pattern.h"
 #include "broker/security/sasl/login_options.h"
 #include "broker/transport/distinguished_name.h"
@@ -83,8 +83,9 @@ Outcome<json::value> rules(const json::object& given) {
 }
 
 Outcome<json::value> client_match(const json::object& given) {
-  const RegexProblem problem = translate_java_regex(field(given, "pattern")).problem;
-  return problem.is_invalid ? Outcome<json::value>(Failure{problem.text}) : Outcome<json::value>(json::value(true));
+  const JavaRegex pattern(field(given, "pattern"));
+  if (!pattern.problem().empty()) return Failure{pattern.problem()};
+  return json::value(true);
 }
 
 Outcome<json::value> subscription(const json::object& given) {

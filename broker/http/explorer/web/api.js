@@ -44,6 +44,12 @@
  * @typedef {{topic: string, partition: number, committed_offset: number, high_watermark: number, lag: number}} GroupOffset
  * @typedef {{transactional_id: string, state: string, producer_id: number, producer_epoch: number, timeout_ms: number, start_time: number,
  *   partition_count: number, partitions: TopicPartition[]}} Transaction
+ * @typedef {{instance_id: string, client_id: string, software_name: string, software_version: string, principal: string, address: string,
+ *   broker: number, age_ms: number, terminated: boolean, series: number, series_over_limit: number, attributes: Record<string, string>,
+ *   latency_avg_ms: number | null, latency_max_ms: number | null, errors: number | null, retries: number | null,
+ *   rebalances: number | null, rebalance_time_ms: number | null}} Client
+ * @typedef {{name: string, type: "counter" | "gauge", value: number, labels: Record<string, string>}} ClientSeries
+ * @typedef {{whole_cluster: boolean, unreachable_brokers: number[]}} ClientCoverage
  * @typedef {{cause: string, message: string}} MirrorError
  * @typedef {{topic: string, state: string, partitions: number, lag: number | null, open_transactions: number, error: MirrorError | null}} MirroredTopic
  */
@@ -70,6 +76,8 @@
  *   groups: Page<Group> & Coordinators,
  *   offsets: Page<GroupOffset> & {group: Group, reconciliation?: Reconciliation, classic?: ClassicGroup},
  *   transactions: Page<Transaction> & Coordinators,
+ *   clients: Page<Client> & ClientCoverage & {has_subscription: boolean, matching: number},
+ *   "clients/metrics": Page<ClientSeries> & ClientCoverage & {client: Client | null},
  *   mirror: Page<MirroredTopic> & {source_error: MirrorError | null},
  * }} Responses
  */

@@ -1,6 +1,7 @@
 // Routing and live refresh. The URL fragment holds all state, so every view can be bookmarked.
 
 import { get } from "./api.js";
+import { clientForm, clientPage, clientsForm, clientsPage } from "./clients.js";
 import { clusterPage } from "./cluster.js";
 import { html } from "./components.js";
 import { groupsForm, groupsPage, offsetsPage } from "./groups.js";
@@ -30,6 +31,8 @@ const ROUTES = [
   { name: "groups", live: true, form: groupsForm, load: groupsPage },
   { name: "offsets", tab: "groups", live: true, load: offsetsPage },
   { name: "transactions", live: true, form: transactionsForm, load: transactionsPage },
+  { name: "clients", live: true, form: clientsForm, load: clientsPage },
+  { name: "client", tab: "clients", live: true, form: clientForm, load: clientPage },
   { name: "mirror", live: true, form: mirrorForm, load: mirrorPage },
 ];
 

@@ -72,7 +72,7 @@ export function warning(...sentences) {
 }
 
 /** @param {number[]} ids */
-const brokerList = (ids) => `${ids.length > 1 ? "brokers" : "broker"} ${new Intl.ListFormat("en").format(ids.map(String))}`;
+export const brokerList = (ids) => `${ids.length > 1 ? "brokers" : "broker"} ${new Intl.ListFormat("en").format(ids.map(String))}`;
 
 /**
  * Null if the list of groups or transactional ids is that of the whole cluster.
