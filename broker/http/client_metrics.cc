@@ -13,7 +13,8 @@ namespace braid::broker {
 namespace {
 
 MetricFamilies::Labels client_series_labels(const TelemetryClient& client, const ClientLabels& own) {
-  MetricFamilies::Labels labels{{"client_id", client.client_id}, {"client_instance_id", protocol::to_text(client.instance_id)}};
+  MetricFamilies::Labels labels{{"client_id", client.client_id},
+                                {"client_instance_id", protocol::to_text(client.instance_id)}};
   for (const auto& [name, value] : own) labels.push_back({name, value});
   return labels;
 }
@@ -39,7 +40,8 @@ void add_client_instances(const std::vector<ReportedClient>& clients, protocol::
   }
   page.gauge("braid_client_push_age_seconds", "time since a client instance pushed its values");
   for (const ReportedClient& each : clients)
-    page.add(std::chrono::duration<double>(now - each.pushed_at).count(), client_series_labels(each.values->client, {}));
+    page.add(std::chrono::duration<double>(now - each.pushed_at).count(),
+             client_series_labels(each.values->client, {}));
 }
 
 /// The format requires the samples of a family to be adjacent.
@@ -57,7 +59,8 @@ void add_client_series(const std::vector<ReportedClient>& clients, MetricFamilie
   for (const auto& [name, samples] : families) {
     const bool is_counter = samples.front().key->is_counter();
     page.begin(is_counter ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge, std::string(name), "");
-    for (const Sample& sample : samples) page.add(sample.value, client_series_labels(*sample.client, sample.key->labels));
+    for (const Sample& sample : samples)
+      page.add(sample.value, client_series_labels(*sample.client, sample.key->labels));
   }
 }
 

@@ -135,7 +135,7 @@ struct MetricsSnapshot {
   ShareFigures share;
   std::shared_ptr<const ScheduleFigures> schedule;  // may be null
   QuorumFigures quorum;
-  std::shared_ptr<const MirrorReport> mirror;  // null without a source
+  std::shared_ptr<const MirrorReport> mirror;          // null without a source
   std::shared_ptr<const TelemetrySnapshot> telemetry;  // null without subscriptions and client instances
   std::vector<DirectoryFigures> directories;
   std::size_t offline_replicas = 0;

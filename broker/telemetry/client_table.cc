@@ -31,7 +31,8 @@ ErrorCode ClientTable::admit_push(const TelemetryClient& client, const ClientSub
   if (instance.reported.terminated) return ErrorCode::kInvalidRequest;
 
   const ErrorCode error = check_push(instance, subscription, header, now);
-  instance.may_get_early = error == ErrorCode::kUnknownSubscriptionId || error == ErrorCode::kUnsupportedCompressionType;
+  instance.may_get_early =
+      error == ErrorCode::kUnknownSubscriptionId || error == ErrorCode::kUnsupportedCompressionType;
   if (header.terminating) {
     instance.reported.terminated = true;
     set_expiry(entry, now + kClientInstanceLifeMin);

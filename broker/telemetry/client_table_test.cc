@@ -17,7 +17,10 @@ constexpr ErrorCode kAccepted = ErrorCode::kNone;
 constexpr ErrorCode kThrottled = ErrorCode::kThrottlingQuotaExceeded;
 
 TelemetryClient client(std::uint64_t number, std::uint16_t port = 1) {
-  return {.instance_id = protocol::uuid_from_halves(1, number), .principal = "User:ann", .address = "10.0.0.1", .port = port};
+  return {.instance_id = protocol::uuid_from_halves(1, number),
+          .principal = "User:ann",
+          .address = "10.0.0.1",
+          .port = port};
 }
 
 class TelemetryClientTable : public testing::Test {
@@ -124,7 +127,8 @@ TEST_F(TelemetryClientTable, ExpiresAnInstanceAfterThreeIntervalsOrAMinute) {
 }
 
 TEST_F(TelemetryClientTable, BoundsTheInstancesOfAConnection) {
-  for (std::uint64_t number = 0; number < kInstancesPerConnectionMax; ++number) ASSERT_EQ(get(client(number)), kAccepted);
+  for (std::uint64_t number = 0; number < kInstancesPerConnectionMax; ++number)
+    ASSERT_EQ(get(client(number)), kAccepted);
   EXPECT_EQ(get(client(99)), kThrottled);
   EXPECT_EQ(push({7}, client(99)), kThrottled);
   EXPECT_EQ(get(client(99, 2)), kAccepted);

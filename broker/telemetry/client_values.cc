@@ -16,7 +16,8 @@ constexpr std::size_t kLabelOverheadBytes = 2 * sizeof(std::string);
 
 /// Labels that the broker or Prometheus adds or interprets.
 constexpr std::array<std::string_view, 8> kReservedClientLabels = {
-    "client_id", "client_instance_id", "client_software_name", "client_software_version", "instance", "job", "le", "quantile"};
+    "client_id", "client_instance_id", "client_software_name", "client_software_version", "instance", "job", "le",
+    "quantile"};
 
 struct IndicatorSource {
   std::string_view suffix;
@@ -57,7 +58,8 @@ std::string exposed_metric_name(const OtlpPoint& point) {
 
 std::string exposed_label_name(std::string_view key) {
   std::string name = with_underscores(key);
-  if (!is_ascii_letter(name.front()) || std::ranges::count(kReservedClientLabels, name) > 0) name.insert(0, "attribute_");
+  if (!is_ascii_letter(name.front()) || std::ranges::count(kReservedClientLabels, name) > 0)
+    name.insert(0, "attribute_");
   return name;
 }
 
@@ -123,7 +125,8 @@ class ClientValuesBuilder final : public OtlpVisitor {
       for (const auto& [key, sample] : push_.previous->series)
         if (sample.is_accumulated && !values_.series.contains(key)) add(key, sample);
     }
-    if (const std::size_t bytes = client_label_bytes(attributes_); values_.size_bytes + bytes <= push_.available_bytes) {
+    if (const std::size_t bytes = client_label_bytes(attributes_);
+        values_.size_bytes + bytes <= push_.available_bytes) {
       values_.attributes = std::move(attributes_);
       values_.size_bytes += bytes;
     }

@@ -37,12 +37,26 @@ struct ClientSample {
 };
 
 /// The columns of the explorer's list, in the order of kClientIndicatorNames.
-enum class ClientIndicator : std::uint8_t { kLatencyAverage, kLatencyMax, kErrors, kRetries, kRebalances, kRebalanceTime };
+enum class ClientIndicator : std::uint8_t {
+  kLatencyAverage,
+  kLatencyMax,
+  kErrors,
+  kRetries,
+  kRebalances,
+  kRebalanceTime
+};
 inline constexpr std::array<std::string_view, 6> kClientIndicatorNames = {
     "latency_avg_ms", "latency_max_ms", "errors", "retries", "rebalances", "rebalance_time_ms"};
 
 /// Why a data point was not kept, in the order of kSeriesDropNames.
-enum class SeriesDrop : std::uint8_t { kUnsubscribed, kUnsupported, kInvalid, kDuplicate, kInstanceLimit, kMemoryLimit };
+enum class SeriesDrop : std::uint8_t {
+  kUnsubscribed,
+  kUnsupported,
+  kInvalid,
+  kDuplicate,
+  kInstanceLimit,
+  kMemoryLimit
+};
 inline constexpr std::array<std::string_view, 6> kSeriesDropNames = {"unsubscribed", "unsupported",    "invalid",
                                                                      "duplicate",    "instance_limit", "memory_limit"};
 using SeriesDropCounts = std::array<std::uint64_t, kSeriesDropNames.size()>;

@@ -31,7 +31,9 @@ std::string point(double value, const std::string& further_fields = "") {
   return nested(1, bytes + further_fields);
 }
 
-std::string gauge(const std::string& name, const std::string& points) { return nested(2, nested(1, name) + nested(5, points)); }
+std::string gauge(const std::string& name, const std::string& points) {
+  return nested(2, nested(1, name) + nested(5, points));
+}
 
 std::string sum(const std::string& name, std::string points, bool is_delta = false, bool is_monotonic = true) {
   protozero::pbf_writer out(points);
@@ -42,7 +44,8 @@ std::string sum(const std::string& name, std::string points, bool is_delta = fal
 
 std::string payload(const std::string& metrics) { return nested(1, nested(2, metrics)); }
 
-protocol::Result<ClientValues> decoded(const std::string& bytes, const ClientValues* previous = nullptr, const char* prefix = "*") {
+protocol::Result<ClientValues> decoded(const std::string& bytes, const ClientValues* previous = nullptr,
+                                       const char* prefix = "*") {
   const TelemetryClient client;
   const ClientSubscription subscription{.prefixes = {prefix}};
   return read_client_values({client, subscription, protocol::as_bytes(bytes), previous, SIZE_MAX});
@@ -62,7 +65,9 @@ Lines lines(const ClientValues& values) {
   return result;
 }
 
-std::uint64_t dropped(const ClientValues& values, SeriesDrop reason) { return values.dropped[static_cast<std::size_t>(reason)]; }
+std::uint64_t dropped(const ClientValues& values, SeriesDrop reason) {
+  return values.dropped[static_cast<std::size_t>(reason)];
+}
 
 TEST(TelemetryValues, HaveIntegersDoublesAndTypedAttributes) {
   std::string integer;
@@ -70,7 +75,9 @@ TEST(TelemetryValues, HaveIntegersDoublesAndTypedAttributes) {
   const std::string node = nested(7, nested(1, "node.id") + nested(2, "\x18\x03"));
   const std::string flag = nested(7, nested(1, "leader") + nested(2, "\x10\x01"));
   const std::string resource = nested(1, nested(1, nested(1, "group_id") + nested(2, nested(1, "billing"))));
-  const std::string metrics = gauge("org.apache.kafka.x", nested(1, integer + node + flag) + point(2, attribute("topic", "t"))) + nested(99, "unknown");
+  const std::string metrics =
+      gauge("org.apache.kafka.x", nested(1, integer + node + flag) + point(2, attribute("topic", "t"))) +
+      nested(99, "unknown");
 
   const ClientValues values = decoded(nested(1, resource + nested(2, metrics))).value();
   EXPECT_EQ(lines(values), (Lines{"org_apache_kafka_x leader=true node_id=3 -5", "org_apache_kafka_x topic=t 2"}));
@@ -78,10 +85,12 @@ TEST(TelemetryValues, HaveIntegersDoublesAndTypedAttributes) {
 }
 
 TEST(TelemetryValues, AddUpDeltasAndReplaceAllElse) {
-  const std::string both = sum("delta", point(3), true) + sum("cumulative", point(3)) + sum("level", point(-3), true, false);
+  const std::string both =
+      sum("delta", point(3), true) + sum("cumulative", point(3)) + sum("level", point(-3), true, false);
   const ClientValues first = values_of(both + gauge("gone", point(1)) + sum("idle", point(4), true));
   const ClientValues second = values_of(both, &first);
-  EXPECT_EQ(lines(second), (Lines{"client_cumulative_total 3", "client_delta_total 6", "client_idle_total 4", "client_level -6"}));
+  EXPECT_EQ(lines(second),
+            (Lines{"client_cumulative_total 3", "client_delta_total 6", "client_idle_total 4", "client_level -6"}));
 
   const ClientValues third = values_of(sum("delta", point(-1), true), &second);
   EXPECT_EQ(third.series.at({.name = "client_delta_total"}).value, 6) << "a counter does not decrease";
@@ -89,9 +98,12 @@ TEST(TelemetryValues, AddUpDeltasAndReplaceAllElse) {
 }
 
 TEST(TelemetryValues, HaveValidAndDistinctNames) {
-  const std::string labels = attribute("client.id", "x\n\xff") + attribute("1", "a") + attribute("a.b", "first") + attribute("a-b", "second") + attribute("empty", "");
-  const ClientValues values = values_of(gauge("a.b", point(1)) + gauge("a-b", point(2, attribute("empty", ""))) + gauge("a.total", point(3)) + sum("a", point(4)) + gauge("l", point(5, labels)));
-  EXPECT_EQ(lines(values), (Lines{"client_a_b 1", "client_a_total 4", "client_a_total_value 3", "client_l a_b=first attribute_1=a attribute_client_id=x \uFFFD 5"}));
+  const std::string labels = attribute("client.id", "x\n\xff") + attribute("1", "a") + attribute("a.b", "first") +
+                             attribute("a-b", "second") + attribute("empty", "");
+  const ClientValues values = values_of(gauge("a.b", point(1)) + gauge("a-b", point(2, attribute("empty", ""))) +
+                                        gauge("a.total", point(3)) + sum("a", point(4)) + gauge("l", point(5, labels)));
+  EXPECT_EQ(lines(values), (Lines{"client_a_b 1", "client_a_total 4", "client_a_total_value 3",
+                                  "client_l a_b=first attribute_1=a attribute_client_id=x \uFFFD 5"}));
   EXPECT_EQ(dropped(values, SeriesDrop::kDuplicate), 1U);
 }
 
@@ -100,8 +112,10 @@ TEST(TelemetryValues, LeaveOutAndCountWhatCannotBeShown) {
   std::string too_many;
   for (std::size_t i = 0; i <= kTelemetryAttributesMax; ++i) too_many += attribute(std::to_string(i), "v");
   const std::string without_value = point(NAN) + point(INFINITY) + point(1, "\x40\x01") + nested(1, "");
-  const std::string invalid = point(1, too_many) + point(1, attribute(too_long, "v")) + point(1, attribute("k", too_long)) + point(1, attribute("", "v"));
-  const std::string metrics = gauge("x", without_value + invalid) + gauge(too_long, point(1)) + gauge("", point(1)) + gauge("y", point(1)) + nested(2, nested(1, "x") + nested(9, ""));
+  const std::string invalid = point(1, too_many) + point(1, attribute(too_long, "v")) +
+                              point(1, attribute("k", too_long)) + point(1, attribute("", "v"));
+  const std::string metrics = gauge("x", without_value + invalid) + gauge(too_long, point(1)) + gauge("", point(1)) +
+                              gauge("y", point(1)) + nested(2, nested(1, "x") + nested(9, ""));
 
   const ClientValues values = decoded(payload(metrics), nullptr, "x").value();
   EXPECT_EQ(lines(values), Lines{});
@@ -113,8 +127,10 @@ TEST(TelemetryValues, AreBoundedAndTheirIndicatorsCoverWhatWasDropped) {
   for (std::size_t i = 0; i < kSeriesPerInstanceMax; ++i) points += point(1, attribute("n", std::to_string(i)));
   const std::string prefix = "org.apache.kafka.producer.";
   const ClientValues values = values_of(
-      gauge("filler", points) + gauge(prefix + "node.request.latency.avg", point(9, attribute("n", "1")) + point(4, attribute("n", "2"))) +
-      sum(prefix + "record.error.total", point(2)) + sum(prefix + "topic.record.error.total", point(2)) + sum(prefix + "failed.authentication.total", point(1)));
+      gauge("filler", points) +
+      gauge(prefix + "node.request.latency.avg", point(9, attribute("n", "1")) + point(4, attribute("n", "2"))) +
+      sum(prefix + "record.error.total", point(2)) + sum(prefix + "topic.record.error.total", point(2)) +
+      sum(prefix + "failed.authentication.total", point(1)));
   EXPECT_EQ(values.series.size(), kSeriesPerInstanceMax);
   EXPECT_EQ(dropped(values, SeriesDrop::kInstanceLimit), 5U);
   EXPECT_EQ(values.indicators, (decltype(values.indicators){9, std::nullopt, 3}));

@@ -19,7 +19,9 @@ constexpr std::uint32_t nested(std::uint32_t number) {
   return protozero::tag_and_type(number, pbf_wire_type::length_delimited);
 }
 constexpr std::uint32_t varint(std::uint32_t number) { return protozero::tag_and_type(number, pbf_wire_type::varint); }
-constexpr std::uint32_t fixed64(std::uint32_t number) { return protozero::tag_and_type(number, pbf_wire_type::fixed64); }
+constexpr std::uint32_t fixed64(std::uint32_t number) {
+  return protozero::tag_and_type(number, pbf_wire_type::fixed64);
+}
 
 // The fields of opentelemetry.proto.metrics.v1, by message. A field with another wire type counts as unknown.
 constexpr std::uint32_t kDataResourceMetrics = nested(1);
@@ -121,7 +123,8 @@ void read_point(pbf_reader in, OtlpPoint& point) {
 /// A Gauge or a Sum. The kind of a sum follows its points on the wire, so it is read first.
 void read_points(const pbf_reader& message, bool is_sum, std::string_view name, OtlpVisitor& visitor) {
   OtlpPoint point{.name = name};
-  for (pbf_reader in = message; is_sum && seek(in, kTemporality);) point.is_delta = in.get_uint64() == kDeltaTemporality;
+  for (pbf_reader in = message; is_sum && seek(in, kTemporality);)
+    point.is_delta = in.get_uint64() == kDeltaTemporality;
   for (pbf_reader in = message; is_sum && seek(in, kIsMonotonic);) point.is_monotonic = in.get_uint64() != 0;
   for (pbf_reader in = message; seek(in, kDataPoint);) {
     read_point(in.get_message(), point);

@@ -16,7 +16,8 @@ constexpr std::size_t kFuzzedMemoryBytes = 8192;
 
 bool is_prometheus_name(std::string_view name) {
   constexpr std::string_view kCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
-  return !name.empty() && name.find_first_not_of(kCharacters) == std::string_view::npos && kCharacters.find(name[0]) < 52;
+  return !name.empty() && name.find_first_not_of(kCharacters) == std::string_view::npos &&
+         kCharacters.find(name[0]) < 52;
 }
 
 void check_labels(const ClientLabels& labels) {
@@ -24,8 +25,10 @@ void check_labels(const ClientLabels& labels) {
   std::string_view last;
   for (const auto& [name, value] : labels) {
     protocol::check(is_prometheus_name(name) && name > last, "label names are valid and distinct");
-    protocol::check(name != "client_id" && name != "client_instance_id", "a client cannot set the labels that identify it");
-    protocol::check(!value.empty() && value.size() <= kTelemetryTextBytesMax && protocol::is_utf8(value), "a label value is text");
+    protocol::check(name != "client_id" && name != "client_instance_id",
+                    "a client cannot set the labels that identify it");
+    protocol::check(!value.empty() && value.size() <= kTelemetryTextBytesMax && protocol::is_utf8(value),
+                    "a label value is text");
     last = name;
   }
 }
@@ -35,8 +38,10 @@ void check_values(const ClientValues& values) {
   check_labels(values.attributes);
   for (const auto& [key, sample] : values.series) {
     protocol::check(is_prometheus_name(key.name), "a metric name is valid");
-    protocol::check(key.name.starts_with("client_") || key.name.starts_with("org_apache_kafka_"), "it is none of the broker's");
-    protocol::check(std::isfinite(sample.value) && (sample.value >= 0 || !key.is_counter()), "a value is valid for its type");
+    protocol::check(key.name.starts_with("client_") || key.name.starts_with("org_apache_kafka_"),
+                    "it is none of the broker's");
+    protocol::check(std::isfinite(sample.value) && (sample.value >= 0 || !key.is_counter()),
+                    "a value is valid for its type");
     check_labels(key.labels);
   }
 }

@@ -56,8 +56,9 @@ std::string_view subscription_value(const ResourceImage& resource, std::string_v
 }  // namespace
 
 bool ClientSubscription::requests(std::string_view metric) const {
-  return std::ranges::any_of(
-      prefixes, [metric](const std::string& prefix) { return prefix == kAllClientMetrics || metric.starts_with(prefix); });
+  return std::ranges::any_of(prefixes, [metric](const std::string& prefix) {
+    return prefix == kAllClientMetrics || metric.starts_with(prefix);
+  });
 }
 
 bool has_client_subscription(const MetadataImage& image) {

@@ -29,7 +29,7 @@ struct ClientSubscription {
   std::int32_t id = 0;  // the same on every broker
   std::chrono::milliseconds interval{0};
   std::vector<std::string> prefixes = {};  // sorted; only "*" for all metrics, and empty for none
-  std::uint64_t generation = 0;  // rises on this broker whenever any subscription changes
+  std::uint64_t generation = 0;            // rises on this broker whenever any subscription changes
 
   bool requests(std::string_view metric) const;
 };

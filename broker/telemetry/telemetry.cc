@@ -37,7 +37,8 @@ void warn_of_lost_values(const TelemetryClient& client, std::string_view message
 /// Returns the error, after logging the first of each kind that needs an operator.
 protocol::ErrorCode logged_push_error(const TelemetryClient& client, protocol::ErrorCode error) {
   if (error == protocol::ErrorCode::kTelemetryTooLarge)
-    warn_of_lost_values(client, "a client's metrics exceed telemetry.max.bytes; raise it or subscribe to fewer metrics");
+    warn_of_lost_values(client,
+                        "a client's metrics exceed telemetry.max.bytes; raise it or subscribe to fewer metrics");
   if (error == protocol::ErrorCode::kInvalidRecord)
     warn_of_lost_values(client, "a client's metrics cannot be decompressed or are not valid OTLP");
   return error;
@@ -47,14 +48,20 @@ void warn_of_series_limits(const ClientValues& values) {
   if (values.dropped[static_cast<std::size_t>(SeriesDrop::kInstanceLimit)] > 0)
     warn_of_lost_values(values.client, "a client has more series than are kept; subscribe to fewer metrics");
   if (values.dropped[static_cast<std::size_t>(SeriesDrop::kMemoryLimit)] > 0)
-    warn_of_lost_values(values.client, "client metrics exceed telemetry.memory.bytes; raise it or subscribe to fewer metrics");
+    warn_of_lost_values(values.client,
+                        "client metrics exceed telemetry.memory.bytes; raise it or subscribe to fewer metrics");
 }
 
 }  // namespace
 
 Telemetry::Telemetry(boost::asio::io_context& loop, const protocol::Clock& clock, const MetadataLog& metadata,
                      Workers& workers, const Config& config)
-    : loop_(loop), clock_(clock), metadata_(metadata), workers_(workers), table_(client_table_limits(config)), expiry_timer_(loop) {}
+    : loop_(loop),
+      clock_(clock),
+      metadata_(metadata),
+      workers_(workers),
+      table_(client_table_limits(config)),
+      expiry_timer_(loop) {}
 
 std::pair<protocol::ErrorCode, ClientSubscription> Telemetry::subscribe(const TelemetryClient& client) {
   ClientSubscription subscription = select(client);
@@ -83,10 +90,12 @@ boost::asio::awaitable<protocol::ErrorCode> Telemetry::push(const TelemetryClien
 
   if (values.has_error()) {
     const bool is_too_large = values.error() == make_error_code(protocol::Errc::too_large);
-    co_return logged_push_error(client, is_too_large ? protocol::ErrorCode::kTelemetryTooLarge : protocol::ErrorCode::kInvalidRecord);
+    co_return logged_push_error(
+        client, is_too_large ? protocol::ErrorCode::kTelemetryTooLarge : protocol::ErrorCode::kInvalidRecord);
   }
   warn_of_series_limits(*values);
-  if (!subscription.prefixes.empty()) table_.store(std::make_shared<const ClientValues>(std::move(*values)), clock_.now());
+  if (!subscription.prefixes.empty())
+    table_.store(std::make_shared<const ClientValues>(std::move(*values)), clock_.now());
   after_change();
   co_return protocol::ErrorCode::kNone;
 }

@@ -18,7 +18,8 @@ using protocol::Codec;
 using protocol::ErrorCode;
 using Prefixes = std::vector<std::string>;
 
-void put(MetadataImage& image, std::string name, OwnConfigs configs, ConfigResource type = ConfigResource::kClientMetrics) {
+void put(MetadataImage& image, std::string name, OwnConfigs configs,
+         ConfigResource type = ConfigResource::kClientMetrics) {
   image.resources.put(std::make_shared<const ResourceImage>(ResourceImage{type, std::move(name), std::move(configs)}));
 }
 
@@ -27,7 +28,10 @@ TEST(TelemetrySubscriptions, AreMergedForEachClient) {
   put(image, "g", {{"share.isolation.level", "read_committed"}}, ConfigResource::kGroup);
   EXPECT_FALSE(has_client_subscription(image));
   put(image, "apps", {{"metrics", "b., a."}, {"interval.ms", "600000"}, {"match", "client_id=app-.*"}});
-  put(image, "java", {{"metrics", "a.,c."}, {"interval.ms", "1000"}, {"match", "client_software_name=java, client_software_version=4\\..*"}});
+  put(image, "java",
+      {{"metrics", "a.,c."},
+       {"interval.ms", "1000"},
+       {"match", "client_software_name=java, client_software_version=4\\..*"}});
   put(image, "debug", {{"metrics", "*"}, {"match", "client_id=none,client_id=app-7"}});
   put(image, "stored by an earlier release", {{"metrics", "*"}, {"match", "client_id=(?!test).*"}});
   EXPECT_TRUE(has_client_subscription(image));
@@ -60,8 +64,10 @@ ErrorCode push_compressed(TestNode& node, Codec codec, std::size_t content_bytes
   compressor.start(codec, protocol::level_range(codec).ordinary, compressed, 1 << 20);
   EXPECT_TRUE(compressor.write(protocol::Bytes(content_bytes, std::byte{0x78})).has_value());
   EXPECT_TRUE(compressor.finish().has_value());
-  const auto given = node.ask<protocol::GetTelemetrySubscriptionsResponse>(protocol::GetTelemetrySubscriptionsRequest{}, 0);
-  const protocol::PushTelemetryRequest request{given.client_instance_id, given.subscription_id, false, static_cast<std::int8_t>(codec),
+  const auto given =
+      node.ask<protocol::GetTelemetrySubscriptionsResponse>(protocol::GetTelemetrySubscriptionsRequest{}, 0);
+  const protocol::PushTelemetryRequest request{given.client_instance_id, given.subscription_id, false,
+                                               static_cast<std::int8_t>(codec),
                                                protocol::ByteView(compressed).first(compressed.size() - removed_bytes)};
   return node.ask<protocol::PushTelemetryResponse>(request, 0).error_code;
 }

@@ -85,7 +85,8 @@ void list_apis(const RequestContext& context, ApiVersionsResponse& response) {
   std::size_t count = 0;
   for (const ServedApi& served : context.apis.first(rows.size())) {
     const protocol::ApiKey key = served.api->key;
-    const bool is_telemetry = key == protocol::ApiKey::kGetTelemetrySubscriptions || key == protocol::ApiKey::kPushTelemetry;
+    const bool is_telemetry =
+        key == protocol::ApiKey::kGetTelemetrySubscriptions || key == protocol::ApiKey::kPushTelemetry;
     if (has_subscription || !is_telemetry) rows[count++] = row_of(served);
   }
   response.api_keys = rows.first(count);

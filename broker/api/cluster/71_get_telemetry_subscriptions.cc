@@ -29,11 +29,13 @@ using Request = KeptRequest<protocol::GetTelemetrySubscriptionsRequest>;
 
 /// In order of preference.
 constexpr std::array kAcceptedCodecs = {static_cast<std::int8_t>(Codec::kZstd), static_cast<std::int8_t>(Codec::kLz4),
-                                        static_cast<std::int8_t>(Codec::kGzip), static_cast<std::int8_t>(Codec::kSnappy)};
+                                        static_cast<std::int8_t>(Codec::kGzip),
+                                        static_cast<std::int8_t>(Codec::kSnappy)};
 
 void respond(Telemetry& telemetry, Request& request) {
   const protocol::Uuid& given_id = request.message.client_instance_id;
-  const TelemetryClient client = telemetry_client(given_id.unset() ? random_uuid() : given_id, request.client_id, request.client);
+  const TelemetryClient client =
+      telemetry_client(given_id.unset() ? random_uuid() : given_id, request.client_id, request.client);
   const auto [error, subscription] = telemetry.subscribe(client);
   protocol::GetTelemetrySubscriptionsResponse response;
   response.error_code = error;

@@ -22,7 +22,8 @@ namespace push_telemetry_api {
 boost::asio::awaitable<void> serve(Node& node, std::unique_ptr<KeptRequest<protocol::PushTelemetryRequest>> request) {
   const protocol::PushTelemetryRequest& message = request->message;
   const TelemetryClient client = telemetry_client(message.client_instance_id, request->client_id, request->client);
-  const PushHeader header{message.subscription_id, message.terminating, message.compression_type, message.metrics.size()};
+  const PushHeader header{message.subscription_id, message.terminating, message.compression_type,
+                          message.metrics.size()};
   protocol::PushTelemetryResponse response;
   response.error_code = co_await node.telemetry.push(client, header, message.metrics);
   request->reply(response);

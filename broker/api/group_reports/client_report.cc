@@ -28,19 +28,21 @@ struct ClientReportOrigin {
 boost::json::object client_summary_json(const ReportedClient& reported, const ClientReportOrigin& origin) {
   const ClientValues& values = *reported.values;
   const TelemetryClient& client = values.client;
-  const std::int64_t age_ms = std::chrono::duration_cast<std::chrono::milliseconds>(origin.now - reported.pushed_at).count();
+  const std::int64_t age_ms =
+      std::chrono::duration_cast<std::chrono::milliseconds>(origin.now - reported.pushed_at).count();
   const auto dropped = [&values](SeriesDrop reason) { return values.dropped[static_cast<std::size_t>(reason)]; };
-  boost::json::object summary{{"instance_id", protocol::to_text(client.instance_id)},
-                              {"client_id", client.client_id},
-                              {"software_name", client.software_name},
-                              {"software_version", client.software_version},
-                              {"principal", client.principal},
-                              {"address", client.address},
-                              {"broker", origin.broker},
-                              {"age_ms", age_ms},
-                              {"terminated", reported.terminated},
-                              {"series", values.series.size()},
-                              {"series_over_limit", dropped(SeriesDrop::kInstanceLimit) + dropped(SeriesDrop::kMemoryLimit)}};
+  boost::json::object summary{
+      {"instance_id", protocol::to_text(client.instance_id)},
+      {"client_id", client.client_id},
+      {"software_name", client.software_name},
+      {"software_version", client.software_version},
+      {"principal", client.principal},
+      {"address", client.address},
+      {"broker", origin.broker},
+      {"age_ms", age_ms},
+      {"terminated", reported.terminated},
+      {"series", values.series.size()},
+      {"series_over_limit", dropped(SeriesDrop::kInstanceLimit) + dropped(SeriesDrop::kMemoryLimit)}};
   summary["attributes"] = client_labels_json(values.attributes);
   for (std::size_t i = 0; i < values.indicators.size(); ++i) {
     boost::json::value& member = summary[kClientIndicatorNames[i]];
@@ -84,7 +86,8 @@ boost::json::object client_series_json(const std::vector<ReportedClient>& client
     for (const auto& [key, sample] : found->values->series) {
       if (key.name.find(query.filter) == std::string::npos) continue;
       if (const std::int64_t index = total++; index < query.begin || index >= query.end) continue;
-      boost::json::object item{{"name", key.name}, {"type", key.is_counter() ? "counter" : "gauge"}, {"value", sample.value}};
+      boost::json::object item{
+          {"name", key.name}, {"type", key.is_counter() ? "counter" : "gauge"}, {"value", sample.value}};
       item["labels"] = client_labels_json(key.labels);
       items.emplace_back(std::move(item));
     }
@@ -110,7 +113,8 @@ bool is_client_summary(const boost::json::value& summary) {
 boost::asio::awaitable<boost::json::object> report_local_clients(const Node& node, const Permissions& permissions,
                                                                  const GroupReportQuery& query) {
   std::vector<ReportedClient> clients;
-  if (permissions.allows(AclOperation::kDescribe, kClusterResource)) clients = node.telemetry.clients().reported_clients();
+  if (permissions.allows(AclOperation::kDescribe, kClusterResource))
+    clients = node.telemetry.clients().reported_clients();
   const ClientReportOrigin origin{node.facts.node_id, node.clock.now()};
   boost::json::object report;
   const auto build = [&] {

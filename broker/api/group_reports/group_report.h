@@ -16,10 +16,10 @@ namespace braid::broker {
 /// whose items are those of docs/reference/http_api.md.
 struct GroupReportQuery {
   enum class Kind : std::uint8_t {
-    kNames = 0,      // `total`, `loading`, and as `items` the names before `end` in sorted order
-    kSummaries = 1,  // `items`: a summary of each of `groups`
-    kOffsets = 2,    // `loading`; if `groups` has one that exists, also `group`, its members, `total` and `items`
-    kClients = 3,    // `total`, and as `items` the clients before `end`, sorted by client id and instance id
+    kNames = 0,         // `total`, `loading`, and as `items` the names before `end` in sorted order
+    kSummaries = 1,     // `items`: a summary of each of `groups`
+    kOffsets = 2,       // `loading`; if `groups` has one that exists, also `group`, its members, `total` and `items`
+    kClients = 3,       // `total`, and as `items` the clients before `end`, sorted by client id and instance id
     kClientSeries = 4,  // `total` and `items`; if `groups` has a known client instance id, also `client`
   };
 

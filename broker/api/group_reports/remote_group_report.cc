@@ -65,8 +65,8 @@ std::optional<std::pair<GroupViewer, GroupReportQuery>> parse_report_request(boo
   };
   GroupViewer viewer{text(request["principal"]), text(request["address"])};
   GroupReportQuery query;
-  query.kind =
-      static_cast<GroupReportQuery::Kind>(number(request["kind"], static_cast<int>(GroupReportQuery::Kind::kClientSeries)));
+  query.kind = static_cast<GroupReportQuery::Kind>(
+      number(request["kind"], static_cast<int>(GroupReportQuery::Kind::kClientSeries)));
   query.filter = text(request["filter"]);
   if (request.contains("topic")) query.topic = text(request["topic"]);
   query.begin = number(request["begin"], INT64_MAX);
@@ -103,7 +103,8 @@ boost::asio::awaitable<void> serve_group_report(const Node& node, GroupViewer vi
   Permissions permissions;
   node.authorizer.refresh(permissions, node.metadata.image()->security->acls, viewer.principal, viewer.address,
                           "Explorer");
-  const bool is_of_clients = query.kind == GroupReportQuery::Kind::kClients || query.kind == GroupReportQuery::Kind::kClientSeries;
+  const bool is_of_clients =
+      query.kind == GroupReportQuery::Kind::kClients || query.kind == GroupReportQuery::Kind::kClientSeries;
   const auto report_local = is_of_clients ? report_local_clients : report_local_groups;
   const boost::json::object report = co_await report_local(node, permissions, query);
   promise.complete(make_encoded_reply(head, encode_report_body(report)));

@@ -37,7 +37,8 @@ boost::asio::awaitable<void> load_broker_clients(const ExplorerSources& sources,
 
 /// Returns the reports that arrived, and says in `body` which brokers they leave out.
 boost::asio::awaitable<std::vector<json::object>> load_client_reports(const ExplorerSources& sources,
-                                                                      const GroupReportQuery& query, json::object& body) {
+                                                                      const GroupReportQuery& query,
+                                                                      json::object& body) {
   const auto image = sources.node.metadata.image();
   const bool asks_others = all_brokers_support(*image, FeatureLevel::kScheduling);
   std::vector<BrokerClients> parts(1);
@@ -94,7 +95,8 @@ void merge_client_lists(std::vector<json::object>& reports, const ListPage& page
 
 boost::asio::awaitable<HttpReply> get_clients(const ExplorerSources& sources, UrlQuery query) {
   const ListPage page(query);
-  const GroupReportQuery listing{.kind = GroupReportQuery::Kind::kClients, .filter = query.text("filter").value_or(""), .end = page.end()};
+  const GroupReportQuery listing{
+      .kind = GroupReportQuery::Kind::kClients, .filter = query.text("filter").value_or(""), .end = page.end()};
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
 
   json::object body;
@@ -107,7 +109,10 @@ boost::asio::awaitable<HttpReply> get_clients(const ExplorerSources& sources, Ur
 boost::asio::awaitable<HttpReply> get_client_metrics(const ExplorerSources& sources, UrlQuery query) {
   const ListPage page(query);
   query.require("instance");
-  GroupReportQuery listing{.kind = GroupReportQuery::Kind::kClientSeries, .filter = query.text("filter").value_or(""), .begin = page.begin(), .end = page.end()};
+  GroupReportQuery listing{.kind = GroupReportQuery::Kind::kClientSeries,
+                           .filter = query.text("filter").value_or(""),
+                           .begin = page.begin(),
+                           .end = page.end()};
   listing.groups.push_back(query.text("instance").value_or(""));
   if (const auto problem = query.problem()) co_return error_response(HttpStatus::kBadRequest, *problem);
 

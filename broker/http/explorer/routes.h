@@ -18,7 +18,7 @@ RouteHandler get_records;                                                       
 RouteHandler get_trace;                                                          // trace_route.cc
 RouteHandler get_groups, get_offsets;                                            // group_routes.cc
 RouteHandler get_transactions;                                                   // transaction_route.cc
-RouteHandler get_clients, get_client_metrics;  // client_routes.cc
+RouteHandler get_clients, get_client_metrics;                                    // client_routes.cc
 RouteHandler get_mirror;                                                         // mirror_route.cc
 
 }  // namespace braid::broker
