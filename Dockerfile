@@ -6,7 +6,7 @@ RUN ./dev package
 FROM debian:bookworm-slim
 COPY --from=build /src/build/packages/*.deb /tmp/
 RUN apt-get update \
- && apt-get install -y --no-install-recommends /tmp/*.deb \
+ && apt-get install -y --no-install-recommends /tmp/*.deb libgssapi-krb5-2 \
  && rm -rf /tmp/*.deb /var/lib/apt/lists/* \
  && useradd --uid 1000 --no-create-home braid \
  && install -d -o braid -g root -m 775 /var/lib/kafka/data

@@ -6,6 +6,7 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
 find_library(unistring_LIBRARY unistring REQUIRED)
+find_file(gssapi_HEADER gssapi/gssapi_ext.h REQUIRED)  # MIT Kerberos, which is loaded at run time
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -81,6 +82,7 @@ braid_embed(braid_explorer_assets
 
 braid_unit(foundation logging runtime metrics transport client)
 braid_unit(configuration COLD config security/sasl)
+braid_unit(kerberos COLD security/kerberos)
 braid_unit(partitions partition/producers partition partition/read indexing)
 braid_unit(requests security/acl security/quota api api/data net)
 braid_unit(copying peer replication/service
@@ -94,11 +96,12 @@ braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
-set(foundation_folders logging runtime config metrics transport security/sasl client)
+set(foundation_folders logging runtime config metrics transport security/kerberos security/sasl client)
 braid_library(braid_broker_foundation
   FOLDERS ${foundation_folders}
   SOURCES ${generated}/config/key_table.cc ${generated}/config/resource_key_tables.cc
-  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY})
+  DEPS braid_messages braid_storage braid_boost fmt::fmt spdlog::spdlog PkgConfig::libsystemd ${re2_LINK_LIBRARIES} ${unistring_LIBRARY}
+    ${CMAKE_DL_LIBS})
 add_dependencies(braid_broker_foundation braid_revision)
 set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # every commit changes it
 
@@ -135,7 +138,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   set_target_properties(braid_directory_simulation PROPERTIES EXCLUDE_FROM_ALL ON)
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
 endif()
-braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
+braid_fuzzers(FOLDERS transport security/kerberos security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

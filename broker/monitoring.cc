@@ -11,6 +11,7 @@
 #include "broker/metadata/applied_metadata.h"
 #include "broker/runtime/process_figures.h"
 #include "broker/runtime/spawn.h"
+#include "broker/security/kerberos/limits.h"
 #include "broker/security/sasl/authentication.h"
 
 namespace braid::broker {
@@ -45,8 +46,10 @@ std::string Monitoring::open() {
       std::ranges::all_of(*bound, [](const auto& each) { return each.local_endpoint().address().is_loopback(); });
   explorer_ = std::make_unique<Explorer>(ExplorerSources{node}, on_loopback);
   pages_ = std::make_unique<StatusPages>(static_cast<StatusSource&>(*this), of_.loops.first(), node.workers);
+  const bool takes_tickets = node.authentication.http_kerberos() != nullptr;
   const HttpServer::Environment environment{of_.loops.first(), node.clock, node.authentication.http_tls().get(),
-                                            of_.network.handshake_workers()};
+                                            of_.network.handshake_workers(),
+                                            takes_tickets ? kNegotiateHeaderBytesMax : kHttpHeaderBytesMax};
   const auto handler = [this, login = node.config.boolean("http.metrics.login.enable")](const HttpRequest& request) {
     return route_http(*explorer_, *pages_, login, request);
   };

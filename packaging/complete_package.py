@@ -72,7 +72,9 @@ def files_to_bundle(program: pathlib.Path) -> dict[str, pathlib.Path]:
     crypto, = (path for name, path in files.items() if name.startswith("libcrypto.so"))
     # OpenSSL loads this provider at run time, for key stores that use RC2.
     legacy = crypto.parent / "ossl-modules/legacy.so"
-    return {**files, **loaded_libraries(legacy), "ossl-modules/legacy.so": legacy}
+    # The program loads this library if Kerberos is configured. The system's copy may need a newer OpenSSL than the bundled one.
+    gssapi = crypto.parent / "libgssapi_krb5.so.2"
+    return {**files, **loaded_libraries(legacy), "ossl-modules/legacy.so": legacy, **loaded_libraries(gssapi), gssapi.name: gssapi}
 
 
 def write_licenses(folder: pathlib.Path, package_by_file: dict[str, str]) -> None:

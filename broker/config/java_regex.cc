@@ -71,6 +71,15 @@ std::optional<JavaRegex::Replacement> JavaRegex::parse_replacement(std::string_v
 }
 
 std::optional<std::string> JavaRegex::replace_all(std::string_view text, const Replacement& replacement) const {
+  return replace(text, replacement, false);
+}
+
+std::optional<std::string> JavaRegex::replace_first(std::string_view text, const Replacement& replacement) const {
+  return replace(text, replacement, true);
+}
+
+std::optional<std::string> JavaRegex::replace(std::string_view text, const Replacement& replacement,
+                                              bool only_first) const {
   constexpr unsigned char kFourByteLead = 0xF0;
   const bool has_surrogates = has_byte_from(text, kFourByteLead);
   const re2::StringPiece whole(text.empty() ? "" : text.data(), text.size());
@@ -89,6 +98,7 @@ std::optional<std::string> JavaRegex::replace_all(std::string_view text, const R
     copied = begin + groups[0].size();
     // Java's next search could start between the two halves of a surrogate pair.
     if (has_surrogates && copied < text.size()) return std::nullopt;
+    if (only_first) break;
     from = copied;
     if (groups[0].empty()) from += std::max<std::size_t>(1, protocol::utf8_sequence_bytes(text.substr(from)));
   }

@@ -37,10 +37,13 @@ class JavaRegex {
 
   /// Parses `$1`, `${name}` and backslashes as Matcher does. None if it is malformed or names no existing group.
   std::optional<Replacement> parse_replacement(std::string_view text) const;
-  /// String.replaceAll, for a text that matches. None as for matches().
+  /// String.replaceAll, for a text on which matches() has a result. None as for matches().
   std::optional<std::string> replace_all(std::string_view text, const Replacement& replacement) const;
+  /// String.replaceFirst, likewise.
+  std::optional<std::string> replace_first(std::string_view text, const Replacement& replacement) const;
 
  private:
+  std::optional<std::string> replace(std::string_view text, const Replacement& replacement, bool only_first) const;
   std::optional<std::size_t> take_group(std::string_view& text) const;
 
   RegexTranslation translation_;

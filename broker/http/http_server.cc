@@ -43,8 +43,6 @@ Response response(HttpReply reply, unsigned http_version, bool keep_alive) {
   made.set(http::field::cache_control, "no-store");
   made.set("X-Content-Type-Options", "nosniff");
   made.set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; frame-ancestors 'none'");
-  if (made.result() == http::status::unauthorized)
-    made.set(http::field::www_authenticate, R"(Basic realm="Braid", charset="UTF-8")");
   made.body() = std::move(reply.body);
   made.keep_alive(keep_alive);
   made.prepare_payload();
@@ -149,8 +147,9 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
       error_code error = http::error::need_more;
       if (!input_.empty()) input_.erase(0, parser.put(asio::const_buffer(input_.data(), input_.size()), error));
       if (error != http::error::need_more) co_return error;
-      if (input_.size() > kHttpHeaderBytesMax) co_return http::make_error_code(http::error::header_limit);
-      const auto room = std::span(buffer).first(std::min(buffer.size(), kHttpHeaderBytesMax + 1 - input_.size()));
+      const std::size_t bytes_max = environment_.header_bytes_max;
+      if (input_.size() > bytes_max) co_return http::make_error_code(http::error::header_limit);
+      const auto room = std::span(buffer).first(std::min(buffer.size(), bytes_max + 1 - input_.size()));
       const protocol::Result<std::size_t> received = co_await stream_.read_some(room, Stream::kNoTimeout);
       if (received.has_error()) co_return received.error();
       input_.append(protocol::as_text(room.first(*received)));
@@ -160,7 +159,7 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
   /// Returns whether the connection goes on.
   asio::awaitable<bool> serve_request(const Handler& handler) {
     Parser parser;
-    parser.header_limit(static_cast<std::uint32_t>(kHttpHeaderBytesMax));
+    parser.header_limit(static_cast<std::uint32_t>(environment_.header_bytes_max));
     const error_code read_error = co_await read_header(parser);
     if (is_over(read_error)) co_return false;
 
@@ -177,6 +176,7 @@ class HttpServer::Client : public std::enable_shared_from_this<Client> {
     }
     const std::shared_ptr<const void> ticket = std::move(reply->ticket);
     Response sent = response(*std::move(reply), parser.get().version(), keep_alive);
+    for (const std::string& value : request.www_authenticate) sent.insert(http::field::www_authenticate, value);
     if (sent.result_int() == 405) sent.set(http::field::allow, "GET, HEAD");
     const bool written = co_await write(sent, parser.get().method() == http::verb::head);
     wait_for_peer(kHttpReadMs);

@@ -11,7 +11,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "broker/limits.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -24,6 +26,8 @@ struct HttpRequest {
   std::string host;                // the Host header; empty if there is none
   std::string authorization = {};  // likewise
   std::string address = {};        // of the client
+  /// The WWW-Authenticate headers of the response, whatever it is. The login adds its challenges or the server's proof.
+  mutable std::vector<std::string> www_authenticate = {};
 };
 
 /// Whether it is for /healthz or /readyz, which need neither TLS nor a login.
@@ -50,6 +54,7 @@ class HttpServer {
     const protocol::Clock& clock;
     const TlsContext* tls;  // null: plain HTTP. With TLS, only health checks are also served without it.
     Workers* handshake_workers;
+    std::size_t header_bytes_max = kHttpHeaderBytesMax;
   };
 
   /// The acceptor listens already.

@@ -73,7 +73,7 @@ void Connection::require_login(const ListenerSecurity& security, std::shared_ptr
                                Workers* handshake_workers) {
   pending_tls_ = security.tls.get();
   handshake_workers_ = handshake_workers;
-  session_.require_login(security, std::move(login_bytes), clock_.now());
+  session_.require_login(security, std::move(login_bytes), handshake_workers, clock_.now());
 }
 
 void Connection::complete(ReplySlot slot, Completion completion) {

@@ -39,7 +39,7 @@ class Connection : public ReplySink, public std::enable_shared_from_this<Connect
              const protocol::Clock& clock, protocol::MutableBytes scratch);
   /// Once, before run(); a shared pointer owns it by then.
   void identify(boost::asio::io_context& loop);
-  /// For a listener with TLS or SASL, before run(). `handshake_workers` may be null without TLS.
+  /// For a listener with TLS or SASL, before run(). `handshake_workers` may be null without TLS and GSSAPI.
   void require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
                      Workers* handshake_workers);
 

@@ -26,7 +26,7 @@ class ConnectionSet {
     std::function<void()> drained;            // once after drain(), when the last one is closed
   };
 
-  /// `handshake_workers` is null if no listener uses TLS.
+  /// `handshake_workers` is null if no listener uses TLS or GSSAPI.
   ConnectionSet(boost::asio::io_context& loop, const ConnectionSettings& settings, std::span<const ServedApi> apis,
                 const BrokerFacts& facts, Node& node, const protocol::Clock& clock, Workers* handshake_workers,
                 Events events);

@@ -37,7 +37,9 @@ asio::awaitable<void> Network::set_limits(ConnectionLimits limits) {
 void Network::open_sets(Node& node) {
   // Handshakes get at most half of the processors, so a storm of them leaves the rest to established connections.
   const auto has_tls = [](const ListenerSettings& each) { return each.security.tls; };
-  if (node.authentication.http_tls() || std::ranges::any_of(settings_.listeners, has_tls))
+  const auto has_gssapi = [](const auto& named) { return named.second.sasl && named.second.sasl->kerberos; };
+  if (node.authentication.http_tls() || std::ranges::any_of(settings_.listeners, has_tls) ||
+      std::ranges::any_of(node.authentication.secured_listeners(), has_gssapi))
     handshake_workers_ = std::make_unique<Workers>((loops_.size() + 1) / 2);
   for (std::size_t i = 0; i < loops_.size(); ++i) {
     ConnectionSet::Events events{

@@ -136,6 +136,7 @@ void Session::complete(ReplySlot slot, Completion completion, Instant now) {
   }
   took_effect(slot);
   last_whole_at_ = now;
+  if (sasl_) settle_login(now);
 }
 
 void Session::fulfil(ReplySlot slot, Reply&& reply, Instant now) {
@@ -193,6 +194,11 @@ std::size_t Session::handle_frames(protocol::MutableBytes bytes, Instant now) {
   frame_waits_ = false;
   muted_ = false;
   while (!ending_) {
+    // Some clients send a request right behind their last SASL message. Its size limit depends on the login's result.
+    if (sasl_ && sasl_->is_in_round()) {
+      frame_waits_ = used < bytes.size();
+      break;
+    }
     const protocol::Split split = protocol::split_frame(bytes.subspan(used), frame_bytes_max_);
     if (const auto* more = std::get_if<protocol::NeedMore>(&split)) {
       missing_bytes_ = more->missing_bytes;

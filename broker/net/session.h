@@ -50,8 +50,9 @@ class Session {
   void identify(ReplyAddress address, std::string listener, std::string host);
 
   /// For a listener with TLS or SASL, before the first byte. `security` must outlive the session. Until the login,
-  /// received bytes count against `login_bytes`.
-  void require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes, protocol::Instant now);
+  /// received bytes count against `login_bytes`. Kerberos tickets are checked on `workers`.
+  void require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes, Workers* workers,
+                     protocol::Instant now);
   /// `subject` is that of the client's certificate, if it sent one.
   void tls_established(const std::optional<std::string>& subject);
   /// Ends the session and counts a failed authentication.
@@ -127,6 +128,8 @@ class Session {
 
   // In session_login.cc:
   void handle_frame_with_sasl(protocol::MutableBytes frame, protocol::Instant now);
+  /// Acts on what the last SASL message has decided.
+  void settle_login(protocol::Instant now);
   void finish_login();
   void limit_login_memory();
   bool requests_stream(protocol::ByteView frame) const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/api/node.h"
+#include "broker/api/security/sasl_round.h"
 #include "broker/config/excerpt.h"
 #include "broker/metadata/security_image.h"
 #include "broker/net/limits.h"
@@ -35,15 +36,22 @@ Reply bare_frame(protocol::ByteView body) {
   return reply;
 }
 
+/// Without request headers, Kafka sends nothing for the last message of GSSAPI, or for a failure.
+Completion bare_gssapi_token(const SaslResponse& response) {
+  if (response.token.empty()) return NoReply{};
+  return bare_frame(protocol::as_bytes(response.token));
+}
+
 }  // namespace
 
-void Session::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes, Instant now) {
+void Session::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes, Workers* workers,
+                            Instant now) {
   security_ = &security;
   login_deadline_ = now + security.timeout;
   login_bytes_ = std::move(login_bytes);
   held_ = ByteShare(*login_bytes_, 0);
   if (!security.sasl) return;
-  sasl_ = std::make_unique<SaslSession>(*security.sasl, security.counters, dispatcher_.clock());
+  sasl_ = std::make_unique<SaslSession>(*security.sasl, security.counters, dispatcher_.clock(), workers);
   client_.sasl = sasl_.get();
   frame_bytes_max_ = security.sasl->frame_bytes_max;
 }
@@ -78,13 +86,20 @@ void Session::limit_login_memory() {
 }
 
 void Session::handle_frame_with_sasl(protocol::MutableBytes frame, Instant now) {
-  if (sasl_->expects_raw_token()) {
+  if (sasl_->expects_raw_token() && sasl_->needs_worker()) {
+    authenticate_on_worker(*sasl_, protocol::as_text(frame), address_, replies_.reserve(), bare_gssapi_token);
+    held_since_.reset();
+  } else if (sasl_->expects_raw_token()) {
     const SaslResponse response = sasl_->authenticate(protocol::as_text(frame));
     if (!sasl_->has_failed()) replies_.fulfil(replies_.reserve(), bare_frame(protocol::as_bytes(response.token)), now);
     held_since_.reset();
   } else if (sasl_->admit(protocol::Reader(frame).i16(), held_since_.value_or(now))) {
     handle_frame(frame, now);
   }
+  settle_login(now);
+}
+
+void Session::settle_login(Instant now) {
   if (sasl_->has_failed()) {
     end({true, sasl_->failure(), now + security_->failure_delay});
   } else if (login_deadline_ && !sasl_->principal().empty()) {

@@ -20,4 +20,7 @@ inline constexpr std::int32_t kPeerResponseBytesMax = 64 * 1024 * 1024;
 /// A pooled connection is replaced after this time, which is below the default connections.max.idle.ms.
 inline constexpr std::chrono::milliseconds kPeerConnectionAgeMax = std::chrono::minutes(5);
 
+/// The longest pause between two looks at the result of a Kerberos step on another thread.
+inline constexpr std::chrono::milliseconds kKerberosPollMax{32};
+
 }  // namespace braid::broker

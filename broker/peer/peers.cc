@@ -4,10 +4,10 @@
 #include <array>
 
 #include "broker/peer/limits.h"
+#include "broker/peer/peer_login.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "broker/security/sasl/authentication.h"
-#include "broker/security/sasl/sasl_client.h"
 #include "broker/transport/request_frame.h"
 #include "broker/transport/transport_errc.h"
 #include "protocol/messages/error_code.h"
@@ -53,11 +53,13 @@ asio::awaitable<Result<Peers::Link>> Peers::connect(const HostPort& address, Ins
   Link link{*std::move(stream), started + kPeerConnectionAgeMax};
   if (!security.sasl) co_return std::move(link);
 
-  SaslClient client(*security.sasl);
+  PeerLogin login(*security.sasl, address.host, clock_, deadline);
+  if (const Result<void> begun = co_await login.begin(); begun.has_error()) co_return begun.error();
+  const SaslClient& client = login.client();
   while (!client.done()) {
     const Result<Bytes> frame = co_await round_trip(link.stream, client.request(), deadline);
     if (frame.has_error()) co_return frame.error();
-    if (const Result<void> step = client.receive(*frame); step.has_error()) co_return step.error();
+    if (const Result<void> step = co_await login.receive(*frame); step.has_error()) co_return step.error();
   }
   if (client.session_lifetime().count() > 0)
     link.reusable_until = std::min(link.reusable_until, started + client.session_lifetime() / 2);

@@ -36,7 +36,8 @@ std::string escape_missing_group(std::string replacement, std::size_t groups) {
   return replacement;
 }
 
-/// Unicode's full case mapping, as Java applies it for English.
+}  // namespace
+
 std::optional<std::string> change_case(const std::string& name, bool upper) {
   // Java has its own idea of where a word ends, which decides between the two lower-case sigmas.
   static const RE2 kUnclearSigma(R"([^\p{L}=, ]\x{3A3}|\x{3A3}[^\p{L}=, ])");
@@ -49,8 +50,6 @@ std::optional<std::string> change_case(const std::string& name, bool upper) {
   if (!mapped) return std::nullopt;
   return std::string(mapped.get(), mapped.get() + size);
 }
-
-}  // namespace
 
 struct PrincipalRules::Rule {
   JavaRegex pattern;

@@ -10,6 +10,9 @@
 
 namespace braid::broker {
 
+/// Unicode's full case mapping, as Java applies it for English. None if Java's result cannot be reproduced.
+std::optional<std::string> change_case(const std::string& name, bool upper);
+
 /// `ssl.principal.mapping.rules`: turns the subject of a client certificate into a user name. Immutable.
 class PrincipalRules {
  public:

@@ -31,6 +31,10 @@ class TransportCategory final : public boost::system::error_category {
         return "this broker's principal is not allowed ClusterAction; add it to super.users";
       case TransportErrc::stream_not_accepted:
         return "the address is not the inter-broker listener of a cluster member";
+      case TransportErrc::kerberos_ticket_unavailable:
+        return "no Kerberos ticket for this broker: the KDC is unreachable or has refused it";
+      case TransportErrc::kerberos_exchange_failed:
+        return "SASL authentication failed: the Kerberos exchange could not be completed";
     }
     return "unknown";
   }

@@ -15,6 +15,8 @@ enum class TransportErrc {
   sasl_server_not_authentic,
   stream_not_authorized,
   stream_not_accepted,
+  kerberos_ticket_unavailable,
+  kerberos_exchange_failed,
 };
 
 boost::system::error_code make_error_code(TransportErrc code);

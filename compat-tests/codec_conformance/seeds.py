@@ -21,6 +21,7 @@ SASL = ("user\0user\0guess", "n,a=user,n=user,r=x,tokenauth=true", "n,,n=user,r=
         # Tokens that claim ES256, RS256 and PS256.
         *(f"n,,\1auth=Bearer eyJhbGciOiJ{letter}UzI1NiJ9.eyJzdWIiOiJhIiwiZXhwIjo5fQ.{'Q' * size}\1a=b\1\1"
           for letter, size in (("F", 86), ("S", 342), ("Q", 342))))
+NAME_RULES = ("DEFAULT\nkafka/host@R", "RULE:[1:$1@$0](.*@AD)s/@.*///L,DEFAULT\nAlice@AD", "RULE:[2:$2.$1]s/(a+)/<$1>/g/U\nbanana/host@X")
 PROPERTIES = ("listeners=PLAINTEXT://:9092\nnum.partitions = 3\n", "# a comment\n! another\n\nlog.dirs:/var/lib/braid\n",
               "advertised.listeners=A://a:1,\\\n    B://b:2\n", "broker.rack=\\u00e9\\t\\\\ \\=\\:\r\n", "key\nkey value\nkey\t:\tvalue")
 
@@ -38,7 +39,7 @@ def seeds():
             yield "source_response_fuzz", bytes([int(name)]) + bytes(5 if int(name) >= 12 else 4) + body
         if len(body) <= FRAME_BYTES_MAX and direction == "request":
             yield "frame_fuzz", len(body).to_bytes(4, "big") + body
-    for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL)):
+    for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL), ("name_rules_fuzz", NAME_RULES)):
         yield from ((fuzzer, text.encode()) for text in texts)
     for given, _ in corpus.read_batches():
         yield "records_fuzz", bytes.fromhex(given)

@@ -26,10 +26,10 @@ TEST_DEFAULTS = {
 }
 
 
-def run(*arguments, environment=None):
+def run(*arguments, environment=None, stdin=None):
     """A call that ends by itself."""
     return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False,
-                          stdin=subprocess.DEVNULL, env=clean_environment(environment))
+                          env=clean_environment(environment), **({"stdin": subprocess.DEVNULL} if stdin is None else {"input": stdin}))
 
 
 def start_in_vain(*arguments):

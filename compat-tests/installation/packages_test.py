@@ -13,6 +13,7 @@ import unittest
 
 import debian_root
 from harness.broker import PATIENCE_SECONDS, PROGRAM, clean_environment, eventually, run
+from harness.kdc import BROKER, Kdc, keytab_login
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(PROGRAM).resolve().parent
@@ -115,6 +116,23 @@ class Packages(unittest.TestCase):
         with self.serving(*braid, "serve", "/opt/braid/share/braid/server.properties", user={}) as (address, http):
             output(ROOT / "compat-tests/installation/view_round_trip.sh", address, *braid, env=self.environment)
             self.assertEqual(output(*braid, "health", "--address", http, env=self.environment), "ready\n")
+
+    def test_the_tarball_logs_in_with_kerberos_on_a_bare_root(self):
+        root, braid = self.bare_root()
+        kdc = self.enterContext(Kdc())
+        keytab, profile, client = self.work / "keytab", self.work / "krb5.conf", self.work / "client.properties"
+        output("install", "-m", "644", kdc.keytab(BROKER.replace("localhost", "127.0.0.1")), keytab)
+        output("install", "-m", "644", kdc.profile, profile)
+        login = keytab_login(keytab, "kafka/127.0.0.1")
+        client.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.jaas.config={login}\n")
+        self.environment["KRB5_CONFIG"] = str(profile)
+        with self.serving(*braid, "serve", user={}, KAFKA_LISTENERS="SASL_PLAINTEXT://127.0.0.1:0", KAFKA_SASL_JAAS_CONFIG=login) as (address, _):
+            command = [*braid, "topic", "list", "--bootstrap-server", address, "--command-config", client]
+            output(*command, env=self.environment)
+            (root / "opt/braid/lib/braid/libgssapi_krb5.so.2").unlink()
+            ended = subprocess.run(command, env=self.environment, capture_output=True, text=True, check=False, timeout=PATIENCE_SECONDS)
+            self.assertIn("Kerberos needs MIT's libraries", ended.stderr)
+        self.assertEqual(output("dpkg-deb", "--field", self.deb, "Recommends"), "libgssapi-krb5-2\n")
 
     def test_the_tarball_opens_an_rc2_key_store_and_finds_the_ca_certificates_of_other_distributions(self):
         root, braid = self.bare_root()

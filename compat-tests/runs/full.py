@@ -95,6 +95,7 @@ PARTS = {
     "damage to what is inspected": lambda: random_test("inspection of corrupt stores", "storage/inspect_test", "InspectDamage*"),
     "readers beside a lane": lambda: random_test("concurrent reads and appends", "storage/store_test", "*Stress*"),
     "client logins": lambda: script("SASL logins and session renewal of Braid's clients", "security/client_login_test.py"),
+    "Kerberos renewals": lambda: script("three brokers on Kerberos alone, with one-minute tickets", "security/kerberos_renewal_test.py"),
     "mirror failovers": lambda: script("a mirror's first copy and promotion over failovers", "mirror/cluster_test.py"),
     "planner and moves": lambda: random_test("plans, their time for 100,000 partitions, and moves under faults", "tools/rebalance/rebalance_test", "*"),
     "cluster commands": lambda: script("braid cluster with interruptions and elections", "cli/cluster_test.py"),

@@ -96,7 +96,7 @@ class ClientLogin(unittest.TestCase):
         login = f"{PLAIN_MODULE} username=alice password=hush"
         provider = {TOKEN_URL: "http://127.0.0.1:1/token"}
         errors = {"AWS_MSK_IAM": client("AWS_MSK_IAM", "software.amazon.msk.auth.iam.IAMLoginModule required;"),
-                  "GSSAPI": {"security.protocol": "SASL_PLAINTEXT"},
+                  "GSSAPI": {"security.protocol": "SASL_PLAINTEXT", "sasl.jaas.config": f"{login};"},
                   "com.example.Module": client("PLAIN", "com.example.Module required password=hush;"),
                   "com.example.Handler": client("OAUTHBEARER", f"{OAUTH_MODULE};", {"sasl.login.callback.handler.class": "com.example.Handler"}),
                   "extension_auth": client("OAUTHBEARER", f"{OAUTH_MODULE} extension_auth=hush;", provider),

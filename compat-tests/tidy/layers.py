@@ -31,7 +31,7 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
-               "transport", "security/sasl", "client", "security/acl", "security/quota",
+               "transport", "security/kerberos", "security/sasl", "client", "security/acl", "security/quota",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",

@@ -48,8 +48,8 @@ constexpr std::array kRoutes{
 };
 
 constexpr std::string_view kExplorerNeedsPasswords =
-    "the explorer is disabled because clients must authenticate, and its login needs a listener with PLAIN or SCRAM "
-    "that does not require a client certificate";
+    "the explorer is disabled because clients must authenticate, and its login needs a listener with PLAIN or SCRAM, "
+    "or with GSSAPI and a key for HTTP/HOST (see http.kerberos.keytab), that does not require a client certificate";
 
 struct Asset {
   std::string_view path;

@@ -7,7 +7,10 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/runtime/workers.h"
+#include "broker/security/kerberos/kerberos_login.h"
 #include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/gssapi_settings.h"
 #include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/login_options.h"
 #include "broker/security/sasl/sasl_client.h"
@@ -88,9 +91,15 @@ Outcome<> Authentication::load(const Config& config, std::span<const ListenerSet
 Outcome<> Authentication::load_http(const Config& config) {
   if (config.text("http.listener").empty()) return {};
   constexpr std::string_view kLogin = "http.metrics.login.enable";
-  if (config.boolean(kLogin) && !has_passwords())
+  const auto gssapi = std::ranges::find_if(listeners_, [](const auto& named) {
+    return named.second.sasl && named.second.sasl->kerberos && !named.second.requires_certificate;
+  });
+  TRY(http_kerberos_,
+      load_http_acceptor(config, gssapi == listeners_.end() ? nullptr : gssapi->second.sasl->kerberos.get()));
+  if (config.boolean(kLogin) && !has_passwords() && !http_kerberos_)
     return Failure{problem_with(config, kLogin,
-                                "needs a listener with PLAIN or SCRAM that does not require a client certificate")};
+                                "needs a listener with PLAIN or SCRAM, or with GSSAPI and a key for HTTP/HOST, that "
+                                "does not require a client certificate")};
   const auto is_tls_setting = [](const auto& named) {
     return named.first.starts_with("http.ssl.") && !named.second.value.empty();
   };
@@ -174,7 +183,13 @@ Outcome<> Authentication::load_inter_broker_sasl(const SecurityConfig& config, c
     return config.problem(kKey, "must be one of the inter-broker listener's sasl.enabled.mechanisms");
   const SecurityConfig own = config.for_mechanism(config.text(kKey));
   TRY(const JaasOptions options, load_login_options(own, *mechanism, inter_broker_listener_));
-  TRY(inter_broker_.sasl, load_sasl_credentials(own, *mechanism, options, clock_));
+  TRY(const auto credentials, load_sasl_credentials(own, *mechanism, options, clock_, true));
+  inter_broker_.sasl = credentials;
+  if (credentials->kerberos) {
+    credentials->kerberos_worker = std::make_shared<Workers>(1);
+    if (const Outcome<> login = credentials->kerberos->await_login(); login.has_error() && provider_problem_.empty())
+      provider_problem_ = "cannot obtain the Kerberos ticket for inter-broker connections: " + login.error().message;
+  }
   if (const auto tokens = inter_broker_.sasl->tokens)
     fetch_from_provider("the token for inter-broker connections", [this, tokens] { return tokens->refresh(clock_); });
   return {};
@@ -199,8 +214,10 @@ bool Authentication::required() const {
 bool Authentication::has_passwords() const {
   return std::ranges::any_of(listeners_, [](const auto& named) {
     const std::optional<SaslListener>& sasl = named.second.sasl;
-    return sasl && !named.second.requires_certificate &&
-           sasl->mechanisms.size() > sasl->mechanisms.count(SaslMechanism::kOAuthBearer);
+    const auto has_password = [](const auto& each) {
+      return each.first == SaslMechanism::kPlain || as_scram(each.first);
+    };
+    return sasl && !named.second.requires_certificate && std::ranges::any_of(sasl->mechanisms, has_password);
   });
 }
 

@@ -44,7 +44,8 @@ class Authentication {
   /// Reads every store and JWKS that the configuration needs. Fails on a setting that cannot be honoured, but not
   /// for an identity provider that is unavailable.
   Outcome<> load(const Config& config, std::span<const ListenerSettings> listeners);
-  /// The first failure of an identity provider during load(), which is retried after start(). Empty if there was none.
+  /// The first failure of an identity provider or a KDC in load(), which is retried after start(). Empty if there was
+  /// none.
   const std::string& provider_problem() const { return provider_problem_; }
   /// Connects SCRAM to the stored credentials, and begins reloading. Call it before the listeners start.
   void start(const ScramLookup& scram_lookup);
@@ -60,6 +61,8 @@ class Authentication {
   const std::shared_ptr<TlsContext>& etcd_tls() const { return etcd_tls_; }
   /// Null unless http.listener serves HTTPS.
   const std::shared_ptr<TlsContext>& http_tls() const { return http_tls_; }
+  /// Null unless http.listener accepts Kerberos tickets.
+  const KerberosAcceptor* http_kerberos() const { return http_kerberos_.get(); }
 
   /// Whether any listener authenticates its clients.
   bool required() const;
@@ -82,6 +85,7 @@ class Authentication {
   ClientSecurity inter_broker_;
   std::shared_ptr<TlsContext> etcd_tls_;
   std::shared_ptr<TlsContext> http_tls_;
+  std::shared_ptr<const KerberosAcceptor> http_kerberos_;
   std::string provider_problem_;
   CredentialRefresher refresher_;
 };

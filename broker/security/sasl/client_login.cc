@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "broker/runtime/system_clock.h"
+#include "broker/security/kerberos/kerberos_login.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/sasl_client.h"
 #include "broker/security/sasl/token_source.h"
@@ -94,6 +95,13 @@ Outcome<SocketChannel> ClientLogin::start(int descriptor, const std::string& hos
     if (const auto done = BlockingLogin(channel, timeout).handshake(*security_.tls, host); done.has_error())
       return Failure{std::string("TLS handshake failed: ").append(done.error().message())};
   }
+  if (security_.sasl && security_.sasl->kerberos) {
+    auto own = std::make_shared<SaslClientCredentials>();
+    own->mechanism = SaslMechanism::kGssapi;
+    own->kerberos = security_.sasl->kerberos;
+    own->kerberos_host = host;
+    security_.sasl = std::move(own);
+  }
   if (security_.sasl) {
     TRY_DO(renew(channel, std::chrono::ceil<std::chrono::milliseconds>(deadline - clock.now())));
   }
@@ -113,11 +121,16 @@ Outcome<> ClientLogin::renew(SocketChannel& channel, std::chrono::milliseconds t
       remark = "; cannot obtain a token: " + refreshed.error().message;
     if (tokens->token()->empty()) return Failure{"cannot log in without an OAuth token" + remark};
   }
+  KerberosLogin* const kerberos = security_.sasl->kerberos.get();
+  const Outcome<KerberosTicket::Pointer> ticket =
+      kerberos != nullptr ? kerberos->await_ticket(security_.sasl->kerberos_host, timeout) : KerberosTicket::Pointer();
+  if (ticket.has_error()) return Failure{"cannot log in with Kerberos: " + ticket.error().message};
   const protocol::Instant started = clock.now();
-  SaslClient client(*security_.sasl);
+  SaslClient client(*security_.sasl, *ticket);
   if (const auto done = login.authenticate(client); done.has_error()) {
     std::string message = std::string("cannot log in: ").append(done.error().message());
     if (!client.server_remark().empty()) message.append(" (").append(client.server_remark()).append(")");
+    if (kerberos != nullptr) kerberos->note_rejection(security_.sasl->kerberos_host, message);
     return Failure{message.append(remark)};
   }
   if (client.session_lifetime().count() > 0) renew_at_ = started + client.session_lifetime() / 2;

@@ -28,6 +28,8 @@ constexpr std::array kLibrdkafkaKeys{
     LibrdkafkaKey{"sasl.mechanisms", "sasl.mechanism"},
     LibrdkafkaKey{"sasl.username", ""},
     LibrdkafkaKey{"sasl.password", ""},
+    LibrdkafkaKey{"sasl.kerberos.keytab", ""},
+    LibrdkafkaKey{"sasl.kerberos.principal", ""},
     LibrdkafkaKey{"sasl.oauthbearer.method", ""},
     LibrdkafkaKey{"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id"},
     LibrdkafkaKey{"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret"},
@@ -87,6 +89,24 @@ Outcome<ConfigEntry> jaas_entry_of_login(const Config& given) {
       ConfigOrigin::kFile, user->where + ", from librdkafka's sasl.username"};
 }
 
+/// Without a keytab, librdkafka uses the default ticket cache, whatever its principal is.
+ConfigEntry jaas_entry_of_kerberos(const Config& given, const ConfigEntry& source) {
+  const ConfigEntry* const keytab = given.find("sasl.kerberos.keytab");
+  const ConfigEntry* const principal = given.find("sasl.kerberos.principal");
+  std::string options = "useTicketCache=true";
+  if (keytab != nullptr && !keytab->value.empty())
+    options = fmt::format("useKeyTab=true keyTab={} principal={}", jaas_quoted(keytab->value),
+                          jaas_quoted(principal != nullptr ? principal->value : "kafkaclient"));
+  return {"sasl.jaas.config", fmt::format("com.sun.security.auth.module.Krb5LoginModule required {};", options),
+          ConfigOrigin::kFile, fmt::format("{}, from librdkafka's {}", source.where, source.key)};
+}
+
+bool selects_gssapi(const Config& given) {
+  for (const std::string_view key : {"sasl.mechanism", "sasl.mechanisms"})
+    if (const ConfigEntry* const entry = given.find(key)) return entry->value == "GSSAPI";
+  return true;
+}
+
 Outcome<ConfigEntry> renamed_entry(const ConfigEntry& entry, const LibrdkafkaKey& key) {
   ConfigEntry renamed{std::string(key.java_name), entry.value, entry.origin,
                       fmt::format("{}, from librdkafka's {}", entry.where, key.name)};
@@ -114,6 +134,9 @@ Outcome<Config> translate_librdkafka_keys(const Config& given) {
     ConfigEntry result = entry;
     if (is("ssl.endpoint.identification.algorithm", "none")) {
       result.value.clear();
+    } else if ((name == "sasl.kerberos.keytab" || name == "sasl.kerberos.principal") && needs_login &&
+               selects_gssapi(given)) {
+      result = jaas_entry_of_kerberos(given, entry);
     } else if ((name == "sasl.username" || name == "sasl.password") && needs_login) {
       TRY(result, jaas_entry_of_login(given));
     } else if (key != nullptr && !key->java_name.empty() && !given.given(key->java_name) &&

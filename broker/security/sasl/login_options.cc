@@ -20,14 +20,16 @@ constexpr std::string_view kJaasKey = "sasl.jaas.config";
 constexpr std::string_view kKafkaSecurityPackage = "org.apache.kafka.common.security.";
 
 /// Indexed by SaslMechanism.
-constexpr std::array<std::string_view, 4> kLoginModules{
+constexpr std::array<std::string_view, 5> kLoginModules{
     "org.apache.kafka.common.security.plain.PlainLoginModule",
     "org.apache.kafka.common.security.scram.ScramLoginModule",
     "org.apache.kafka.common.security.scram.ScramLoginModule",
-    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"};
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+    "com.sun.security.auth.module.Krb5LoginModule"};
 
 std::string unknown_module_message(const JaasEntry& entry) {
-  return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, not " +
+  return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, or the JDK's "
+         "Krb5LoginModule, not " +
          excerpt(entry.login_module);
 }
 
@@ -76,9 +78,14 @@ Outcome<JaasOptions> options_from_setting(const SecurityConfig& config, SaslMech
   auto entry = parse_jaas_entry(config.text(kJaasKey));
   if (entry.has_error()) return config.problem(kJaasKey, entry.error().message);
   if (!is_known_module(*entry)) return config.problem(kJaasKey, unknown_module_message(*entry));
+  if (entry->login_module == kLoginModules[static_cast<std::size_t>(mechanism)]) return std::move(entry->options);
+  if (mechanism == SaslMechanism::kGssapi)
+    return config.problem(kJaasKey,
+                          "GSSAPI, the default of sasl.mechanism and sasl.enabled.mechanisms, needs a "
+                          "Krb5LoginModule, not " +
+                              excerpt(entry->login_module));
   // Kafka takes PLAIN's users from no other module.
-  if (entry->login_module != kLoginModules[static_cast<std::size_t>(mechanism)])
-    std::erase_if(entry->options, [](const auto& option) { return option.first.starts_with("user_"); });
+  std::erase_if(entry->options, [](const auto& option) { return option.first.starts_with("user_"); });
   return std::move(entry->options);
 }
 
@@ -98,7 +105,8 @@ Outcome<JaasOptions> load_login_options(const SecurityConfig& config, SaslMechan
   auto from_file = options_from_file(config.text(kFileKey), mechanism, listener);
   if (from_file.has_error()) return config.problem(kFileKey, from_file.error().message);
   if (!*from_file)
-    return setting == nullptr ? config.problem(kFileKey, "has no KafkaServer section")
+    return setting == nullptr ? config.problem(kFileKey, listener.empty() ? "has no KafkaClient section"
+                                                                          : "has no KafkaServer section")
                               : options_from_setting(config, mechanism);
   if (setting != nullptr)
     log(LogLevel::kWarning, "config",

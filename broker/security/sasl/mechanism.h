@@ -9,12 +9,12 @@
 
 namespace braid::broker {
 
-enum class SaslMechanism { kPlain, kScramSha256, kScramSha512, kOAuthBearer };
+enum class SaslMechanism { kPlain, kScramSha256, kScramSha512, kOAuthBearer, kGssapi };
 
-inline constexpr std::array<std::string_view, 4> kSaslMechanismNames{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512",
-                                                                     "OAUTHBEARER"};
+inline constexpr std::array<std::string_view, 5> kSaslMechanismNames{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512",
+                                                                     "OAUTHBEARER", "GSSAPI"};
 inline constexpr std::string_view kSupportedSaslMechanisms =
-    "the supported mechanisms are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER";
+    "the supported mechanisms are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI";
 
 inline std::string_view mechanism_name(SaslMechanism mechanism) {
   return kSaslMechanismNames[static_cast<std::size_t>(mechanism)];

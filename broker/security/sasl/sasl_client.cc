@@ -6,6 +6,8 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/gssapi_exchange.h"
+#include "broker/security/sasl/gssapi_settings.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/login_options.h"
 #include "broker/security/sasl/sasl_client_options.h"
@@ -63,7 +65,7 @@ std::shared_ptr<const SaslClientCredentials::ScramKeys> derive_scram_keys(const 
 Outcome<std::shared_ptr<SaslClientCredentials>> load_sasl_credentials(const SecurityConfig& config,
                                                                       SaslMechanism mechanism,
                                                                       const JaasOptions& options,
-                                                                      const protocol::Clock& clock) {
+                                                                      const protocol::Clock& clock, bool has_log) {
   auto credentials = std::make_shared<SaslClientCredentials>();
   credentials->mechanism = mechanism;
   Outcome<std::string> extensions = sasl_extensions_of(options, mechanism);
@@ -73,6 +75,10 @@ Outcome<std::shared_ptr<SaslClientCredentials>> load_sasl_credentials(const Secu
     TRY(credentials->tokens, BearerTokenSource::load(config, options, clock));
     return credentials;
   }
+  if (mechanism == SaslMechanism::kGssapi) {
+    TRY(credentials->kerberos, load_kerberos_login(config, options, has_log));
+    return credentials;
+  }
   credentials->user = jaas_option(options, "username");
   credentials->password = jaas_option(options, "password");
   if (credentials->user.empty() || credentials->password.empty())
@@ -80,7 +86,9 @@ Outcome<std::shared_ptr<SaslClientCredentials>> load_sasl_credentials(const Secu
   return credentials;
 }
 
-SaslClient::SaslClient(const SaslClientCredentials& credentials) : credentials_(credentials) {
+SaslClient::SaslClient(const SaslClientCredentials& credentials, std::shared_ptr<const KerberosTicket> ticket)
+    : credentials_(credentials) {
+  if (ticket) gssapi_ = std::make_shared<GssapiClient>(std::move(ticket));
   protocol::SaslHandshakeRequest handshake;
   handshake.mechanism = mechanism_name(credentials.mechanism);
   request_ = sasl_request_frame(handshake);
@@ -100,6 +108,7 @@ Result<void> SaslClient::receive(ByteView frame) {
   if (credentials_.mechanism == SaslMechanism::kOAuthBearer)
     server_remark_ = excerpt(protocol::as_text(response.auth_bytes));
   if (state_ == State::kScramFirst) return send_scram_proof(protocol::as_text(response.auth_bytes));
+  if (state_ == State::kGssapi) return send_gssapi_message(protocol::as_text(response.auth_bytes));
   if (!equal_secrets(response.auth_bytes, protocol::as_bytes(expected_outcome_)))
     return make_error_code(as_scram(credentials_.mechanism) ? TransportErrc::sasl_server_not_authentic
                                                             : TransportErrc::sasl_credentials_rejected);
@@ -115,6 +124,7 @@ Result<void> SaslClient::receive_handshake(ByteView frame) {
   if (decoded.error() == make_error_code(TransportErrc::sasl_mechanism_not_enabled))
     server_remark_ = "it offers " + excerpt(join_list({response.mechanisms.begin(), response.mechanisms.end()}));
   TRY_DO(decoded);
+  if (gssapi_) return send_gssapi_message({});
   send_first_message();
   return protocol::ok();
 }
@@ -147,6 +157,16 @@ Result<void> SaslClient::send_scram_proof(std::string_view challenge) {
   const protocol::Bytes proof = apply_client_signature(mechanism, keys->credential, auth_message_, keys->client_key);
   expected_outcome_.append("v=").append(sasl_base64(scram_hmac(mechanism, keys->credential.server_key, auth_message_)));
   send(message.append(",p=").append(sasl_base64(proof)), State::kLastMessage);
+  return protocol::ok();
+}
+
+Result<void> SaslClient::send_gssapi_message(std::string_view challenge) {
+  const Outcome<std::string> message = gssapi_->respond(challenge);
+  if (message.has_error()) {
+    server_remark_ = message.error().message;
+    return make_error_code(TransportErrc::kerberos_exchange_failed);
+  }
+  send(*message, gssapi_->has_sent_last_message() ? State::kLastMessage : State::kGssapi);
   return protocol::ok();
 }
 

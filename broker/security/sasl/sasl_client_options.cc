@@ -40,11 +40,20 @@ bool is_used_option(std::string_view name, SaslMechanism mechanism) {
   if (mechanism == SaslMechanism::kOAuthBearer)
     return is_listed_name(name, {"clientId", "clientSecret", "scope"}) || name.starts_with(kExtensionOption) ||
            (name.starts_with("ssl.") && find_config_key(name) != nullptr);
+  // The last six ask for what this client does anyway, or only affect the JVM.
+  if (mechanism == SaslMechanism::kGssapi)
+    return is_listed_name(name, {"principal", "useKeyTab", "keyTab", "useTicketCache", "ticketCache", "serviceName",
+                                 "storeKey", "doNotPrompt", "renewTGT", "refreshKrb5Config", "isInitiator", "debug"});
   return name == "username" || name == "password" || (name == "tokenauth" && as_scram(mechanism));
 }
 
 bool is_used_sasl_key(std::string_view key, std::string_view value, SaslMechanism mechanism) {
   if (key == "sasl.mechanism" || key == "sasl.jaas.config") return true;
+  if (mechanism == SaslMechanism::kGssapi &&
+      (value.starts_with("org.apache.kafka.common.security.kerberos.") ||
+       is_listed_name(key, {"sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.window.factor",
+                            "sasl.kerberos.ticket.renew.jitter", "sasl.kerberos.min.time.before.relogin"})))
+    return true;
   // These are the classes of Kafka whose work this client does.
   if (key.ends_with(".class"))
     return is_listed_name(

@@ -4,6 +4,7 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/gssapi_exchange.h"
 #include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/sasl_messages.h"
 
@@ -113,6 +114,7 @@ std::unique_ptr<SaslExchange> start_sasl_exchange(const SaslListener& listener, 
   if (const auto scram = as_scram(mechanism))
     return std::make_unique<ScramExchange>(listener, *scram, std::move(nonce));
   if (mechanism == SaslMechanism::kPlain) return std::make_unique<PlainExchange>(listener);
+  if (mechanism == SaslMechanism::kGssapi) return start_gssapi_exchange(listener.kerberos);
   return std::make_unique<BearerExchange>(*listener.jwt_validator);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/security/sasl/crypto.h"
+#include "broker/security/sasl/gssapi_settings.h"
 #include "broker/security/sasl/jwt_validator.h"
 #include "broker/security/sasl/limits.h"
 #include "broker/security/sasl/login_options.h"
@@ -54,6 +55,8 @@ Outcome<SaslListener> load_sasl_listener(const SecurityConfig& config, std::stri
       TRY_DO(add_plain_users(own, options, listener));
     } else if (*mechanism == SaslMechanism::kOAuthBearer) {
       TRY(listener.jwt_validator, JwtValidator::load(own, options, now));
+    } else if (*mechanism == SaslMechanism::kGssapi) {
+      TRY(listener.kerberos, load_kerberos_acceptor(own, options));
     }
   }
   if (listener.mechanisms.empty()) return config.problem(kMechanisms, kSupportedSaslMechanisms);

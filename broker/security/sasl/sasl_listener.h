@@ -16,6 +16,7 @@
 namespace braid::broker {
 
 class JwtValidator;
+struct KerberosAcceptor;
 
 /// The SASL settings and credentials of one listener. Immutable while the broker serves.
 struct SaslListener {
@@ -25,6 +26,7 @@ struct SaslListener {
   std::map<std::string, protocol::Bytes, std::less<>> plain_password_hashes = {};
   ScramLookup scram_lookup = {};  // set before the listener starts
   std::shared_ptr<JwtValidator> jwt_validator = {};
+  std::shared_ptr<const KerberosAcceptor> kerberos = {};
 
   /// Does the same work whether or not the user exists.
   bool has_plain_password(std::string_view user, std::string_view password) const;

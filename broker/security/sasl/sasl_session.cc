@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/security/kerberos/limits.h"
 #include "broker/security/sasl/crypto.h"
 #include "protocol/messages/api.h"
 
@@ -19,6 +20,8 @@ constexpr std::string_view kInvalidTokenStatus = R"({"status":"invalid_token"})"
 /// It does not depend on the cause, so that it does not reveal which users exist.
 std::string_view message_for_client(SaslMechanism mechanism) {
   if (mechanism == SaslMechanism::kOAuthBearer) return kInvalidTokenStatus;
+  if (mechanism == SaslMechanism::kGssapi)
+    return "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI";
   return "Authentication failed: Invalid username or password";
 }
 
@@ -76,6 +79,26 @@ SaslResponse SaslSession::authenticate(std::string_view message) {
   fail(step.error().message);
   state_ = State::kErrorSent;
   return {.token = std::string(kInvalidTokenStatus)};
+}
+
+void SaslRound::run() {
+  if (exchange) step = exchange->respond(message, now);
+}
+
+std::weak_ptr<SaslRound> SaslSession::begin_round(std::string_view message) {
+  const bool fits = message.size() <= kGssTokenBytesMax;
+  round_ = std::make_shared<SaslRound>(
+      SaslRound{fits ? std::move(exchange_) : nullptr, std::string(fits ? message : ""), clock_.wall_now()});
+  return round_;
+}
+
+std::optional<SaslResponse> SaslSession::finish_round() {
+  const std::shared_ptr<SaslRound> round = std::move(round_);
+  exchange_ = std::move(round->exchange);
+  Outcome<SaslStep>& step = round->step;
+  if (step.has_value()) return step->user ? accept(*std::move(step)) : SaslResponse{.token = step->challenge};
+  SaslResponse rejection = reject(step.error().message);
+  return step.error().retriable ? std::nullopt : std::optional(std::move(rejection));
 }
 
 SaslResponse SaslSession::accept(SaslStep step) {

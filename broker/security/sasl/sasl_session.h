@@ -14,6 +14,8 @@
 
 namespace braid::broker {
 
+class Workers;
+
 /// The content of a SaslAuthenticate response.
 struct SaslResponse {
   protocol::ErrorCode error = protocol::ErrorCode::kNone;
@@ -22,18 +24,38 @@ struct SaslResponse {
   std::chrono::milliseconds session_lifetime{0};  // zero: unlimited
 };
 
+/// One client message that a worker handles, together with the exchange.
+struct SaslRound {
+  std::unique_ptr<SaslExchange> exchange;
+  std::string message;
+  protocol::WallTime now;
+  Outcome<SaslStep> step = Failure{"the message is too large"};
+
+  void run();
+};
+
 /// The SASL state of one connection: handshake, authentication, expiry and re-authentication (KIP-368). It does no I/O.
 /// One thread.
 class SaslSession {
  public:
-  /// All arguments must outlive this object.
-  SaslSession(const SaslListener& listener, AuthenticationCounters& counters, const protocol::Clock& clock)
-      : listener_(listener), counters_(counters), clock_(clock) {}
+  /// All arguments must outlive this object. `workers` may be null if the listener has no GSSAPI.
+  SaslSession(const SaslListener& listener, AuthenticationCounters& counters, const protocol::Clock& clock,
+              Workers* workers = nullptr)
+      : listener_(listener), counters_(counters), clock_(clock), workers_(workers) {}
 
   /// Whether a request with this API key may be processed. If not, the session has failed.
   bool admit(std::int16_t api_key, protocol::Instant now);
   protocol::ErrorCode handshake(std::string_view requested, std::int16_t version);
   SaslResponse authenticate(std::string_view message);
+
+  /// Whether the next message needs files. Then, in place of authenticate(), one of workers() runs what begin_round()
+  /// returns, and finish_round() follows. The session takes no request in between.
+  bool needs_worker() const { return state_ == State::kExchange && mechanism_ == SaslMechanism::kGssapi; }
+  Workers& workers() const { return *workers_; }
+  std::weak_ptr<SaslRound> begin_round(std::string_view message);
+  bool is_in_round() const { return round_ != nullptr; }
+  /// None if the connection must close without a response, which tells a client that it may try again.
+  std::optional<SaslResponse> finish_round();
 
   /// After SaslHandshake version 0, frames hold SASL messages without a request header.
   bool expects_raw_token() const { return raw_tokens_ && (state_ == State::kExchange || state_ == State::kErrorSent); }
@@ -55,10 +77,12 @@ class SaslSession {
   const SaslListener& listener_;
   AuthenticationCounters& counters_;
   const protocol::Clock& clock_;
+  Workers* const workers_;
   State state_ = State::kHandshake;
   bool raw_tokens_ = false;
   std::optional<SaslMechanism> mechanism_;
   std::unique_ptr<SaslExchange> exchange_;  // in kExchange
+  std::shared_ptr<SaslRound> round_;
   std::optional<protocol::Instant> expires_at_;
   std::string principal_;
   std::string failure_;

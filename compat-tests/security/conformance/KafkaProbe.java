@@ -18,10 +18,13 @@ import javax.security.auth.x500.X500Principal;
 import kafka.docker.KafkaDockerWrapper$;
 import kafka.server.KafkaConfig;
 import org.apache.kafka.common.config.AbstractConfig;
+import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.types.Password;
 import org.apache.kafka.common.network.ChannelBuilders;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.security.JaasContext;
+import org.apache.kafka.common.security.kerberos.KerberosName;
+import org.apache.kafka.common.security.kerberos.KerberosShortNamer;
 import org.apache.kafka.common.security.plain.PlainLoginModule;
 import org.apache.kafka.common.security.scram.ScramLoginModule;
 import org.apache.kafka.common.security.ssl.SslPrincipalMapper;
@@ -58,7 +61,12 @@ public class KafkaProbe {
             }
             case "setting" -> text(listenerConfig(given).get(given.get("key").asText()));
             case "login" -> login(given);
-            case "rules" -> names(given);
+            case "rules" -> names(given, SslPrincipalMapper.fromRules(given.get("rules").asText())::getName);
+            case "kerberos_rules" -> {
+                var items = (List<?>) ConfigDef.parseType("rules", given.get("rules").asText(), ConfigDef.Type.LIST);
+                var namer = KerberosShortNamer.fromUnparsedRules(given.get("realm").asText(), items.stream().map(String::valueOf).toList());
+                yield names(given, principal -> namer.shortName(KerberosName.parse(principal)));
+            }
             case "client_match" -> !ClientMetricsConfigs.parseMatchingPatterns(List.of("client_id=" + given.get("pattern").asText())).isEmpty();
             case "subscription" -> {
                 var pattern = com.google.re2j.Pattern.compile(given.get("pattern").asText());
@@ -126,8 +134,11 @@ public class KafkaProbe {
         }
     }
 
-    static List<String> names(JsonNode given) {
-        SslPrincipalMapper mapper = SslPrincipalMapper.fromRules(given.get("rules").asText());
+    interface Mapper {
+        String getName(String subject) throws Exception;
+    }
+
+    static List<String> names(JsonNode given, Mapper mapper) {
         List<String> names = new ArrayList<>();
         for (JsonNode subject : given.get("subjects")) {
             try {

@@ -133,7 +133,8 @@ JAAS_FILES = [jaas_file(text) for text in (
     jaas_file(section('user_a="M\xfcller"').encode("latin-1")).refused("UTF-8"),
     jaas_file(_B.replace("outer", "OUTER") + _A).refused("Kafka would ignore the section"),
     jaas_file("\ufeff" + _B + _A).refused("Kafka would ignore the section"),
-    jaas_file(f'KafkaServer {{ com.sun.security.auth.module.Krb5LoginModule required; {PLAIN} required user_a="x"; }};').refused("the login module must be"),
+    jaas_file(f'KafkaServer {{ com.sun.security.auth.module.Krb5LoginModule required; {PLAIN} required user_a="x"; }};'),
+    jaas_file(f'KafkaServer {{ com.sun.security.auth.module.LdapLoginModule required; {PLAIN} required user_a="x"; }};').refused("the login module must be"),
     # Kafka refuses to start with these.
     jaas_file(section("user_a=123 user_b='y'")).differs({"user_a": "123", "user_b": "y"}),
     jaas_file("\ufeff" + _A).differs({"user_a": "x"}),
@@ -313,6 +314,28 @@ SUBSCRIPTIONS = [Case({"kind": "subscription", "pattern": pattern, "topics": TOP
 CLIENT_MATCHES = [Case({"kind": "client_match", "pattern": pattern}) for pattern in (
     "app-.*", "(?!test).*", r"(a)\1", r"\p{IsLatin}+", "a++", "*", "(", "[a", "a{", r"\y", "a)", "[z-a]", "(?<1>a)")]
 
+PRINCIPALS = ["alice@SHOP.TEST", "Alice@AD.SHOP.TEST", "kafka/one.shop.test@SHOP.TEST", "nn/master@HADOOP", "App.billing.reader@AD.SHOP.TEST",
+              "a/b/c@SHOP.TEST", "HOST1$@AD.SHOP.TEST", "Müller@SHOP.TEST", "banana/@shop.test", "a@b@SHOP.TEST", "ambari-qa-cluster@HADOOP"]
+
+
+def kerberos_rules(text: str, *principals: str) -> Case:
+    return Case({"kind": "kerberos_rules", "rules": text, "realm": "SHOP.TEST", "subjects": list(principals) or PRINCIPALS})
+
+
+KERBEROS_RULES = [kerberos_rules(text) for text in (
+    "DEFAULT", "default", "DEFAULT/L", "RULE:[1:$1]", "RULE:[2:$1],DEFAULT", "RULE:[1:$1@$0],DEFAULT", "RULE:[1:$1]/L , RULE:[2:$2.$1]/U", "RULE:[1:$1]L",
+    "RULE:[1:$1@$0](.*@AD.SHOP.TEST)s/@.*//,DEFAULT", r"RULE:[1:$1@$0](.*@AD\.SHOP\.TEST)s/@.*///L,DEFAULT", "RULE:[1:$1@$0](.*@AD.SHOP.TEST)s/@.*//L",
+    "RULE:[2:$1@$0]([nd]n@HADOOP)s/.*/hdfs/,RULE:[1:$1@$0](ambari-qa-cluster@HADOOP)s/.*/ambari-qa/,DEFAULT", "RULE:[2:$1@$0](kafka@.*)s/.*/k/g",
+    r"RULE:[1:$1](App\..*)s/App\.(.*)/$1/g,DEFAULT", r"RULE:[1:$1](.*\$)s/\$//L", "RULE:[2:$1]s/a/o/", "RULE:[2:$1]s/a/o/g/U", "RULE:[2:$1]s/x*/-/g",
+    "RULE:[2:$1;$2](.*;master)s/;master$//", "RULE:[1:$1]s/(?<first>.).*/${first}/", "RULE:[1:$01$0]s/[.]//g", "RULE:[1:$1]()",
+    "RULE:[3:$3],RULE:[0:x],DEFAULT", "RULE:[1:$1]((a|b).*)", "RULE:[1:$1](.{1,3})", "RULE:[:$1]", "RULE:[1:$1]s/a/b", "RULE:[1:$1] DEFAULT",
+    "RULE:[1:$1]([)", "RULE:[1:$1]/l",
+)] + [
+    kerberos_rules("RULE:[1:$2]").refused("must name the realm"),
+    kerberos_rules("RULE:[1:$1]s/a/$1/").refused("must name a group"),
+    kerberos_rules("RULE:[1:$1]s/.*//", "alice@SHOP.TEST").differs([None]),
+]
+
 TABLES = {"properties": PROPERTIES, "jaas_strings": JAAS_STRINGS, "jaas_files": JAAS_FILES, "providers": PROVIDERS, "prefixes": PREFIXES,
           "variables": VARIABLES,
-          "subjects": SUBJECTS, "rules": RULES, "subscriptions": SUBSCRIPTIONS, "client_matches": CLIENT_MATCHES}
+          "subjects": SUBJECTS, "rules": RULES, "kerberos_rules": KERBEROS_RULES, "subscriptions": SUBSCRIPTIONS, "client_matches": CLIENT_MATCHES}

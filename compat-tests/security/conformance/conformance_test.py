@@ -42,7 +42,7 @@ def contradicts(case, theirs, ours):
         return "value" in theirs and "refused" in ours
     if "refused" in theirs or "refused" in ours:
         return False
-    if case.given["kind"] == "rules":
+    if case.given["kind"] in ("rules", "kerberos_rules"):
         return any(name not in (None, expected) for expected, name in zip(theirs["value"], ours["value"], strict=True))
     if case.given["kind"] == "login":  # only these are read
         theirs, ours = ({name: value for name, value in answer["value"].items() if name.startswith("user_")} for answer in (theirs, ours))
@@ -66,9 +66,10 @@ class Conformance(unittest.TestCase):
                 self.assert_none([case for case in table if contradicts(case, *ANSWERS[id(case)])])
                 accepted = sum(all("value" in answer for answer in ANSWERS[id(case)]) for case in table)
                 self.assertGreater(accepted, len(table) // 10, "too few cases are compared")
-        mapped = sum(name not in (None, subject) for case in GENERATED["rules"]
-                     for subject, name in zip(case.given["subjects"], ANSWERS[id(case)][1].get("value", []), strict=False))
-        self.assertGreater(mapped, 2 * len(GENERATED["rules"]), "too few subjects match a rule")
+        for table in (GENERATED["rules"], GENERATED["kerberos_rules"]):
+            mapped = sum(name is not None and name not in subject for case in table
+                         for subject, name in zip(case.given["subjects"], ANSWERS[id(case)][1].get("value", []), strict=False))
+            self.assertGreater(mapped, 2 * len(table), "too few subjects match a rule")
 
     def test_old_string_types_in_subjects_are_decoded(self):
         for case in cases.SUBJECTS_BY_TYPE:

@@ -15,7 +15,9 @@
 #include "broker/config/config_file.h"
 #include "broker/config/environment.h"
 #include "broker/config/regex_translation.h"
+#include "broker/config/value.h"
 #include "broker/coordinator/consumer/topic_pattern.h"
+#include "broker/security/kerberos/name_rules.h"
 #include "broker/security/sasl/login_options.h"
 #include "broker/transport/distinguished_name.h"
 #include "broker/transport/principal_rules.h"
@@ -82,6 +84,17 @@ Outcome<json::value> rules(const json::object& given) {
   return json::value(names);
 }
 
+Outcome<json::value> kerberos_rules(const json::object& given) {
+  const std::string text = field(given, "rules");
+  TRY(const KerberosNameRules parsed, KerberosNameRules::parse(split_list(text), field(given, "realm")));
+  json::array names;
+  for (const json::value& principal : given.at("subjects").as_array()) {
+    const Outcome<std::string> name = parsed.user_name(principal.as_string());
+    names.push_back(name.has_value() ? json::value(*name) : json::value());
+  }
+  return json::value(names);
+}
+
 Outcome<json::value> client_match(const json::object& given) {
   const RegexProblem problem = translate_java_regex(field(given, "pattern")).problem;
   return problem.is_invalid ? Outcome<json::value>(Failure{problem.text}) : Outcome<json::value>(json::value(true));
@@ -105,9 +118,14 @@ Outcome<json::value> subject(const json::object& given) {
 }
 
 void answer_all() {
-  const std::map<std::string, Outcome<json::value> (*)(const json::object&)> kinds{
-      {"properties", properties},     {"setting", setting},           {"login", login},    {"rules", rules},
-      {"client_match", client_match}, {"subscription", subscription}, {"subject", subject}};
+  const std::map<std::string, Outcome<json::value> (*)(const json::object&)> kinds{{"properties", properties},
+                                                                                   {"setting", setting},
+                                                                                   {"login", login},
+                                                                                   {"rules", rules},
+                                                                                   {"client_match", client_match},
+                                                                                   {"subscription", subscription},
+                                                                                   {"subject", subject},
+                                                                                   {"kerberos_rules", kerberos_rules}};
   for (std::string line; std::getline(std::cin, line);) {
     const json::object given = json::parse(line).as_object();
     const Outcome<json::value> outcome = kinds.at(field(given, "kind"))(given);

@@ -2,7 +2,7 @@
 
 import random
 
-from cases import PLAIN, Case, jaas, jaas_file, properties, rules
+from cases import PLAIN, Case, jaas, jaas_file, kerberos_rules, properties, rules
 
 _ATOMS = ["a", "a", "b", "b", "A", ",", ".", ".", r"\w", r"\W", r"\d", r"\s", "ä", "^", "$", r"\b", r"\B", r"\.", r"\Qa.\E", r"\p{Lower}", r"\P{Lu}", "(?i)",
           "(?s)", "(?m)"]
@@ -39,6 +39,15 @@ def _rule(rng: random.Random) -> Case:
     return rules(f"RULE:{pattern}/{replacement}/{rng.choice(['', '', 'U'])},DEFAULT", *subjects)
 
 
+def _kerberos_rule(rng: random.Random) -> Case:
+    pattern, condition = (_pattern(rng).replace(",", "1") for _ in range(2))
+    replacement = "<" + "|".join(f"${group}" for group in range(pattern.count("(") - pattern.count("(?") + 1)) + ">"
+    parts = [rng.choice(["[1:$1]", "[1:$1]", "[1:$1.$0]", "[2:$2$1]", "[1:$1@$0]"]), rng.choice(["", "", f"({condition}.*)"]),
+             rng.choice(["", f"s/{pattern}/{replacement}/", f"s/{pattern}/{replacement}/g", f"s/{pattern}//"]), rng.choice(["", "", "/L", "U", "/"])]
+    principals = [_text(rng, [*"aaaaabbbbAB1 .-&^/", "ä", "\n", "😀"], 6) + rng.choice(["@SHOP.TEST", "@b"]) for _ in range(24)]
+    return kerberos_rules(f"RULE:{''.join(parts)},DEFAULT", *principals)
+
+
 def _options(rng: random.Random) -> str:
     noise = [*"ab1-.$ \"\"'\\\\/*=;{}\n\r", "ä", "//", "/*", "*/", "${a}", r"\101"]
     return " ".join(f"user_{name}=" + rng.choice(['"{}"', '"{}"', "x{}"]).format(_text(rng, noise, 3)) for name in "ab")
@@ -54,4 +63,6 @@ def generate(rng: random.Random, count: int) -> dict[str, list[Case]]:
         "properties": [properties(_text(rng, [*"ab=: \t#!\\\\\\\n\n\rn", "\r\n", r"\u0041"], 14)) for _ in range(count)],
         "jaas_strings": [jaas(f"{PLAIN} required {_options(rng)};") for _ in range(count // 2)],
         "jaas_files": [jaas_file(f"KafkaServer {{ {PLAIN} required {_options(rng)}; }};", "-Da=1") for _ in range(count // 2)],
+        "kerberos_rules": [_kerberos_rule(rng) for _ in range(2 * count)],
+        "kerberos_syntax": [kerberos_rules("RULE:[1:$1]" + _text(rng, ["(.*)", "s/a/b/", ",DEFAULT", *"()s//gLU$1 "], 3)) for _ in range(count)],
     }

@@ -60,6 +60,10 @@ public final class Probe {
       settings.put("sasl.oauthbearer.token.endpoint.url", given.get("secret_url").asText());
       settings.put("sasl.login.callback.handler.class", SECURITY + "oauthbearer.OAuthBearerLoginCallbackHandler");
       settings.put("sasl.jaas.config", SECURITY + "oauthbearer.OAuthBearerLoginModule required;");
+    } else if (mechanism.equals("GSSAPI")) {
+      settings.put("sasl.kerberos.service.name", "kafka");
+      settings.put("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true principal=%s keyTab=%s;"
+          .formatted(given.get("user"), given.get("secret")));
     } else {
       String module = SECURITY + (mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule");
       settings.put("sasl.jaas.config", "%s required username=%s password=%s;".formatted(module, given.get("user"), given.get("secret")));

@@ -15,6 +15,8 @@ def settings_of(case):
         settings |= {"ssl.certificate.location": case["store"], "ssl.key.location": case["store"]}
     if case["mechanism"] == "OAUTHBEARER":
         settings |= {"sasl.mechanism": "OAUTHBEARER", "oauth_cb": lambda _: (case["secret"], time.time() + 3000)}
+    elif case["mechanism"] == "GSSAPI":
+        settings |= {"sasl.mechanism": "GSSAPI", "sasl.kerberos.principal": case["user"], "sasl.kerberos.keytab": case["secret"]}
     elif case["mechanism"]:
         settings |= {"sasl.mechanism": case["mechanism"], "sasl.username": case["user"], "sasl.password": case["secret"]}
     return settings

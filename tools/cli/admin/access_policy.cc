@@ -15,7 +15,7 @@ namespace {
 
 std::optional<std::string> caller_principal(const ClientSession& session) {
   const SaslClientCredentials* const login = session_login(session);
-  if (login != nullptr && login->mechanism != SaslMechanism::kOAuthBearer) return "User:" + login->user;
+  if (login != nullptr && !login->user.empty()) return "User:" + login->user;
   if (login == nullptr && session.options.servers.front().security.tls == nullptr) return "User:ANONYMOUS";
   return std::nullopt;
 }
