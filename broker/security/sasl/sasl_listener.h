@@ -17,6 +17,7 @@
 namespace braid::broker {
 
 class JwtValidator;
+struct KerberosAcceptor;
 
 /// The SASL settings and credentials of one listener. Immutable while the broker serves.
 struct SaslListener {
@@ -27,6 +28,7 @@ struct SaslListener {
   ScramLookup scram_lookup = {};  // set before the listener starts
   TokenLookup token_lookup = {};  // empty without delegation.token.secret.key
   std::shared_ptr<JwtValidator> jwt_validator = {};
+  std::shared_ptr<const KerberosAcceptor> kerberos = {};
 
   /// Does the same work whether or not the user exists.
   bool has_plain_password(std::string_view user, std::string_view password) const;
