@@ -90,6 +90,7 @@ braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(object_stores tiering/store/s3 tiering/store)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
 
@@ -105,6 +106,7 @@ set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_IN
 set(folders
   .
   security/acl security/quota
+  tiering/store/s3 tiering/store
   cluster/model cluster/controller
   partition/producers partition partition/read
   metadata metadata/etcd

@@ -32,6 +32,7 @@ PROGRAMS = {
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
                "transport", "security/sasl", "client", "security/acl", "security/quota",
+               "tiering/store", "tiering/store/s3", "tiering/store/open_object_store",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",
