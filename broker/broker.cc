@@ -23,6 +23,7 @@
 #include "broker/runtime/thread_plan.h"
 #include "broker/security_startup.h"
 #include "broker/shutdown_sequence.h"
+#include "broker/tiering/service/tiering.h"
 
 namespace braid::broker {
 
@@ -130,6 +131,8 @@ std::string Broker::Wiring::run_step(asio::awaitable<std::string> step) {
 }
 
 std::string Broker::Wiring::open_directories() {
+  const Outcome<std::shared_ptr<ObjectStore>> object_store = open_tiered_storage(config_);
+  if (object_store.has_error()) return object_store.error().message;
   if (std::string problem = opened_.open_metadata(); !problem.empty()) return problem;
   parts_ =
       std::make_unique<NodeParts>(NodeParts::Surroundings{.loop = loops_.first(),
@@ -141,7 +144,8 @@ std::string Broker::Wiring::open_directories() {
                                                           .facts = facts_,
                                                           .request_bytes = request_bytes_,
                                                           .fetch_bytes = fetch_bytes_,
-                                                          .worker_threads = ThreadPlan::worker_count(usable_cpus())},
+                                                          .worker_threads = ThreadPlan::worker_count(usable_cpus()),
+                                                          .object_store = *object_store},
                                   [this] { shutdown_.storage_failed(); });
   shutdown_.add(*parts_);
   return run_step(parts_->directories.open());
@@ -237,6 +241,7 @@ int Broker::Wiring::run() {
   quotas.update(parts_->metadata.image()->security->quotas);
   parts_->metadata.listen([&quotas](const MetadataChange& change) { quotas.update(change.after.security->quotas); });
   parts_->mirror.start();
+  parts_->tiering->start();
   parts_->directories.placement().resume_moves();
   network_.start();
   loops_.run([this] {

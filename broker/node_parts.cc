@@ -8,6 +8,7 @@
 #include "broker/api/share/local_produce.h"
 #include "broker/group_kinds.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/tiering/service/tiering.h"
 
 namespace braid::broker {
 namespace {
@@ -59,6 +60,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
                       std::chrono::milliseconds(of.config.integer("producer.id.expiration.check.interval.ms"))),
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
       directories(registry, metadata, of.directories, of.config),
+      object_store(of.object_store),
+      tiering(std::make_shared<Tiering>(registry, metadata, directories, object_store)),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
@@ -84,6 +87,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .share_sessions = share_sessions,
            .schedules = schedules,
            .mirror = mirror,
+           .tiering = *tiering,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {
   metadata.listen([this](const MetadataChange& change) {

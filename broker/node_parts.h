@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 
 #include "broker/api/node.h"
 #include "broker/coordinator/groups/group_coordinator.h"
@@ -21,6 +22,8 @@
 
 namespace braid::broker {
 
+class ObjectStore;
+
 /// What a Node refers to, wired together on an open store. Members are in the order of construction; all of them are
 /// the lane's, but for what each class says is any thread's.
 struct NodeParts {
@@ -36,6 +39,7 @@ struct NodeParts {
     ByteBudget& request_bytes;
     ByteBudget& fetch_bytes;
     std::size_t worker_threads = 1;
+    std::shared_ptr<ObjectStore> object_store = {};  // null without tiered storage
   };
   /// `storage_failed`: see StoreSet.
   NodeParts(const Surroundings& of, std::function<void()> storage_failed);
@@ -68,6 +72,9 @@ struct NodeParts {
   ProducerExpiry producer_expiry;
   Mirror mirror;
   DirectorySet directories;
+  const std::shared_ptr<ObjectStore> object_store;
+  std::shared_ptr<RemoteReader> remote_reader;  // null without an object store
+  const std::shared_ptr<Tiering> tiering;
   Node node;
 
  private:

@@ -28,6 +28,7 @@ class Schedules;
 class ShareCoordinator;
 class ShareSessions;
 class StoreSet;
+class Tiering;
 class TransactionCoordinator;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
@@ -57,6 +58,7 @@ struct Node {
   ShareSessions& share_sessions;
   Schedules& schedules;
   Mirror& mirror;
+  Tiering& tiering;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches
 };

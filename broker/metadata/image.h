@@ -19,6 +19,7 @@ struct SecurityImage;
 
 struct ClusterImage;
 struct ReplicationPolicy;
+struct TieringImage;
 
 /// A topic as clients see it. Immutable.
 struct TopicImage {
@@ -70,6 +71,8 @@ struct MetadataImage {
   SharedIndex<TopicImage, TopicsByMetricName> by_metric_name;
   SharedIndex<TopicImage, TopicsByName> views;
   SharedIndex<TopicImage, TopicsByName> schedules;
+  SharedIndex<TopicImage, TopicsByName> tiered;
+  std::shared_ptr<const TieringImage> tiering;  // never null in an image from MetadataState
   std::size_t partition_count = 0;
   SharedIndex<ResourceImage, ResourcesByName> resources;
   std::shared_ptr<const Config> broker;         // this one's: what it started with, below what was altered since

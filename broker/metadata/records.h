@@ -27,7 +27,9 @@ enum class MetadataType : std::int16_t {
   kAcl = 16,
   kQuota = 17,
   kScramCredential = 18,
-  kMirror = 24,  // the state of a mirrored topic, and of some of its partitions
+  kMirror = 24,       // the state of a mirrored topic, and of some of its partitions
+  kRemoteTopic = 32,  // the generation of a tiered topic, and the remote state of some of its partitions
+  kRemoteStore = 33,  // the object store's identity, its writers, and the generations that are left to delete
 };
 
 /// The value of one record: type, version, body.

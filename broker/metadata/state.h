@@ -50,6 +50,8 @@ class MetadataState {
   protocol::Result<void> replay_topic(protocol::Reader& in, protocol::Arena& arena);
   protocol::Result<void> replay_removal(protocol::Reader& in, protocol::Arena& arena);
   protocol::Result<void> replay_config(protocol::Reader& in, protocol::Arena& arena);
+  protocol::Result<void> replay_tiering(MetadataType type, protocol::Reader& in);
+  void end_generation(const TopicImage& topic);
 
   std::shared_ptr<const Config> started_with_;
   std::shared_ptr<const TopicSettings> plain_settings_;  // of topics that say nothing themselves

@@ -156,6 +156,7 @@ void HostedStore::note_append(Partition& partition, protocol::ByteView batch, co
   const TopicSettings& settings = partition.settings();
   producer_keeper_.appended(partition, batch, appended, lane_.age_clock());
   appended_ = appended.end_position;
+  partition.appended_bytes_ += std::ssize(batch);
   const std::int64_t records = appended.end.value - appended.base.value;
   const protocol::Instant done = lane_.clock().now();
   appends_us_.count(

@@ -7,6 +7,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/partition_errc.h"
+#include "broker/tiering/manifest/remote_state.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -89,6 +90,17 @@ void Partition::apply_to_producers(const protocol::RecordBatch& batch, storage::
 
 storage::Offset Partition::last_stable_offset() const {
   return std::min(high_watermark_, producers_.first_unstable_offset().value_or(high_watermark_));
+}
+
+const RemotePartition* Partition::remote() const {
+  return settings().remote == nullptr ? nullptr : settings().remote->find(place_.index);
+}
+
+// Without remote records, the local log is the whole log.
+storage::Offset Partition::tiered_log_start() const {
+  const RemotePartition* const state = remote();
+  if (state == nullptr) return view().start;
+  return state->has_records() ? state->start : std::max(state->start, view().start);
 }
 
 void Partition::changed() {

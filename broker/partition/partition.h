@@ -20,6 +20,7 @@ namespace braid::broker {
 class Partition;
 class HostedReplica;
 class HostedStore;
+struct RemotePartition;
 
 /// Wants to know when a partition has news: records became visible, its start moved, or it is gone. Ends its interest
 /// by being destroyed. The lane's.
@@ -107,7 +108,18 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   /// read_committed readers see the records below it. After DeleteRecords it may be below the log start.
   storage::Offset last_stable_offset() const;
 
-  /// In a schedule topic, retention keeps the records from this offset on. It is 0 until the scheduler has set it.
+  /// The log start that clients see. In a tiered topic it may be below or above view().start, the local start.
+  storage::Offset log_start() const { return settings().remote == nullptr ? view().start : tiered_log_start(); }
+  /// The committed remote state, which is valid until the metadata changes. Null if there is none.
+  const RemotePartition* remote() const;
+  /// The bytes of all batches that were appended since the partition was opened.
+  std::int64_t appended_bytes() const { return appended_bytes_; }
+  /// The log start that tiering should commit for a mirrored partition.
+  storage::Offset requested_start() const { return requested_start_; }
+  void request_start(storage::Offset start) { requested_start_ = start; }
+
+  /// In a schedule topic or a tiered topic, retention keeps the records from this offset on. It is 0 until the
+  /// scheduler or the tiering service has set it.
   storage::Offset retained_from() const { return retained_from_; }
   void set_retained_from(storage::Offset offset) { retained_from_ = offset; }
 
@@ -124,10 +136,12 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
  private:
   friend class PartitionRegistry;
   friend class HostedReplica;
+  friend class HostedStore;
   using CommitWaiters = boost::intrusive::list<CommitWaiter, boost::intrusive::base_hook<CommitWaiter::CommitHook>,
                                                boost::intrusive::constant_time_size<false>>;
   using Followers = boost::intrusive::list<Follower, boost::intrusive::constant_time_size<false>>;
 
+  storage::Offset tiered_log_start() const;
   void release_commit_waiters(storage::Offset end);
   void fail_commit_waiters(const boost::system::error_code& error);
 
@@ -140,6 +154,8 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   CommitWaiters commit_waiters_;  // by offset
   storage::Offset high_watermark_;
   storage::Offset retained_from_{0};
+  storage::Offset requested_start_{0};
+  std::int64_t appended_bytes_ = 0;
   ProducerTable producers_;
   storage::FlushCount flush_count_;
   std::unique_ptr<Deadline> sync_due_;

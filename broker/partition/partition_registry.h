@@ -19,6 +19,7 @@
 
 namespace braid::broker {
 
+class RemoteReader;
 class ReplicationHooks;
 class StoreSet;
 
@@ -33,6 +34,11 @@ class PartitionRegistry {
 
   LaneServices& lane() const { return lane_; }
   StoreSet& stores() const { return stores_; }
+
+  /// Reads the remote records of tiered partitions. Null if the broker has no object store. Any thread.
+  RemoteReader* remote_reader() const { return remote_reader_; }
+  /// Precedes startup. The reader must stay alive while the loops run.
+  void set_remote_reader(RemoteReader* reader) { remote_reader_ = reader; }
 
   /// Null if the partition is not open here.
   Partition* find(const storage::TopicId& topic, std::int32_t index);
@@ -101,6 +107,7 @@ class PartitionRegistry {
   storage::TopicId local_topic_;
   std::vector<LeadershipListener*> listeners_;
   TopicCounters counters_;
+  RemoteReader* remote_reader_ = nullptr;
 };
 
 }  // namespace braid::broker

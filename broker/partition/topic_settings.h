@@ -17,6 +17,8 @@ namespace braid::broker {
 
 enum class ReplicationMode : std::uint8_t;
 struct MirrorState;
+struct RemoteTopic;
+struct TieringSettings;
 
 /// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
 struct ViewSettings {
@@ -52,6 +54,8 @@ struct TopicSettings {
   storage::Durability durability = storage::Durability::kSynced;  // what the high watermark waits for
   bool deletes = true;                                            // cleanup.policy holds delete
   std::shared_ptr<const MirrorState> mirror = {};                 // null unless the topic is or was mirrored
+  std::shared_ptr<const TieringSettings> tiering = {};            // null unless remote.storage.enable is true
+  std::shared_ptr<const RemoteTopic> remote = {};                 // null until a tiered topic has a generation
 };
 
 /// Values were checked when they were set. `broker` gives what the topic does not say.

@@ -8,13 +8,19 @@
 
 #include "broker/partition/store_set.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/service/tiering.h"
+#include "broker/tiering/store/object_store.h"
 #include "protocol/messages/header_request.h"
 
 namespace braid::broker {
 namespace {
 
-Config config_of(const std::vector<std::pair<std::string, std::string>>& settings) {
+Config config_of(const std::vector<std::pair<std::string, std::string>>& settings, const ObjectStore* objects) {
   Config config;
+  if (objects != nullptr) {
+    config.set({"remote.log.storage.system.enable", "true", ConfigOrigin::kCommandLine, "test"});
+    config.set({"remote.storage.url", objects->url(), ConfigOrigin::kCommandLine, "test"});
+  }
   for (const auto& [key, value] : settings) config.set({key, value, ConfigOrigin::kCommandLine, "test"});
   return config;
 }
@@ -49,8 +55,9 @@ class TestNode::Sink final : public ReplySink {
   std::vector<std::uint64_t> effects;
 };
 
-TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes)
-    : config_(config_of(settings)),
+TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes,
+                   std::shared_ptr<ObjectStore> objects)
+    : config_(config_of(settings, objects.get())),
       opened_(volumes != nullptr ? *volumes : posix_volumes(), small_storage(config_), config_, clock_),
       request_bytes_(static_cast<std::size_t>(config_.integer("queued.max.request.bytes"))),
       fetch_bytes_(static_cast<std::size_t>(config_.integer("fetch.memory.bytes"))),
@@ -63,7 +70,8 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
               .authentication = authentication_,
               .facts = facts_,
               .request_bytes = request_bytes_,
-              .fetch_bytes = fetch_bytes_},
+              .fetch_bytes = fetch_bytes_,
+              .object_store = std::move(objects)},
              [] {}),
       dispatcher_(served_apis(), facts_, parts_.node),
       sink_(std::make_shared<Sink>()),
@@ -84,6 +92,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
     parts_.transactions.start();
     parts_.share_coordinator.start();
     parts_.schedules.start();
+    parts_.tiering->start();
     parts_.directories.start_cleaning([this] { parts_.renew(); });
     parts_.directories.placement().resume_moves();
   });
@@ -98,6 +107,7 @@ void TestNode::close() {
 
 void TestNode::stop() {
   parts_.directories.stop_cleaning();
+  parts_.tiering->stop();
   parts_.workers.stop();
   parts_.stores.stop();
 }

@@ -28,6 +28,9 @@ class TestNode {
   TestNode(const Settings& settings, storage::LogStore* store) : TestNode(settings, store, nullptr) {}
   /// On the directories of log.dirs, with small log files. The volumes must outlive it.
   TestNode(const Settings& settings, Volumes& volumes) : TestNode(settings, nullptr, &volumes) {}
+  /// With tiered storage in `objects`. The keys remote.log.storage.system.enable and remote.storage.url are added.
+  TestNode(const Settings& settings, Volumes& volumes, std::shared_ptr<ObjectStore> objects)
+      : TestNode(settings, nullptr, &volumes, std::move(objects)) {}
   ~TestNode();
   TestNode(const TestNode&) = delete;
   TestNode& operator=(const TestNode&) = delete;
@@ -36,6 +39,7 @@ class TestNode {
   void close();
 
   Node& node() { return parts_.node; }
+  NodeParts& parts() { return parts_; }
   BrokerFacts& facts() { return facts_; }
 
   /// One request, from its api key on; what became of it.
@@ -61,7 +65,8 @@ class TestNode {
  private:
   class Sink;
 
-  TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes);
+  TestNode(const Settings& settings, storage::LogStore* store, Volumes* volumes,
+           std::shared_ptr<ObjectStore> objects = nullptr);
 
   void stop();
 

@@ -15,8 +15,9 @@ enum class FeatureLevel : std::int16_t {
   kFaultRecovery = 1,  // safety rules 11 to 13 of docs/decisions/replication.md
   kMigration = 2,      // what docs/upgrading.md lists for level 2
   kScheduling = 3,     // what docs/upgrading.md lists for level 3
+  kTiering = 4,        // tiered storage
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kScheduling;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kTiering;
 
 }  // namespace braid::broker

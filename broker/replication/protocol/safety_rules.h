@@ -18,6 +18,8 @@ struct ReplicaLogView {
   std::span<const storage::EpochStart> epochs = {};  // the last one may have no records
   storage::Offset compacted_end = {};                // this replica's compaction has passed the records below it
   bool is_compacted = false;                         // by the topic's policy, now or earlier
+  storage::Offset remote_end = {};                   // of a tiered partition, as committed
+  storage::LeaderEpoch remote_epoch{-1};             // of the record before `remote_end`; -1: unknown
 
   storage::LeaderEpoch last_epoch() const { return epochs.empty() ? storage::LeaderEpoch{-1} : epochs.back().epoch; }
   /// The epoch in which the record at `offset` was or will be written. The log must have an epoch.

@@ -1,0 +1,79 @@
+#include "broker/tiering/manifest/object_keys.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <charconv>
+
+#include "broker/tiering/manifest/limits.h"
+
+namespace braid::broker {
+namespace {
+
+/// Reads a number and the separator after it. The caller detects errors by formatting the result again.
+template <class Number>
+Number take_name_field(std::string_view& text, int base) {
+  Number number = 0;
+  const char* const stop = std::from_chars(text.data(), text.data() + text.size(), number, base).ptr;
+  text.remove_prefix(std::min(text.size(), static_cast<std::size_t>(stop - text.data()) + 1));
+  return number;
+}
+
+}  // namespace
+
+std::string cluster_folder(std::string_view cluster_id) {
+  std::string folder;
+  for (const char each : cluster_id) {
+    const bool is_plain = (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
+                          (each >= '0' && each <= '9') || each == '-' || each == '_';
+    folder += is_plain ? std::string(1, each) : fmt::format("={:02x}", static_cast<unsigned char>(each));
+  }
+  return folder + '/';
+}
+
+std::string generation_folder(std::string_view cluster_id, const protocol::Uuid& topic,
+                              const protocol::Uuid& generation) {
+  return fmt::format("{}{}/{}/", cluster_folder(cluster_id), protocol::to_text(topic), protocol::to_text(generation));
+}
+
+std::string partition_folder(std::string_view generation_folder, std::int32_t index) {
+  return fmt::format("{}{}/", generation_folder, index);
+}
+
+std::string key_in_folder(std::string_view folder, const ObjectName& name) {
+  const UploadId& upload = name.upload;
+  const std::string id = fmt::format("{:010}-{}-{:016x}-{:016x}", upload.sequence, upload.leader_epoch.value,
+                                     upload.writer, upload.random);
+  if (name.kind == ObjectName::Kind::kManifest) return fmt::format("{}{}.manifest", folder, id);
+  const std::string stem = fmt::format("{}{:020}-{:020}-{}", folder, name.begin.value, name.end.value, id);
+  return name.kind == ObjectName::Kind::kPage ? fmt::format("{}.{}.page", stem, int{name.level}) : stem + ".records";
+}
+
+std::string manifest_key(std::string_view folder, const UploadId& upload) {
+  return key_in_folder(folder, {.kind = ObjectName::Kind::kManifest, .upload = upload});
+}
+
+std::optional<ObjectName> parse_object_name(std::string_view key) {
+  const std::string_view last_part = key.substr(key.rfind('/') + 1);
+  std::string_view rest = last_part;
+  ObjectName name;
+  if (rest.ends_with(".manifest")) {
+    name.kind = ObjectName::Kind::kManifest;
+  } else {
+    name.begin.value = take_name_field<std::int64_t>(rest, 10);
+    name.end.value = take_name_field<std::int64_t>(rest, 10);
+    if (name.begin.value < 0 || name.end <= name.begin) return std::nullopt;
+  }
+  name.upload.sequence = take_name_field<std::int64_t>(rest, 10);
+  name.upload.leader_epoch.value = take_name_field<std::int32_t>(rest, 10);
+  name.upload.writer = take_name_field<std::uint64_t>(rest, 16);
+  name.upload.random = take_name_field<std::uint64_t>(rest, 16);
+  if (rest.ends_with(".page")) {
+    name.kind = ObjectName::Kind::kPage;
+    name.level = take_name_field<std::uint8_t>(rest, 10);
+    if (name.level == 0 || name.level > kManifestLevelMax) return std::nullopt;
+  }
+  if (name.upload.sequence <= 0 || key_in_folder({}, name) != last_part) return std::nullopt;
+  return name;
+}
+
+}  // namespace braid::broker
