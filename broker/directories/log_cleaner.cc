@@ -13,6 +13,8 @@
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/rules/commit_rules.h"
+#include "storage/cleaner/limits.h"
 
 namespace braid::broker {
 
@@ -59,7 +61,15 @@ protocol::Result<void> LogCleaner::on_lane(const std::function<void()>& job) {
   return protocol::ok();
 }
 
+void LogCleaner::measure_disk() {
+  if (!has_tiered_topics_) return is_nearly_full_.store(false);
+  const auto space = store_.parts().relocation->relocated_files().file_system().space();
+  is_nearly_full_ =
+      space.has_value() && space->available_bytes < space->total_bytes / 100 * (100 - storage::kEagerDiskPercent);
+}
+
 protocol::Result<void> LogCleaner::pause(std::int64_t duration_ms) {
+  if (duration_ms >= storage::kCleanerTickMsMin) measure_disk();
   std::unique_lock lock(signals_->mutex);
   if (duration_ms > 0)
     signals_->changed.wait_for(lock, std::chrono::milliseconds(duration_ms), [this] { return signals_->stopping; });
@@ -78,8 +88,12 @@ void LogCleaner::report(Severity severity, const std::string& message) {
 storage::CleanerSettings LogCleaner::settings() {
   const auto image = metadata_.image();
   const Config& config = *image->broker;
+  has_tiered_topics_ = image->tiered.size() > 0;
+  // Uploaded records should leave a nearly full disk soon after their commit.
+  constexpr std::int64_t kNearlyFullIntervalMs = 5000;
+  const std::int64_t interval_ms = config.integer("log.retention.check.interval.ms");
   return {.initial_delay_ms = config.integer("log.initial.task.delay.ms"),
-          .retention_interval_ms = config.integer("log.retention.check.interval.ms"),
+          .retention_interval_ms = is_nearly_full_ ? std::min(interval_ms, kNearlyFullIntervalMs) : interval_ms,
           .backoff_ms = config.integer("log.cleaner.backoff.ms"),
           .grace_ms = config.integer("log.cleaner.grace.ms"),
           .compaction_enabled = parse_boolean(config.text("log.cleaner.enable")).value_or(true),
@@ -96,6 +110,7 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
   if (partition->settings().schedule && partition->is_writable())
     return Cleanable{partition->settings().cleaning, stable_end, true, partition->high_watermark(),
                      partition->retained_from()};
+  if (partition->settings().tiering) return tiered_cleanable(*partition, stable_end);
   if (!is_internal_topic(partition->topic().name))
     return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};
   // The live records of an internal partition are rewritten by its leader, unless an open transaction or a missing
@@ -104,6 +119,27 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
       !partition->producers().first_unstable_offset())
     return std::nullopt;
   return Cleanable{{}, stable_end, false};
+}
+
+storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& partition,
+                                                             storage::Offset stable_end) const {
+  const TieringSettings& tiering = *partition.settings().tiering;
+  const RemotePartition* const remote = partition.remote();
+  Cleanable local{partition.settings().cleaning, stable_end, partition.is_writable(), partition.high_watermark(),
+                  local_deletion_end(remote, tiering)};
+  // A single broker applies its metadata before that is durable, so the tiering service says what is.
+  if (!partition.topic().replicated) local.retained_from = std::min(local.retained_from, partition.retained_from());
+  if (!tiering.copy_disabled) {
+    local.policy.retention_ms = tiering.local_retention_ms;
+    local.policy.retention_bytes = tiering.local_retention_bytes;
+  }
+  // A follower does this too, because its leader's disk may have space.
+  if (is_nearly_full_ && remote != nullptr && partition.view().start < remote->end) {
+    local.policy.retention_bytes = 0;
+    local.applies_retention = true;
+    local.retained_from = std::min(local.retained_from, remote->end);
+  }
+  return local;
 }
 
 storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionKey& key, storage::Offset begin,

@@ -42,6 +42,7 @@ void add_groups(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   add_group_counts(snapshot, page);
   add_share_metrics(snapshot.share, page);
   if (snapshot.schedule != nullptr) add_schedule_metrics(*snapshot.schedule, page);
+  if (snapshot.tiering != nullptr) add_tiering_metrics(*snapshot.tiering, page);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numgroups", "consumer groups").add(snapshot.group_count);
   page.gauge("kafka_coordinator_group_groupmetadatamanager_numoffsets", "committed offsets of all groups")
       .add(snapshot.committed_offsets);

@@ -15,6 +15,7 @@
 #include "broker/http/replication_figures.h"
 #include "broker/http/schedule_metrics.h"
 #include "broker/http/share_metrics.h"
+#include "broker/http/tiering_metrics.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
 #include "broker/metrics/request_counters.h"
@@ -133,6 +134,7 @@ struct MetricsSnapshot {
   TransactionFigures transactions;
   ShareFigures share;
   std::shared_ptr<const ScheduleFigures> schedule;  // may be null
+  std::shared_ptr<const TieringStatus> tiering;     // may be null
   QuorumFigures quorum;
   std::shared_ptr<const MirrorReport> mirror;  // null without a source
   std::vector<DirectoryFigures> directories;

@@ -122,6 +122,7 @@ asio::awaitable<void> add_all_groups(const Node& node, std::shared_ptr<MetricsSn
   if (snapshot->detail != MetricsDetail::kBroker) co_await watermarks.load();
   snapshot->share = share_figures(node, snapshot->detail != MetricsDetail::kBroker ? &watermarks : nullptr);
   snapshot->schedule = schedule_figures(node);
+  snapshot->tiering = tiering_figures(node);
   const auto logs = node.groups.logs();
   Turn turn;
   for (const auto& log : logs) {

@@ -44,9 +44,6 @@ std::int64_t number_in_force(ConfigResource type, std::string_view key, const Ow
 // -- what the table of keys can't say
 
 Reason topic_reason(const OwnConfigs& own, const Config& broker) {
-  if (const auto remote = own.find("remote.storage.enable");
-      remote != own.end() && parse_boolean(remote->second) == true)
-    return "remote.storage.enable must be false: tiered storage is not supported";
   constexpr std::string_view kLeast = "min.compaction.lag.ms";
   constexpr std::string_view kMost = "max.compaction.lag.ms";
   if (!own.contains(kLeast) && !own.contains(kMost)) return std::nullopt;

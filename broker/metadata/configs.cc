@@ -9,6 +9,7 @@
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/schedule_rules.h"
+#include "broker/metadata/tiering_rules.h"
 #include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
@@ -68,6 +69,8 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (auto error = schedule_config_error(*image, wish.name, changed.configs))
+    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
+  if (auto error = tiering_config_error(*image, wish.name, changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   if (auto error = view_config_error(*image, wish.name, changed.configs))
     changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};

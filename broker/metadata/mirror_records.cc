@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/metadata/limits.h"
+#include "broker/metadata/tiering_records.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_mirror.h"
 
@@ -57,6 +58,7 @@ protocol::Result<std::optional<TopicImage>> replay_mirror(protocol::Reader& in, 
   std::optional<TopicImage> topic = *before;
   topic->settings = with_mirror_state(derive_topic_settings(topic->configs, *image.broker),
                                       std::make_shared<const MirrorState>(std::move(state)));
+  topic->settings = with_remote_state(topic->settings, before->settings->remote);
   return topic;
 }
 

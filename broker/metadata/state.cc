@@ -7,6 +7,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/security_image.h"
+#include "broker/metadata/tiering_records.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_cluster.h"
 #include "protocol/messages/meta_config.h"
@@ -45,6 +46,12 @@ std::shared_ptr<const Config> altered(std::shared_ptr<const Config> beneath, std
   return config;
 }
 
+/// Newly derived settings, with the state that other records than configuration have given the topic.
+std::shared_ptr<const TopicSettings> with_state_of(const TopicSettings& before,
+                                                   std::shared_ptr<const TopicSettings> derived) {
+  return with_remote_state(with_mirror_state(std::move(derived), before.mirror), before.remote);
+}
+
 }  // namespace
 
 MetadataState::MetadataState(const Config& started_with)
@@ -55,6 +62,7 @@ MetadataState::MetadataState(const Config& started_with)
   image_->node_id = static_cast<std::int32_t>(started_with.integer("node.id"));
   image_->cluster = std::make_shared<ClusterImage>();
   image_->security = std::make_shared<SecurityImage>();
+  image_->tiering = std::make_shared<TieringImage>();
 }
 
 Result<void> MetadataState::replay(protocol::ByteView record) {
@@ -95,6 +103,9 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
       if (topic) put(*std::move(topic));
       return protocol::ok();
     }
+    case MetadataType::kRemoteStore:
+    case MetadataType::kRemoteTopic:
+      return replay_tiering(type, in);
     case MetadataType::kProducerIds: {
       protocol::MetaProducerIdsData ids;
       TRY_DO(protocol::decode(in, kVersion, arena, ids));
@@ -119,8 +130,13 @@ MetadataImage& MetadataState::changed_image() {
 void MetadataState::put(TopicImage topic) {
   changed_topics_.insert(topic.id);
   MetadataImage& image = changed_image();
-  if (const TopicImage* before = image.find(topic.id))
+  if (const TopicImage* before = image.find(topic.id)) {
     image.partition_count -= static_cast<std::size_t>(before->partition_count);
+    const auto& remote = before->settings->remote;
+    if (remote && (!topic.settings->remote || topic.settings->remote->generation != remote->generation))
+      end_generation(*before);
+    if (before->settings->tiering && !topic.settings->tiering) image.tiered.erase(topic.name);
+  }
   image.partition_count += static_cast<std::size_t>(topic.partition_count);
   const auto shared = std::make_shared<const TopicImage>(std::move(topic));
   image.by_name.put(shared);
@@ -128,6 +144,23 @@ void MetadataState::put(TopicImage topic) {
   image.by_metric_name.put(shared);
   if (shared->settings->view) image.views.put(shared);
   if (shared->settings->schedule) image.schedules.put(shared);
+  if (shared->settings->tiering) image.tiered.put(shared);
+}
+
+void MetadataState::end_generation(const TopicImage& topic) {
+  MetadataImage& image = changed_image();
+  image.tiering = with_ended_generation(*image.tiering, topic);
+}
+
+Result<void> MetadataState::replay_tiering(MetadataType type, Reader& in) {
+  if (type == MetadataType::kRemoteStore) {
+    TRY(auto tiering, replay_remote_store(in, *image_->tiering));
+    changed_image().tiering = std::move(tiering);
+    return protocol::ok();
+  }
+  TRY(std::optional<TopicImage> topic, replay_remote_topic(in, *image_, cluster_id_));
+  if (topic) put(*std::move(topic));
+  return protocol::ok();
 }
 
 Result<void> MetadataState::replay_topic(Reader& in, Arena& arena) {
@@ -158,7 +191,9 @@ Result<void> MetadataState::replay_removal(Reader& in, Arena& arena) {
   changed_topics_.insert(topic->id);
   if (topic->settings->view) image.views.erase(topic->name);
   if (topic->settings->schedule) image.schedules.erase(topic->name);
+  if (topic->settings->tiering) image.tiered.erase(topic->name);
   image.by_metric_name.erase(topic->name);
+  if (topic->settings->remote) end_generation(*topic);
   return protocol::ok();
 }
 
@@ -172,7 +207,7 @@ Result<void> MetadataState::replay_config(Reader& in, Arena& arena) {
     if (before == nullptr) return protocol::ok();
     TopicImage topic = *before;
     take(said, topic.configs);
-    topic.settings = with_mirror_state(settings_of(topic.configs), topic.settings->mirror);
+    topic.settings = with_state_of(*topic.settings, settings_of(topic.configs));
     put(std::move(topic));
     return protocol::ok();
   }
@@ -206,7 +241,7 @@ void MetadataState::settle() {
   const auto topics = image.by_name;
   for (const auto& topic : topics) {
     TopicImage changed = *topic;
-    changed.settings = with_mirror_state(settings_of(changed.configs), topic->settings->mirror);
+    changed.settings = with_state_of(*topic->settings, settings_of(changed.configs));
     put(std::move(changed));
   }
 }
@@ -225,6 +260,7 @@ std::vector<MetadataRecord> MetadataState::all_records() const {
       records.push_back(std::move(record));
     if (const auto& mirror = topic->settings->mirror) append_mirror_records(topic->id, *mirror, records);
   }
+  append_tiering_records(*image_, records);
   append_cluster_records(*image_, records);
   return records;
 }

@@ -13,6 +13,7 @@
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/schedule_rules.h"
+#include "broker/metadata/tiering_rules.h"
 #include "broker/metadata/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
@@ -135,6 +136,8 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   if (auto error = feature_level_config_error(*image, wanted.configs))
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (auto error = view_config_error(*image, wanted.name, wanted.configs))
+    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
+  if (auto error = tiering_config_error(*image, wanted.name, wanted.configs))
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.mirror != nullptr && wanted.configs.contains("schedule.target"))
     return topic_error(ErrorCode::kInvalidConfig,

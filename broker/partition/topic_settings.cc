@@ -8,6 +8,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "broker/config/value.h"
 #include "broker/partition/queue_format_setting.h"
+#include "broker/tiering/manifest/remote_state.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -38,8 +39,11 @@ class Values {
     const auto split = split_list(items);
     return std::ranges::find(split, item) != split.end();
   }
-  /// A schedule topic deletes its records where the broker's default would compact them.
-  bool compacts() const { return list_holds("cleanup.policy", "compact") && !given("schedule.target"); }
+  bool is_true(std::string_view key) const { return parse_boolean(text(key)).value_or(false); }
+  /// A schedule topic or a tiered topic deletes its records where the broker's default would compact them.
+  bool compacts() const {
+    return list_holds("cleanup.policy", "compact") && !given("schedule.target") && !is_true("remote.storage.enable");
+  }
   bool deletes() const {
     return list_holds("cleanup.policy", "delete") || (list_holds("cleanup.policy", "compact") && !compacts());
   }
@@ -112,6 +116,29 @@ std::optional<ScheduleSettings> schedule_settings(const Values& values) {
                           values.integer("schedule.max.delay.ms")};
 }
 
+/// The broker's default may exceed a topic's total retention, and then that applies.
+std::int64_t local_retention(std::int64_t local, std::int64_t total) {
+  constexpr std::int64_t kAsTotal = -2;
+  return local == kAsTotal || (total >= 0 && (local < 0 || local > total)) ? total : local;
+}
+
+std::shared_ptr<const TieringSettings> tiering_settings(const Values& values) {
+  if (!values.is_true("remote.storage.enable")) return nullptr;
+  const std::int64_t local_ms = local_retention(values.integer("local.retention.ms"), values.integer("retention.ms"));
+  const std::int64_t local_bytes =
+      local_retention(values.integer("local.retention.bytes"), values.integer("retention.bytes"));
+  const std::int64_t lag_ms = values.integer("remote.copy.lag.ms");
+  const std::int64_t lag_bytes = values.integer("remote.copy.lag.bytes");
+  return std::make_shared<const TieringSettings>(
+      TieringSettings{.local_retention_ms = local_ms,
+                      .local_retention_bytes = local_bytes,
+                      .copy_lag_ms = lag_ms < 0 ? local_ms : lag_ms,
+                      .copy_lag_bytes = lag_bytes < 0 ? local_bytes : lag_bytes,
+                      .upload_bytes = values.integer("remote.upload.bytes"),
+                      .upload_ms = values.integer("remote.upload.ms"),
+                      .copy_disabled = values.is_true("remote.log.copy.disable")});
+}
+
 storage::FlushSettings flush_settings(const Values& values, const Config& broker) {
   constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
   storage::FlushSettings flush;
@@ -174,6 +201,7 @@ std::shared_ptr<const TopicSettings> derive_topic_settings(const OwnConfigs& own
   settings->durability = storage::durability_of(settings->flush);
   settings->cleaning = cleaning_policy(values);
   settings->deletes = values.deletes();
+  settings->tiering = tiering_settings(values);
   return settings;
 }
 

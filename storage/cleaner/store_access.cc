@@ -50,7 +50,7 @@ bool StoreAccess::exists(const SurveyedPartition& partition) const {
 bool StoreAccess::is_current(const SurveyedPartition& partition) const {
   if (!exists(partition)) return false;
   const auto cleanable = host_.cleanable(partition.entry.key);
-  return cleanable && cleanable->policy == partition.configured;
+  return cleanable && cleanable->policy == partition.configured && cleanable->retained_from >= partition.retained_from;
 }
 
 void StoreAccess::refresh(SurveyedPartition& partition) const {

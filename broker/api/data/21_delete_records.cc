@@ -3,9 +3,11 @@
 // - -1 means the high watermark; above it, or below -1: OFFSET_OUT_OF_RANGE. At or below the log start nothing changes.
 // - The answer carries the log start, once that is on the disk; -1 beside an error.
 // - In a cluster it also waits until the in-sync replicas have that log start, or fails with REQUEST_TIMED_OUT.
+// - A tiered partition commits its log start in the metadata first, which needs no object store.
 // - A topic that is compacted and nothing else: POLICY_VIOLATION. An internal one: INVALID_TOPIC_EXCEPTION.
 #include "broker/api/handlers.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -18,6 +20,7 @@
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/write_retry.h"
+#include "broker/tiering/service/tiering.h"
 #include "protocol/messages/21_delete_records.h"
 #include "storage/errors.h"
 
@@ -59,7 +62,20 @@ ErrorCode deletion_error(const TopicImage& topic, const Partition& partition, Of
   return start.value < 0 || start > partition.high_watermark() ? ErrorCode::kOffsetOutOfRange : ErrorCode::kNone;
 }
 
-boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked asked) {
+/// Resolves -1 in a request for a tiered partition, and notes the log start to commit if the request is valid.
+void plan_tiered_start(Node& node, const TopicImage* topic, Asked& asked, std::vector<LogStartChange>& changes) {
+  if (topic == nullptr || topic->settings->tiering == nullptr || is_read_only_mirror(*topic)) return;
+  const auto found = find_replica(node.registry, topic, asked.partition_index);
+  if (found.has_error()) return;
+  const Partition& partition = **found;
+  if (asked.offset == kHighWatermark) asked.offset = partition.high_watermark().value;
+  const Offset start{asked.offset};
+  if (deletion_error(*topic, partition, start) == ErrorCode::kNone && start > partition.log_start())
+    changes.push_back({topic->id, asked.partition_index, partition.leader_epoch(), start});
+}
+
+/// `uncommitted` is the error for a tiered partition whose log start has not been committed.
+boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked asked, ErrorCode uncommitted) {
   Cut cut;
   cut.told.partition_index = asked.partition_index;
   if (topic != nullptr && (topic->settings->view || is_read_only_mirror(*topic))) {
@@ -72,6 +88,8 @@ boost::asio::awaitable<Cut> cut(Node& node, const TopicImage* topic, const Asked
     TRY(Partition* const partition, find_replica(node.registry, topic, asked.partition_index));
     if (start.value == kHighWatermark) start = partition->high_watermark();
     refusal = deletion_error(*topic, *partition, start);
+    if (refusal == ErrorCode::kNone && partition->settings().tiering != nullptr && partition->log_start() < start)
+      refusal = uncommitted;
     if (refusal != ErrorCode::kNone) return {};
     const auto trimmed = partition->store().trim(*partition, start);
     // Nothing was to do, but what another request began may not be on the disk yet.
@@ -95,7 +113,7 @@ void finish(Node& node, const TopicImage* topic, Told& told, StoreMask failed) {
   if (partition == nullptr)
     return refuse(told, failed != 0 ? ErrorCode::kKafkaStorageError : ErrorCode::kUnknownTopicOrPartition);
   if ((failed & partition->store().mask()) != 0) return refuse(told, ErrorCode::kKafkaStorageError);
-  told.low_watermark = partition->view().start.value;
+  told.low_watermark = partition->log_start().value;
 }
 
 boost::asio::awaitable<void> await_followers(PartitionRegistry& registry, const TopicImage* topic, Told& told,
@@ -105,7 +123,8 @@ boost::asio::awaitable<void> await_followers(PartitionRegistry& registry, const 
     const auto led = find_led_replica(registry, topic, told.partition_index, -1);
     if (led.has_error()) co_return refuse(told, to_kafka(led.error()));
     const HostedReplica* const replica = (*led)->replica();
-    if (replica == nullptr || replica->watermarks().low_watermark.value >= told.low_watermark) co_return;
+    const Offset local_start = std::min(Offset{told.low_watermark}, (*led)->view().start);
+    if (replica == nullptr || replica->watermarks().low_watermark >= local_start) co_return;
     if (registry.lane().clock().now() >= deadline) co_return refuse(told, ErrorCode::kRequestTimedOut);
     co_await registry.lane().moved_by(registry.lane().clock().now() + kPollInterval);
   }
@@ -117,16 +136,25 @@ boost::asio::awaitable<void> delete_records(Node& node, std::unique_ptr<KeptRequ
   std::vector<std::vector<Told>> told(topics.size());
   StorePositions positions;
   const protocol::Instant deadline = node.clock.now() + std::chrono::milliseconds(request->message.timeout_ms);
+  std::vector<std::vector<Asked>> permitted(topics.size());
+  std::vector<LogStartChange> tiered_starts;
   for (std::size_t i = 0; i < topics.size(); ++i) {
-    const TopicImage* const topic = image->find(topics[i].name);
     const bool authorized =
         request->client.permissions.authorize(AclOperation::kDelete, topic_resource(topics[i].name));
     for (const Asked& asked : topics[i].partitions) {
-      if (!authorized) {
+      if (authorized) {
+        plan_tiered_start(node, image->find(topics[i].name), permitted[i].emplace_back(asked), tiered_starts);
+      } else {
         told[i].push_back({asked.partition_index, kNoLowWatermark, ErrorCode::kTopicAuthorizationFailed});
-        continue;
       }
-      const Cut begun = co_await cut(node, topic, asked);
+    }
+  }
+  const protocol::Result<void> committed = co_await node.tiering.commit_starts(std::move(tiered_starts));
+  const ErrorCode uncommitted =
+      committed.has_error() ? commit_error_code(committed.error()) : ErrorCode::kNotLeaderOrFollower;
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    for (const Asked& asked : permitted[i]) {
+      const Cut begun = co_await cut(node, image->find(topics[i].name), asked, uncommitted);
       told[i].push_back(begun.told);
       if (begun.store != nullptr) positions.add(*begun.store, begun.position);
     }

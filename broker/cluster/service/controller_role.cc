@@ -29,8 +29,10 @@ MetadataDecision take_office_and_fence(const MetadataImage& image, const BrokerI
 
 bool concerns_controller(const TopicChange& topic) {
   if (topic.after == nullptr) return false;
-  return is_internal_topic(topic.after->name) ||
-         (topic.before != nullptr && topic.before->settings != topic.after->settings);
+  if (is_internal_topic(topic.after->name)) return true;
+  if (topic.before == nullptr || topic.before->settings == topic.after->settings) return false;
+  // Each committed upload replaces the settings of a tiered topic.
+  return topic.after->settings->remote == nullptr || topic.before->configs != topic.after->configs;
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "broker/directories/limits.h"
 #include "broker/directories/placement/directory_choice.h"
 #include "broker/directories/placement/loss_reports.h"
+#include "broker/directories/placement/remote_continuation.h"
 #include "broker/logging/log.h"
 #include "broker/logging/warn_once.h"
 #include "broker/metadata/applied_metadata.h"
@@ -458,6 +459,11 @@ std::vector<Partition*> DirectoryPlacement::open_recorded(const Round& round) {
       const bool is_damaged = directories_return && place.store->parts().directory->lost_synced_data;
       const auto presence = is_damaged ? ReplicaPresence::kReturnedDamaged : ReplicaPresence::kReturned;
       if ((started_ || is_damaged) && !offline_.may_return(key, presence)) continue;
+    }
+    if (!metadata_.clustered() && continue_remote_log(*place.store, *place.stored, *topic, key.second).has_error()) {
+      postponed_.insert(key);
+      work_.fire();
+      continue;
     }
     if (!is_new) producers_.note_opened();
     if (!is_new && directories_return) has_spare_copies_ = true;  // they wait until their partition is served

@@ -6,6 +6,7 @@
 
 #include "broker/metadata/etcd/limits.h"
 #include "broker/metadata/partition_changes.h"
+#include "broker/metadata/tiering_decisions.h"
 #include "broker/metadata/view_rules.h"
 
 namespace braid::broker {
@@ -119,7 +120,9 @@ std::vector<MetadataRecord> records_keeping_replicas(const MetadataState& own, c
       if (auto state = state_keeping_replicas(*topic->partitions.find(index), current, local->node_id))
         changes.set(*topic, index, *std::move(state));
     }
+    append_lost_remote_state(*topic, *shared, records);
   }
+  append_lost_store_state(*local, *shared, records);
   return changes.records(std::move(records));
 }
 

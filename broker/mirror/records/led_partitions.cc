@@ -83,9 +83,11 @@ void LedPartitions::follow_commits(LedPartition& led) const {
     if (partition == nullptr) return;
     led.committed_end = partition->high_watermark().value;
     const storage::Offset start{std::min(led.source_start, led.committed_end)};
-    // If the log has no space for this now, the next call tries again.
-    if (start.value > led.trimmed_to && partition->store().trim(*partition, start).has_value())
-      led.trimmed_to = start.value;
+    if (partition->settings().tiering != nullptr) {
+      partition->request_start(start);
+    } else if (start.value > led.trimmed_to && partition->store().trim(*partition, start).has_value()) {
+      led.trimmed_to = start.value;  // if the log has no space for this now, the next call tries again
+    }
   }
   if (led.source_end < 0) return;
   if (led.awaited_end >= 0 && led.committed_end >= led.awaited_end) {

@@ -53,8 +53,9 @@ std::string adopt_setting(const ConfigKey& key, const client::TopicConfig& their
   if (!follows_source(name) && !(key.own && theirs.set_on_topic)) {
     if (is_same || name.ends_with(".throttled.replicas")) return {};
     const bool is_tiering = name.starts_with("remote.") || name.starts_with("local.retention.");
-    return is_tiering ? "tiered storage is not supported, so all retained records are on local disks"
-                      : "each cluster has its own value";
+    return is_tiering
+               ? "each cluster has its own object store; set remote.storage.enable on the mirrored topic to tier it"
+               : "each cluster has its own value";
   }
   if (is_same && !theirs.set_on_topic) return {};
   if ((name == "flush.messages" || name == "flush.ms") && !theirs.set_on_topic && ours &&

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 #include <vector>
 
 #include "broker/replication/machine/limits.h"
+#include "broker/replication/protocol/recovery_rules.h"
 #include "broker/replication/protocol/resignation.h"
 #include "broker/replication/protocol/safety_rules.h"
 
@@ -50,19 +52,42 @@ void LeaderMachine::start(TrackedReplica& replica) {
       term.followers.push_back({.broker = broker});
   if (term.started) return;
 
-  const ReplicaLogView log = context_.logs.view(replica.key);
-  if (log.last_epoch() > replica.epoch()) return;
-  if (context_.logs.advance(replica.key, {replica.epoch(), log.end}).has_error()) {
-    context_.table.push(ReplicaTable::List::kBlocked, replica);
-    context_.table.push(ReplicaTable::List::kTimed, replica);
-    return;
+  ReplicaLogView log = context_.logs.view(replica.key);
+  if (contradicts_remote_log(log)) {
+    if (!restart_at_remote_end(replica, log)) return;
+    log = context_.logs.view(replica.key);
   }
+  if (log.last_epoch() > replica.epoch()) return;
+  if (context_.logs.advance(replica.key, {replica.epoch(), log.end}).has_error()) return retry_later(replica);
   term.started = true;
   term.start = log.start;
   term.epoch_start = term.end = log.end;
   const storage::LogPosition position = context_.logs.sync(replica.key);
   context_.table.await_fsync(replica, position, true);
   shipper_.epoch_started(position);
+}
+
+void LeaderMachine::retry_later(TrackedReplica& replica) {
+  context_.table.push(ReplicaTable::List::kBlocked, replica);
+  context_.table.push(ReplicaTable::List::kTimed, replica);
+}
+
+bool LeaderMachine::restart_at_remote_end(TrackedReplica& replica, const ReplicaLogView& log) {
+  if (log.start < log.end && !std::exchange(replica.term.has_set_aside, true)) {
+    replica.awaits_files = true;
+    context_.files.set_aside(replica.key, log.start);
+    return false;
+  }
+  // Records that were restored from another cluster may have a higher epoch, which step() then asks for.
+  const storage::LeaderEpoch epoch = std::max(replica.epoch(), storage::LeaderEpoch{log.remote_epoch.value + 1});
+  const storage::Offset start = log.remote_end;
+  if (context_.logs.reset(replica.key, {epoch, start}).has_error()) {
+    retry_later(replica);
+    return false;
+  }
+  replica.damaged_at = kNoReplicaOffset;
+  context_.publish(replica, {start});
+  return true;
 }
 
 std::optional<ReplicaProposal::Kind> LeaderMachine::step(TrackedReplica& replica) {

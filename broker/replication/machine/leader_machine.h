@@ -26,6 +26,9 @@ class LeaderMachine {
   void receive(TrackedReplica& replica, BrokerId peer, const StreamAck& ack);
 
  private:
+  void retry_later(TrackedReplica& replica);
+  /// Saves the log for the operator, and then empties it. Returns false while that is not done.
+  bool restart_at_remote_end(TrackedReplica& replica, const ReplicaLogView& log);
   void open_session(const TrackedReplica& replica, FollowerProgress& follower);
   void announce_log_start(const TrackedReplica& replica, FollowerProgress& follower);
   void move_watermarks(TrackedReplica& replica);

@@ -82,4 +82,13 @@ bool is_divergent(const PartitionState& state, const ReplicaVote& vote) {
   return state.refusal.divergent_epoch >= 0 && vote.adopted_epoch >= state.refusal.divergent_epoch;
 }
 
+bool contradicts_remote_log(const ReplicaLogView& log) {
+  if (log.end < log.remote_end) return true;
+  if (log.remote_epoch.value < 0 || log.epochs.empty()) return false;
+  // The epochs of deleted records may be gone before the log start shows it.
+  if (std::max(log.start, log.epochs.front().start) >= log.remote_end)
+    return log.epochs.front().epoch < log.remote_epoch;
+  return log.epoch_at(storage::Offset{log.remote_end.value - 1}) != log.remote_epoch;
+}
+
 }  // namespace braid::broker

@@ -9,6 +9,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/tiering/manifest/remote_state.h"
 #include "protocol/base/check.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"
@@ -66,8 +67,13 @@ HostedReplica& ShardLogs::replica(const ReplicaKey& key) const {
 ReplicaLogView ShardLogs::view(const ReplicaKey& key) const {
   const Partition& partition = replica(key).partition();
   const storage::PartitionView stored = partition.view();
-  return {stored.start, stored.end, stored.epochs, stored.compacted_end,
-          partition.settings().cleaning.compacts || stored.compacted_end > stored.start};
+  ReplicaLogView log{stored.start, stored.end, stored.epochs, stored.compacted_end,
+                     partition.settings().cleaning.compacts || stored.compacted_end > stored.start};
+  if (const RemotePartition* const remote = partition.remote()) {
+    log.remote_end = remote->end;
+    log.remote_epoch = remote->last_epoch;
+  }
+  return log;
 }
 
 template <class Function>

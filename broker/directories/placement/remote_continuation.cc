@@ -1,0 +1,34 @@
+#include "broker/directories/placement/remote_continuation.h"
+
+#include <algorithm>
+#include <string>
+
+#include "broker/logging/log.h"
+#include "broker/metadata/image.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/tiering/manifest/remote_state.h"
+
+namespace braid::broker {
+
+// A single broker's log has one history, so all that this discards is in the bucket or was deleted.
+protocol::Result<void> continue_remote_log(HostedStore& store, storage::PartitionId stored, const TopicImage& topic,
+                                           std::int32_t index) {
+  const RemotePartition* const remote = topic.settings->remote ? topic.settings->remote->find(index) : nullptr;
+  if (remote == nullptr) return protocol::ok();
+  const storage::PartitionView view = store.log().view(stored);
+  if (view.end >= remote->end) return protocol::ok();
+  storage::LeaderEpoch epoch{remote->last_epoch.value + 1};
+  if (!view.epochs.empty()) epoch = std::max(epoch, storage::LeaderEpoch{view.epochs.back().epoch.value + 1});
+  const storage::Offset old_end = view.end;
+  TRY_DO(store.log().reset(stored, remote->end, epoch));
+  store.tell_writer_soon();
+  log(old_end.value > 0 ? LogLevel::kWarning : LogLevel::kInfo, "tiering",
+      "the local log ended below the remote records, and now continues them",
+      {{"topic", topic.name},
+       {"partition", std::to_string(index)},
+       {"old_end_offset", std::to_string(old_end.value)},
+       {"new_end_offset", std::to_string(remote->end.value)}});
+  return protocol::ok();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,190 @@
+#include "broker/tiering/rules/bucket_tasks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/tiering/rules/limits.h"
+
+namespace braid::broker {
+namespace {
+
+using ListedPageVisitor = std::function<ObjectResult<>(const std::vector<ListedObject>&)>;
+
+ObjectResult<> for_each_listed_page(ObjectStore& store, const std::string& folder, const ListedPageVisitor& visit) {
+  ObjectQuery query{.prefix = folder};
+  do {
+    TRY(ObjectPage page, store.list(query));
+    TRY_DO(visit(page.objects));
+    query.continuation = std::move(page.continuation);
+  } while (!query.continuation.empty());
+  return {};
+}
+
+ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, const std::string& folder,
+                                                      const UploadId& committed) {
+  std::vector<UploadId> suspects;
+  const auto examine = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
+    std::vector<UploadId> manifests;
+    for (const ListedObject& object : objects) {
+      const std::optional<ObjectName> name = parse_object_name(object.key);
+      if (name && name->kind == ObjectName::Kind::kManifest) manifests.push_back(name->upload);
+    }
+    if (suspects.empty()) suspects = find_suspects(manifests, committed, place.writers);
+    return {};
+  };
+  TRY_DO(for_each_listed_page(place.store, folder, examine));
+  return suspects;
+}
+
+/// An update of a log without remote records starts a new list, so it does not depend on the old one.
+ObjectResult<Manifest> previous_manifest(const BucketPlace& place, const UpdatePlan& plan) {
+  const RemotePartition& before = plan.before;
+  if (!before.has_records()) {
+    const bool continues = plan.begin == before.end;
+    return Manifest{.upload = before.manifest,
+                    .start = plan.begin,
+                    .end = plan.begin,
+                    .last_epoch = continues ? before.last_epoch : storage::LeaderEpoch{-1}};
+  }
+  if (plan.manifest != nullptr) return *plan.manifest;
+  const std::string key = manifest_key(place.folder, before.manifest);
+  TRY(const ManifestPointer loaded, load_manifest(place.store, key));
+  if (loaded->end != before.end || loaded->start != before.manifest_start)
+    return object_error(ObjectErrorCause::kDamaged, "read", key, "the manifest has other offsets than the metadata");
+  return *loaded;
+}
+
+ObjectResult<> add_uploaded_objects(const BucketPlace& place, const UpdatePlan& plan, ManifestBuilder& builder,
+                                    const ObjectUploader& upload_object, const std::function<bool()>& has_time,
+                                    RemoteUpdate& update) {
+  const Manifest& manifest = builder.manifest();
+  const auto entry_of = [&](const ObjectSummary& summary) {
+    return entry_of_object(summary, manifest.upload, plan.now_ms);
+  };
+  const auto key_of = [&](const ObjectSummary& summary) {
+    return key_in_folder(place.folder, entry_of(summary).name());
+  };
+  const std::vector<SpanningTransaction> none;
+  storage::Offset next = plan.begin;
+  for (std::size_t count = 0; next < plan.end && count < kObjectsPerUploadMax && (count == 0 || has_time()); ++count) {
+    ObjectResult<StoredObject> stored = upload_object(next, next == manifest.end ? manifest.spanning : none, key_of);
+    if (stored.has_error() && count > 0 && stored.error().cause == ObjectErrorCause::kSource) break;
+    if (stored.has_error()) return stored.error();
+    const ManifestEntry entry = entry_of(stored->summary);
+    builder.add(entry, std::move(stored->open));
+    ++update.uploaded_objects;
+    update.uploaded_bytes += entry.bytes;
+    next = entry.end;
+  }
+  return {};
+}
+
+/// The listed objects and pages of one level do not overlap, and they cover all offsets. An abandoned one therefore
+/// overlaps another, and the manifest is read only for those that do.
+std::vector<ObjectName> find_overlapping(std::vector<ObjectName> names) {
+  std::ranges::sort(names, {}, [](const ObjectName& name) { return std::pair(name.level, name.begin); });
+  std::vector<ObjectName> overlapping;
+  storage::Offset covered_end;
+  for (std::size_t index = 0; index < names.size(); ++index) {
+    const ObjectName& name = names[index];
+    if (index > 0 && names[index - 1].level != name.level) covered_end = {};
+    const bool meets_next =
+        index + 1 < names.size() && names[index + 1].level == name.level && names[index + 1].begin < name.end;
+    if (name.begin < covered_end || meets_next) overlapping.push_back(name);
+    covered_end = std::max(covered_end, name.end);
+  }
+  return overlapping;
+}
+
+/// An upload whose sequence is not above the committed one is committed already, or never will be.
+ObjectResult<> add_abandoned(const BucketPlace& place, const RemotePartition& state, std::vector<ObjectName> names,
+                             std::vector<ObjectName>& garbage) {
+  const std::vector<ObjectName> candidates = find_overlapping(std::move(names));
+  if (candidates.empty()) return {};
+  const ManifestLoader load = caching_manifest_loader(place.store);
+  TRY(const ManifestTree tree, open_manifest_tree(place.folder, state.manifest, load));
+  for (const ObjectName& name : candidates) {
+    if (name.upload.sequence > state.manifest.sequence || name.end > state.end) continue;
+    TRY(const bool is_listed, tree.lists(name));
+    if (!is_listed) garbage.push_back(name);
+  }
+  return {};
+}
+
+}  // namespace
+
+ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan& plan, const UploadId& upload,
+                                      const ObjectUploader& upload_object, const std::function<bool()>& has_time) {
+  const RemotePartition& before = plan.before;
+  if (plan.looks_first) {
+    TRY(std::vector<UploadId> suspects, look_for_suspects(place, manifests_folder(place.folder), before.manifest));
+    if (!suspects.empty()) return UpdateResult{std::move(suspects)};
+  }
+  TRY(Manifest previous, previous_manifest(place, plan));
+  const bool skips_records = plan.begin > previous.end;
+  ManifestBuilder builder(place.store, place.folder, std::move(previous), upload);
+  TRY_DO(builder.raise_start(before.start));
+  RemoteUpdate update{.predecessor = before.manifest};
+  TRY_DO(add_uploaded_objects(place, plan, builder, upload_object, has_time, update));
+  if (!skips_records && !has_gap(before)) {
+    const std::int64_t local_bytes = std::max<std::int64_t>(plan.backlog_bytes_min - update.uploaded_bytes, 0);
+    TRY_DO(builder.expire(plan.retention, local_bytes, plan.now_ms));
+  }
+  TRY_DO(builder.store());
+  update.next = state_of_manifest(before.index, builder.manifest());
+  if (skips_records && update.uploaded_objects > 0) update.next.gap_end = plan.begin;
+  return UpdateResult{{}, std::move(update), std::make_shared<const Manifest>(builder.manifest())};
+}
+
+ObjectResult<SweepResult> run_sweep(const BucketPlace& place, const RemotePartition& state) {
+  SweepResult result{.range = {state.manifest_start, state.manifest.sequence}};
+  std::vector<UploadId> manifests;
+  std::vector<ObjectName> retained;
+  std::vector<ObjectName> garbage;
+  const auto classify = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
+    result.listed_objects += objects.size();
+    for (const ListedObject& object : objects) {
+      const std::optional<ObjectName> name = parse_object_name(object.key);
+      if (!name || key_in_folder(place.folder, *name) != object.key) continue;
+      if (name->kind == ObjectName::Kind::kManifest) {
+        manifests.push_back(name->upload);
+        if (name->upload.sequence <= state.manifest.sequence && name->upload != state.manifest)
+          garbage.push_back(*name);
+      } else if (name->end <= state.manifest_start) {
+        garbage.push_back(*name);
+      } else if (retained.size() < kSweptObjectsMax) {
+        retained.push_back(*name);
+      }
+    }
+    return {};
+  };
+  TRY_DO(for_each_listed_page(place.store, place.folder, classify));
+  result.suspects = find_suspects(manifests, state.manifest, place.writers);
+  if (!result.suspects.empty()) return result;
+  TRY_DO(add_abandoned(place, state, std::move(retained), garbage));
+  std::vector<std::string> keys;
+  keys.reserve(garbage.size());
+  for (const ObjectName& name : garbage) keys.push_back(key_in_folder(place.folder, name));
+  if (!keys.empty()) TRY_DO(place.store.remove(keys));
+  result.deleted_objects = keys.size();
+  return result;
+}
+
+ObjectResult<SweepResult> run_purge(const BucketPlace& place, std::int64_t sequence_max) {
+  SweepResult result;
+  TRY(result.suspects, look_for_suspects(place, place.folder, {.sequence = sequence_max}));
+  if (!result.suspects.empty()) return result;
+  const auto remove_all = [&](const std::vector<ListedObject>& objects) -> ObjectResult<> {
+    std::vector<std::string> keys;
+    keys.reserve(objects.size());
+    for (const ListedObject& object : objects) keys.push_back(object.key);
+    result.deleted_objects += keys.size();
+    if (keys.empty()) return {};
+    return place.store.remove(keys);
+  };
+  TRY_DO(for_each_listed_page(place.store, place.folder, remove_all));
+  result.listed_objects = result.deleted_objects;
+  return result;
+}
+
+}  // namespace braid::broker

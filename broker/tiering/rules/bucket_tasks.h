@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/tiering/rules/tiering_machine.h"
+#include "broker/tiering/rules/writers.h"
+
+/// Carries out the tasks of a TieringMachine on an object store. These functions block and keep no state. None of them
+/// changes the log, so any of them may be abandoned at any point. With `suspects` in its result, a task has done
+/// nothing.
+namespace braid::broker {
+
+/// Where a task works, and whom it trusts.
+struct BucketPlace {
+  ObjectStore& store;
+  std::string folder;  // of the partition, or of the generation that is deleted
+  RemoteWriters writers;
+};
+
+struct StoredObject {
+  ObjectSummary summary;
+  std::vector<SpanningTransaction> open;
+};
+
+/// Stores the next object, from `begin` to at most the plan's end, under the key that `key_of` returns for its summary.
+/// `open` are the transactions that are open at `begin`.
+using ObjectUploader =
+    std::function<ObjectResult<StoredObject>(storage::Offset begin, const std::vector<SpanningTransaction>& open,
+                                             const std::function<std::string(const ObjectSummary&)>& key_of)>;
+
+struct UpdateResult {
+  std::vector<UploadId> suspects = {};
+  RemoteUpdate update = {};
+  ManifestPointer manifest = {};
+};
+
+/// Stores the objects, and then the manifest. After each object it asks `has_time` whether to go on. If an object
+/// other than the first cannot be read from the log, the update ends before it.
+ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan& plan, const UploadId& upload,
+                                      const ObjectUploader& upload_object, const std::function<bool()>& has_time);
+
+struct SweepResult {
+  std::vector<UploadId> suspects = {};
+  SweptRange range = {};
+  std::size_t listed_objects = 0;
+  std::size_t deleted_objects = 0;
+};
+
+/// Deletes what no manifest from the one of `state` on can need. `state` is durably committed, and may be outdated.
+ObjectResult<SweepResult> run_sweep(const BucketPlace& place, const RemotePartition& state);
+
+/// Deletes everything in the folder of a generation that has ended. `sequence_max` is the highest that it committed.
+ObjectResult<SweepResult> run_purge(const BucketPlace& place, std::int64_t sequence_max);
+
+}  // namespace braid::broker

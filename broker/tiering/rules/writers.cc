@@ -1,0 +1,21 @@
+#include "broker/tiering/rules/writers.h"
+
+#include "broker/tiering/rules/limits.h"
+
+namespace braid::broker {
+
+std::vector<UploadId> find_suspects(std::span<const UploadId> manifests, const UploadId& committed,
+                                    const RemoteWriters& writers) {
+  std::vector<UploadId> suspects;
+  for (const UploadId& each : manifests) {
+    if (each == committed || each.writer == kRestoreWriter) continue;
+    const RemoteWriter* const writer = writers.find(each.writer).get();
+    if (writer != nullptr && writer->trust == RemoteWriter::Trust::kAdopted) continue;
+    if (writer == nullptr || each.time_ms > writer->retired_ms || each.sequence - 1 > committed.sequence)
+      suspects.push_back(each);
+    if (suspects.size() == kSuspectManifestsMax) break;
+  }
+  return suspects;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// Partitions are checked at least this often. An idle one takes about 0.2 microseconds.
+inline constexpr std::int64_t kTieringScanIntervalMsMax = 1000;
+/// The metadata history is bounded by a count of appends, so a broker commits its uploads together.
+inline constexpr std::int64_t kTieringCommitIntervalMsMax = 10'000;
+/// A decision must fit into a quarter of the smallest log file, and far below etcd's request limit.
+inline constexpr std::size_t kTieringCommitBytesMax = std::size_t{192} << 10;
+
+/// Bounds each of the two keys for the number of threads.
+inline constexpr std::int64_t kTieringThreadsMax = 256;
+
+/// A write that timed out may still arrive. An ended generation is therefore listed again after this many times
+/// remote.log.manager.task.interval.ms, and forgotten only if it is empty then.
+inline constexpr std::int64_t kPurgeConfirmationIntervals = 10;
+inline constexpr std::size_t kGenerationsPerPurgeCommit = 64;
+/// Reports of suspect manifests and of late objects that wait for a commit. Further ones are dropped.
+inline constexpr std::size_t kTieringReportsMax = 4096;
+
+}  // namespace braid::broker

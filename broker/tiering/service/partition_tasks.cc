@@ -1,0 +1,162 @@
+#include "broker/tiering/service/partition_tasks.h"
+
+#include <utility>
+
+#include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/partition_errc.h"
+#include "broker/partition/read/planned_reads.h"
+#include "broker/runtime/spawn.h"
+#include "broker/tiering/format/object_writer.h"
+#include "broker/tiering/rules/bucket_tasks.h"
+#include "broker/tiering/rules/limits.h"
+#include "storage/errors.h"
+
+namespace braid::broker {
+namespace {
+
+/// What an upload's thread shares with the lane. A read that is still running when the task is cancelled keeps it
+/// alive.
+struct UploadChannel {
+  explicit UploadChannel(std::shared_ptr<TieredPartition> of) : tiered(std::move(of)) {}
+
+  const std::shared_ptr<TieredPartition> tiered;  // only the lane looks into it
+  TaskControl control;
+  protocol::Result<storage::ReadBatches> read;  // the lane's until it signals
+};
+
+boost::asio::awaitable<void> read_for_upload(std::shared_ptr<UploadChannel> channel, storage::ReadRequest request) {
+  const Partition* const partition = channel->tiered->partition;
+  protocol::Result<storage::ReadPlan> plan = make_error_code(PartitionErrc::not_leader);
+  if (partition != nullptr) plan = partition->store().plan_read(*partition, request);
+  if (plan.has_value()) {
+    channel->read = co_await read_on_disk(partition->store(), *std::move(plan));
+  } else {
+    channel->read = plan.error();
+  }
+  // After the epoch has ended, the log may hold other records at these offsets.
+  const Partition* const still_led = channel->tiered->partition;
+  if (still_led == nullptr) {
+    channel->read = make_error_code(PartitionErrc::not_leader);
+  } else if (channel->read.error() == make_error_code(storage::StorageErrc::corrupt)) {
+    still_led->store().report_read_error(*still_led, request.from, channel->read.error());
+  }
+  channel->control.signal();
+}
+
+/// Uploads the objects of one update. It runs on the task's thread, and has the lane read the log.
+struct LogUploader {
+  TieringContext& context;
+  std::shared_ptr<UploadChannel> channel;
+  ObjectStore& store;
+  ObjectContent content;
+
+  protocol::Result<storage::ReadBatches> read(const storage::ReadRequest& request) const {
+    if (channel->control.is_cancelled()) return make_error_code(PartitionErrc::not_leader);
+    boost::asio::io_context& loop = context.lane.loop();
+    post_to(loop, [&loop, shared = channel, request] { spawn(loop, read_for_upload(shared, request)); });
+    if (!channel->control.wait_for_signal()) return make_error_code(PartitionErrc::not_leader);
+    return std::move(channel->read);
+  }
+
+  ObjectResult<StoredObject> operator()(storage::Offset begin, const std::vector<SpanningTransaction>& open,
+                                        const std::function<std::string(const ObjectSummary&)>& key_of) {
+    content.begin = begin;
+    content.open = open;
+    const auto writer = ObjectWriter::measure(content, [this](const auto& request) { return read(request); });
+    if (writer.has_error()) return ObjectError{ObjectErrorCause::kSource, {}, writer.error().message};
+    ObjectWriter& object = **writer;
+    const std::string key = key_of(object.summary());
+    while (true) {
+      const std::chrono::milliseconds wait = context.throttle.admit(object.size_bytes(), context.lane.clock().now());
+      if (wait.count() == 0) break;
+      if (!channel->control.sleep(wait)) return cancelled_task_error(key);
+    }
+    TRY_DO(store.put(key, object));
+    return StoredObject{object.summary(), object.index().open};
+  }
+};
+
+ObjectContent content_of_upload(const Partition& partition, const UpdatePlan& plan) {
+  const std::span<const storage::EpochStart> epochs = partition.view().epochs;
+  return {.begin = plan.begin,
+          .end = plan.end,
+          .bytes_max = static_cast<std::uint64_t>(plan.object_bytes),
+          .epochs = {epochs.begin(), epochs.end()},
+          .aborted = partition.producers().find_aborted(plan.begin, plan.end)};
+}
+
+/// Returns whether the records below the high watermark are fsynced.
+boost::asio::awaitable<bool> sync_for_upload(LaneServices& lane, const Partition& partition) {
+  const bool acknowledges_synced = partition.durability() == storage::Durability::kSynced;
+  StorePositions appended;
+  appended.add(partition.store(), partition.store().appended_end());
+  const protocol::Result<void> synced = co_await appended.synced_unless_full(lane);
+  // On a full disk, later appends wait for the space that this upload will free.
+  co_return synced.has_value() ||
+      (acknowledges_synced && synced.error() == make_error_code(storage::StorageErrc::disk_full));
+}
+
+void note_task_failure(TieringContext& context, TieredPartition& tiered, const ObjectError& error, bool is_update) {
+  tiered.machine.failed(context.now_ms());
+  if (tiered.partition == nullptr || is_store_error(error) || error.cause == ObjectErrorCause::kCancelled) return;
+  for (RemoteWriteCounters* const counters : {&context.counters, tiered.counters.get()})
+    ++(is_update ? counters->copy_errors : counters->delete_errors);
+  if (std::exchange(tiered.problem, error.message) == error.message) return;
+  if (const auto suppressed = context.partition_error_rate.admit(context.lane.clock().now()))
+    log(error.cause == ObjectErrorCause::kSource ? LogLevel::kWarning : LogLevel::kError, "tiering",
+        is_update ? "cannot update the remote log of a partition; retrying" : "cannot delete remote objects; retrying",
+        {{"topic", tiered.partition->topic().name},
+         {"partition", std::to_string(tiered.index)},
+         {"error", error.message},
+         {"suppressed", std::to_string(*suppressed)}});
+}
+
+}  // namespace
+
+boost::asio::awaitable<void> run_update_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                             UpdatePlan plan, std::string folder) {
+  const auto channel = std::make_shared<UploadChannel>(tiered);
+  TaskStore store = context.task_store(channel->control, StoreActivity::kUpload, tiered->counters.get());
+  LogUploader uploader{context, channel, store, content_of_upload(*tiered->partition, plan)};
+  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  tiered->task = &channel->control;
+  tiered->may_leave_objects = true;
+  bool is_synced = true;
+  if (plan.begin < plan.end) is_synced = co_await sync_for_upload(context.lane, *tiered->partition);
+
+  const UploadId upload{plan.before.manifest.sequence + 1, tiered->epoch, context.writer, random_tiering_number(),
+                        context.wall_ms()};
+  const protocol::Instant deadline = context.lane.clock().now() + std::chrono::milliseconds(kUploadDurationMsMax);
+  ObjectResult<UpdateResult> result = ObjectError{ObjectErrorCause::kSource, {}, "the local log cannot be fsynced"};
+  const TieringContext::Work work = [&] {
+    result = run_update(place, plan, upload, std::ref(uploader), [&] { return context.lane.clock().now() < deadline; });
+  };
+  if (is_synced) co_await context.run(channel->control, work);
+  tiered->task = nullptr;
+  if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), true);
+  tiered->problem.clear();
+  tiered->suspects = std::move(result->suspects);
+  if (!tiered->suspects.empty()) co_return tiered->machine.failed(context.now_ms());
+  tiered->machine.updated(std::move(result->update), std::move(result->manifest));
+}
+
+boost::asio::awaitable<void> run_sweep_task(TieringContext& context, std::shared_ptr<TieredPartition> tiered,
+                                            RemotePartition state, std::string folder) {
+  TaskControl control;
+  TaskStore store = context.task_store(control, StoreActivity::kDelete, tiered->counters.get());
+  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  ObjectResult<SweepResult> result;
+  const TieringContext::Work work = [&] { result = run_sweep(place, state); };
+  tiered->task = &control;
+  co_await context.run(control, work);
+  tiered->task = nullptr;
+  if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), false);
+  context.health.succeeded(StoreActivity::kDelete);
+  tiered->problem.clear();
+  tiered->suspects = std::move(result->suspects);
+  if (!tiered->suspects.empty()) co_return tiered->machine.failed(context.now_ms());
+  tiered->machine.swept(result->range, result->listed_objects, context.now_ms());
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,130 @@
+#include "broker/tiering/service/store_check.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <string>
+
+#include "broker/logging/log.h"
+#include "broker/runtime/spawn.h"
+#include "broker/tiering/manifest/object_keys.h"
+
+namespace braid::broker {
+namespace {
+
+bool needs_object_store(const MetadataImage& image) {
+  return image.tiered.size() > 0 ||
+         std::ranges::any_of(image.tiering->ended, [](const auto& ended) { return !ended->topic.unset(); });
+}
+
+void log_foreign_writers(const TieringImage& tiering) {
+  for (const auto& writer : tiering.writers) {
+    if (writer->trust != RemoteWriter::Trust::kForeign) continue;
+    return log(LogLevel::kError, "tiering",
+               "another cluster writes under this cluster's keys, as a copied data directory does; uploads and "
+               "deletions have stopped. Stop it or give it another remote.storage.url, then run `braid remote adopt`",
+               {{"writer", fmt::format("{:016x}", writer->id)}});
+  }
+}
+
+}  // namespace
+
+void StoreCheck::start() {
+  log_foreign_writers(*context_.metadata.image()->tiering);
+  spawn(context_.lane.loop(), probe());
+  spawn(context_.lane.loop(), run());
+}
+
+void StoreCheck::metadata_changed(const MetadataChange& change) {
+  if (change.before.tiering->foreign_writers == 0) log_foreign_writers(*change.after.tiering);
+  if (change.before.tiering != change.after.tiering || change.before.tiered.size() != change.after.tiered.size())
+    work_.fire();
+}
+
+bool StoreCheck::is_established(const MetadataImage& image) const {
+  const TieringImage& tiering = *image.tiering;
+  return verified_.marked_by != 0 && verified_ == tiering.store && tiering.writers.find(context_.writer) != nullptr;
+}
+
+bool StoreCheck::allows_changes(const MetadataImage& image) const {
+  return image.tiering->foreign_writers == 0 && is_established(image);
+}
+
+boost::asio::awaitable<void> StoreCheck::probe() {
+  const std::string folder = fmt::format("{}{}/probe-{}/", cluster_folder(context_.cluster_id()),
+                                         protocol::to_text(protocol::Uuid{}), context_.metadata.image()->node_id);
+  TaskControl control;
+  ObjectResult<> result;
+  const TieringContext::Work work = [&] { result = probe_object_store(*context_.store, folder); };
+  for (Backoff backoff = context_.config().backoff();;) {
+    co_await context_.run(control, work);
+    if (result.has_value()) break;
+    context_.health.failed(StoreActivity::kProbe, result.error());
+    co_await delay(backoff.next());
+  }
+  context_.health.forget(StoreActivity::kProbe);
+  log(LogLevel::kInfo, "tiering", "the object store is usable", {{"url", context_.store->url()}});
+}
+
+boost::asio::awaitable<void> StoreCheck::run() {
+  for (Backoff backoff = context_.config().backoff();;) {
+    const bool is_needed = needs_object_store(*context_.metadata.image());
+    if (!is_needed || is_established(*context_.metadata.image())) {
+      if (!is_needed) context_.health.forget(StoreActivity::kIdentity);
+      backoff.reset();
+      static_cast<void>(co_await work_.wait());
+      continue;
+    }
+    const bool has_progressed = co_await take_next_step();
+    if (!has_progressed) static_cast<void>(co_await work_.wait(backoff.next()));
+  }
+}
+
+boost::asio::awaitable<bool> StoreCheck::take_next_step() {
+  const auto image = co_await context_.durable_image();
+  if (image == nullptr) co_return false;
+  const StoreIdentity identity = image->tiering->store;
+  const bool is_registered = !identity.id.unset() && image->tiering->writers.find(context_.writer) != nullptr;
+  if (is_registered) {
+    const bool has_marker = co_await use_marker(identity);
+    if (has_marker && identity.marked_by != 0) verified_ = identity;
+    if (!has_marker || identity.marked_by != 0) co_return has_marker;
+  }
+  const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
+    if (is_registered) return decision.mark_store(identity.id, context_.writer);
+    decision.register_writer(context_.writer);
+  };
+  const protocol::Result<void> committed = co_await context_.commit(decide);
+  co_return committed.has_value();
+}
+
+/// Stores this writer's marker if the store has none yet, and otherwise looks for the committed one.
+boost::asio::awaitable<bool> StoreCheck::use_marker(StoreIdentity identity) {
+  constexpr std::uint64_t kMarkerBytesMax = 4096;
+  const bool is_marked = identity.marked_by != 0;
+  const std::string key = fmt::format("{}{:016x}.store", generation_folder(context_.cluster_id(), {}, identity.id),
+                                      is_marked ? identity.marked_by : context_.writer);
+  TaskControl control;
+  ObjectResult<> result;
+  const TieringContext::Work work = [&] {
+    if (!is_marked) {
+      result = put_object(*context_.store, key, std::as_bytes(std::span(identity.id.bytes)));
+    } else if (const auto found = get_object(*context_.store, key, kMarkerBytesMax); found.has_error()) {
+      result = found.error();
+    }
+  };
+  co_await context_.run(control, work);
+  if (result.has_value()) {
+    context_.health.succeeded(StoreActivity::kIdentity);
+    co_return true;
+  }
+  ObjectError error = result.error();
+  if (error.not_found())
+    error.message = fmt::format(
+        "{} is not the store that this cluster uses, because it lacks '{}'. All brokers need the same store in "
+        "remote.storage.url. If the cluster was moved to this one on purpose, run `braid remote adopt`",
+        context_.store->url(), key);
+  context_.health.failed(StoreActivity::kIdentity, error);
+  co_return false;
+}
+
+}  // namespace braid::broker

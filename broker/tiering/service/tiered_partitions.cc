@@ -1,0 +1,309 @@
+#include "broker/tiering/service/tiered_partitions.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "broker/directories/directory_set.h"
+#include "broker/logging/log.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/runtime/pacer.h"
+#include "broker/tiering/rules/limits.h"
+#include "broker/tiering/service/limits.h"
+#include "broker/tiering/service/spanning_markers.h"
+
+namespace braid::broker {
+namespace {
+
+const RemotePartition& remote_or_default(const TopicSettings& settings, std::int32_t index) {
+  static const RemotePartition kNothingCommitted;
+  const RemotePartition* const state = settings.remote != nullptr ? settings.remote->find(index) : nullptr;
+  return state != nullptr ? *state : kNothingCommitted;
+}
+
+protocol::Uuid generation_of(const TopicImage& topic) {
+  return topic.settings->remote != nullptr ? topic.settings->remote->generation : protocol::Uuid{};
+}
+
+std::vector<storage::Span> local_spans_of(const Partition& partition) {
+  if (storage::RelocatingStore* const store = partition.store().parts().relocation)
+    return store->table().spans(partition.place().stored);
+  const storage::PartitionView view = partition.view();
+  return {{.begin = view.start, .end = view.end, .bytes = view.size_bytes, .timestamp_max = -1}};
+}
+
+TieringMachine::Task observe_partition(TieredPartition& tiered, const TieringFacts& facts) {
+  return tiered.machine.observe(facts, [&tiered] { return local_spans_of(*tiered.partition); });
+}
+
+void report_tier_gap(TieredPartition& tiered, const RemotePartition& remote) {
+  if (std::exchange(tiered.has_reported_gap, has_gap(remote)) || !has_gap(remote)) return;
+  log(LogLevel::kError, "tiering",
+      "some records are in neither the bucket nor the local log, so nothing of this partition is deleted from the "
+      "bucket. Delete the records below the gap's end to continue",
+      {{"topic", tiered.partition->topic().name},
+       {"partition", std::to_string(tiered.index)},
+       {"gap_end_offset", std::to_string(remote.gap_end.value)}});
+}
+
+}  // namespace
+
+void TieredPartitions::start() {
+  context_.registry.add_listener(*this);
+  spawn(context_.lane.loop(), run());
+}
+
+void TieredPartitions::metadata_changed(const MetadataChange& change) {
+  if (sleeps_ && change.after.tiered.size() > 0) work_.fire();
+  for (const auto& [before, after] : change.topics) {
+    if (before == nullptr || before->settings->remote == nullptr) continue;
+    const bool has_ended = after == nullptr || generation_of(*after) != generation_of(*before);
+    if (const auto found = topics_.find(before->id); has_ended && found != topics_.end())
+      for (Pointer& tiered : found->second.partitions) retire(tiered);
+    if (after == nullptr || after->settings->remote == before->settings->remote) continue;
+    for (std::int32_t index = 0; index < after->partition_count; ++index) {
+      if (remote_or_default(*before->settings, index).start == remote_or_default(*after->settings, index).start)
+        continue;
+      if (Partition* const partition = context_.registry.find(after->id, index)) partition->changed();
+    }
+  }
+}
+
+// The markers should precede the first write of any client, so they do not wait for the next round.
+void TieredPartitions::leadership_gained(Partition& partition) {
+  if (partition.settings().tiering == nullptr) return;
+  if (sleeps_) work_.fire();
+  if (partition.remote() == nullptr || partition.remote()->spanning.empty()) return;
+  post_to(context_.lane.loop(), [this, id = partition.topic().id, index = partition.place().index] {
+    Partition* const led = context_.registry.find(id, index);
+    if (led != nullptr && led->is_writable()) write_spanning_markers(*led, context_.lane.clock().wall_now());
+  });
+}
+
+void TieredPartitions::leadership_lost(Partition& partition) {
+  const auto found = topics_.find(partition.topic().id);
+  const auto index = static_cast<std::size_t>(partition.place().index);
+  if (found != topics_.end() && index < found->second.partitions.size()) retire(found->second.partitions[index]);
+}
+
+void TieredPartitions::retire(Pointer& tiered) {
+  if (tiered == nullptr) return;
+  if (tiered->task != nullptr) tiered->task->cancel();
+  if (tiered->may_leave_objects && abandoned_.size() < kTieringReportsMax)
+    abandoned_[tiered->generation] = {tiered->topic, tiered->generation, INT64_MAX};
+  std::exchange(tiered->partition, nullptr)->set_retained_from(storage::Offset{0});
+  to_commit_.erase(tiered);
+  tiered = nullptr;
+}
+
+boost::asio::awaitable<void> TieredPartitions::run() {
+  while (!context_.lane.failed()) {
+    if (context_.lane.clock().now() >= commit_at_) co_await commit();
+    const bool leads = co_await scan();
+    if (updates_.running == 0) context_.health.forget(StoreActivity::kUpload);
+    if (leads || !abandoned_.empty() || updates_.running > 0) {
+      co_await delay(
+          std::chrono::milliseconds(std::min(context_.config().task_interval_ms, kTieringScanIntervalMsMax)));
+      continue;
+    }
+    image_ = nullptr;
+    static_cast<void>(co_await work_.wait());
+  }
+}
+
+void TieredPartitions::decide(TieringDecision& decision, const TieredPartition& tiered) const {
+  const TopicImage* const topic = decision.find_led(tiered.topic, tiered.index, tiered.epoch);
+  if (tiered.partition == nullptr || topic == nullptr || generation_of(*topic) != tiered.generation) return;
+  if (tiered.generation.unset()) decision.begin_generation(*topic);
+  decision.confirm_suspects({tiered.topic, tiered.generation}, tiered.index, tiered.suspects);
+  RemotePartition state = decision.state(*topic, tiered.index);
+  if (tiered.machine.awaits_commit()) state = tiered.machine.decide(state, *topic->settings->tiering).value_or(state);
+  if (const storage::Offset wanted = tiered.partition->requested_start(); wanted > tiered.partition->log_start())
+    state = with_start(std::move(state), wanted);
+  decision.set_state(*topic, std::move(state));
+}
+
+// After a timeout everything is decided again, on metadata that shows whether the first attempt took effect.
+boost::asio::awaitable<void> TieredPartitions::commit() {
+  if (to_commit_.empty() && abandoned_.empty()) co_return;
+  const std::int64_t interval_ms = std::min(context_.config().task_interval_ms, kTieringCommitIntervalMsMax);
+  commit_at_ = context_.lane.clock().now() + std::chrono::milliseconds(interval_ms);
+  std::vector<Pointer> waiting(to_commit_.begin(), to_commit_.end());
+  std::ranges::stable_sort(waiting, {}, [](const Pointer& each) { return each->waits_for_commit_since; });
+  const auto abandoned = std::exchange(abandoned_, {});
+  std::vector<std::pair<Pointer, bool>> decided;  // with whether its task was part of the decision
+  const std::function<void(TieringDecision&)> decide_all = [&](TieringDecision& decision) {
+    decided.clear();
+    for (const auto& entry : abandoned) decision.purge_again(entry.second);
+    for (auto next = waiting.begin(); next != waiting.end() && decision.bytes() < kTieringCommitBytesMax; ++next) {
+      decide(decision, **next);
+      decided.emplace_back(*next, (*next)->machine.awaits_commit());
+    }
+  };
+  const protocol::Result<void> committed = co_await context_.commit(decide_all);
+  if (committed.has_error()) co_return abandoned_.insert(abandoned.begin(), abandoned.end());
+  for (const auto& [tiered, had_task] : decided) {
+    if (tiered->partition == nullptr) continue;
+    to_commit_.erase(tiered);
+    tiered->suspects.clear();
+    if (!had_task) continue;
+    tiered->may_leave_objects = false;
+    tiered->machine.commit_finished(remote_or_default(tiered->partition->settings(), tiered->index));
+  }
+}
+
+void TieredPartitions::sample_disks() {
+  disks_.assign(context_.registry.stores().all().size(), {});
+  for (const Directory& directory : context_.directories.all()) {
+    const LogCleaner* const cleaner = directory.cleaner();
+    if (cleaner == nullptr) continue;
+    // The cleaner knows whether the clock has jumped since the last run, once it has had its first round.
+    const auto status = cleaner->status();
+    disks_[directory.entry().store->index()] = {
+        cleaner->disk_is_nearly_full(), status == nullptr || status->counters.rounds == 0 || status->grace_left_ms > 0};
+  }
+}
+
+boost::asio::awaitable<bool> TieredPartitions::scan() {
+  sleeps_ = true;  // whatever changes from here on is seen by another round
+  const auto image = co_await context_.durable_image();
+  if (image == nullptr) co_return false;
+  image_ = image;
+  sample_disks();
+  for (auto next = topics_.begin(); next != topics_.end();) {
+    const TopicImage* const topic = image->find(next->first);
+    const bool is_tiered = topic != nullptr && topic->settings->tiering != nullptr;
+    if (!is_tiered) std::ranges::for_each(next->second.partitions, [this](Pointer& each) { retire(each); });
+    next = is_tiered ? std::next(next) : topics_.erase(next);
+  }
+  bool leads = false;
+  Pacer pacer;
+  for (const auto& topic : image->tiered) {
+    Topic& known = topics_[topic->id];
+    for (std::int32_t index = 0; index < topic->partition_count; ++index) {
+      if (pacer.due(2)) co_await pacer.yield();
+      Partition* const partition = context_.registry.find(topic->id, index);
+      if (partition == nullptr || !partition->is_writable()) continue;
+      leads = true;
+      // The metadata may have moved on while this round waited.
+      const RemoteTopic* const latest = partition->settings().remote.get();
+      if ((latest != nullptr ? latest->generation : protocol::Uuid{}) == generation_of(*topic))
+        visit(*topic, follow(known, *topic, *partition));
+    }
+  }
+  start_tasks(Task::kUpdate);
+  start_tasks(Task::kSweep);
+  sleeps_ = !leads;
+  co_return leads;
+}
+
+TieredPartitions::Pointer& TieredPartitions::follow(Topic& topic, const TopicImage& image, Partition& partition) {
+  topic.partitions.resize(static_cast<std::size_t>(image.partition_count));
+  Pointer& tiered = topic.partitions[static_cast<std::size_t>(partition.place().index)];
+  if (tiered == nullptr)
+    tiered = std::make_shared<TieredPartition>(TieredPartition{.partition = &partition,
+                                                               .topic = image.id,
+                                                               .index = partition.place().index,
+                                                               .epoch = partition.leader_epoch(),
+                                                               .counters = topic.counters,
+                                                               .machine = TieringMachine(context_.config().backoff())});
+  tiered->generation = generation_of(image);  // the end of a generation has retired it
+  return tiered;
+}
+
+TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition& partition) const {
+  const TopicSettings& settings = *topic.settings;
+  const storage::PartitionView view = partition.view();
+  const std::size_t store = partition.store().index();
+  const Disk disk = store < disks_.size() ? disks_[store] : Disk{.holds_retention = true};
+  return {.remote = remote_or_default(settings, partition.place().index),
+          .settings = *settings.tiering,
+          .retention = {disk.holds_retention ? -1 : settings.cleaning.retention_ms, settings.cleaning.retention_bytes},
+          .local_start = view.start,
+          .stable_end = partition.last_stable_offset(),
+          .end = view.end,
+          .appended_bytes = partition.appended_bytes(),
+          .disk_is_nearly_full = disk.is_nearly_full,
+          .now_ms = context_.now_ms()};
+}
+
+void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
+  Partition& partition = *tiered->partition;
+  if (!tiered->has_markers) tiered->has_markers = write_spanning_markers(partition, context_.lane.clock().wall_now());
+  const TieringFacts facts = facts_of(topic, partition);
+  partition.set_retained_from(local_deletion_end(&facts.remote, facts.settings));
+  report_tier_gap(*tiered, facts.remote);
+  if (const storage::Offset start = std::min(facts.remote.start, partition.high_watermark()); start > facts.local_start)
+    static_cast<void>(partition.store().trim(partition, start));  // or in the next round
+  if (facts.settings.copy_disabled && tiered->task != nullptr && tiered->machine.is_uploading()) tiered->task->cancel();
+
+  const Task task = observe_partition(*tiered, facts);
+  const bool needs_generation = task != Task::kNone && tiered->generation.unset();
+  const bool needs_start = partition.requested_start() > std::max(facts.remote.start, partition.log_start());
+  if (needs_generation || needs_start) await_commit(tiered);
+  if (task == Task::kNone || needs_generation || std::exchange(tiered->is_queued, true)) return;
+  (task == Task::kUpdate ? updates_ : sweeps_).waiting.push_back(tiered);
+}
+
+void TieredPartitions::await_commit(const Pointer& tiered) {
+  if (to_commit_.insert(tiered).second) tiered->waits_for_commit_since = context_.lane.clock().now();
+}
+
+void TieredPartitions::start_tasks(Task kind) {
+  TaskQueue& queue = kind == Task::kUpdate ? updates_ : sweeps_;
+  const std::size_t running_max = kind == Task::kUpdate ? context_.config().uploads_max : context_.config().sweeps_max;
+  const bool is_allowed = image_ != nullptr && check_ != nullptr && check_->allows_changes(*image_);
+  while (!queue.waiting.empty() && (queue.running < running_max || !is_allowed)) {
+    const Pointer tiered = std::move(queue.waiting.front());
+    queue.waiting.pop_front();
+    tiered->is_queued = false;
+    const TopicImage* const topic = is_allowed ? image_->find(tiered->topic) : nullptr;
+    if (tiered->partition == nullptr || topic == nullptr || generation_of(*topic) != tiered->generation) continue;
+    const TieringFacts facts = facts_of(*topic, *tiered->partition);
+    if (observe_partition(*tiered, facts) != kind) continue;
+    std::string folder = partition_folder(topic->settings->remote->folder, tiered->index);
+    ++queue.running;
+    Job finished = [this, tiered, kind, &queue] {
+      --queue.running;
+      if (tiered->partition != nullptr && (tiered->machine.awaits_commit() || !tiered->suspects.empty()))
+        await_commit(tiered);
+      start_tasks(kind);
+    };
+    if (kind == Task::kSweep) {
+      tiered->machine.begin_sweep();
+      spawn(context_.lane.loop(), run_sweep_task(context_, tiered, facts.remote, std::move(folder)),
+            std::move(finished));
+      continue;
+    }
+    UpdatePlan plan = tiered->machine.begin_update(facts);
+    plan.before.index = tiered->index;
+    spawn(context_.lane.loop(), run_update_task(context_, tiered, std::move(plan), std::move(folder)),
+          std::move(finished));
+  }
+}
+
+void TieredPartitions::add_to(TieringStatus& status) const {
+  const std::int64_t now_ms = context_.now_ms();
+  for (const auto& entry : topics_) {
+    TieringStatus::Topic* sum = nullptr;
+    for (const Pointer& tiered : entry.second.partitions) {
+      if (tiered == nullptr || tiered->partition->settings().tiering == nullptr) continue;
+      const Partition& partition = *tiered->partition;
+      if (sum == nullptr) sum = &(status.topics[partition.topic().name] = {entry.second.counters->load()});
+      const TieringSettings& settings = *partition.settings().tiering;
+      const RemotePartition& remote = remote_or_default(partition.settings(), tiered->index);
+      sum->remote_bytes += remote.totals.bytes;
+      sum->remote_objects += remote.totals.objects;
+      sum->undeleted_bytes += remote.unswept_bytes;
+      sum->undeleted_objects += remote.unswept_objects;
+      if (has_gap(remote) || !tiered->problem.empty()) ++sum->blocked_partitions;
+      if (settings.copy_disabled) continue;
+      const std::int64_t bytes = tiered->machine.backlog().bytes(partition.appended_bytes());
+      sum->lag_bytes += bytes;
+      sum->lag_objects += bytes / std::clamp(settings.upload_bytes, kUploadObjectBytesMin, kUploadObjectBytesMax);
+      sum->lag_ms = std::max(sum->lag_ms, tiered->machine.backlog().waited_ms(now_ms));
+    }
+  }
+}
+
+}  // namespace braid::broker

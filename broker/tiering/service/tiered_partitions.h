@@ -1,0 +1,76 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <memory>
+#include <set>
+#include <vector>
+
+#include "broker/runtime/trigger.h"
+#include "broker/tiering/service/partition_tasks.h"
+#include "broker/tiering/service/store_check.h"
+
+namespace braid::broker {
+
+/// Drives the TieringMachines of the partitions that this broker leads. Each round commits the finished tasks together,
+/// and then looks at every partition. Without such a partition it sleeps. Lane only.
+class TieredPartitions final : private LeadershipListener {
+ public:
+  /// The arguments must outlive this object. Without an object store `check` is null, and no task starts.
+  TieredPartitions(TieringContext& context, const StoreCheck* check)
+      : context_(context), check_(check), work_(context.lane.loop()) {}
+
+  void start();
+  void metadata_changed(const MetadataChange& change);
+  void add_to(TieringStatus& status) const;
+
+ private:
+  using Pointer = std::shared_ptr<TieredPartition>;
+  using Task = TieringMachine::Task;
+  struct Topic {
+    std::vector<Pointer> partitions = {};  // by index; null unless this broker leads it
+    std::shared_ptr<RemoteWriteCounters> counters = std::make_shared<RemoteWriteCounters>();
+  };
+  struct TaskQueue {
+    std::deque<Pointer> waiting;
+    std::size_t running = 0;
+  };
+  /// What the partitions in one data directory have in common during a round.
+  struct Disk {
+    bool is_nearly_full = false;
+    bool holds_retention = false;
+  };
+
+  void leadership_gained(Partition& partition) override;
+  void leadership_lost(Partition& partition) override;
+  void retire(Pointer& tiered);
+
+  boost::asio::awaitable<void> run();
+  boost::asio::awaitable<void> commit();
+  void decide(TieringDecision& decision, const TieredPartition& tiered) const;
+  /// Returns whether this broker leads a tiered partition.
+  boost::asio::awaitable<bool> scan();
+  void sample_disks();
+  Pointer& follow(Topic& topic, const TopicImage& image, Partition& partition);
+  void visit(const TopicImage& topic, const Pointer& tiered);
+  TieringFacts facts_of(const TopicImage& topic, const Partition& partition) const;
+  void await_commit(const Pointer& tiered);
+  void start_tasks(Task kind);
+
+  TieringContext& context_;
+  const StoreCheck* const check_;
+  Trigger work_;
+  bool sleeps_ = false;
+  std::shared_ptr<const MetadataImage> image_;  // durable
+  std::map<protocol::Uuid, Topic> topics_;
+  std::vector<Disk> disks_;  // by HostedStore::index()
+  TaskQueue updates_;
+  TaskQueue sweeps_;
+  std::set<Pointer> to_commit_;
+  std::map<protocol::Uuid, EndedGeneration> abandoned_;  // generations in which a retired partition was writing
+  protocol::Instant commit_at_;
+};
+
+}  // namespace braid::broker
