@@ -91,7 +91,7 @@ braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(object_stores tiering/store/s3 tiering/store)
-braid_unit(tiering tiering/manifest tiering/rules tiering/service)
+braid_unit(tiering tiering/format tiering/manifest tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
 
@@ -108,7 +108,7 @@ set(folders
   .
   security/acl security/quota
   tiering/store/s3 tiering/store
-  tiering/manifest tiering/rules tiering/service
+  tiering/format tiering/manifest tiering/rules tiering/service
   cluster/model cluster/controller
   partition/producers partition partition/read
   metadata metadata/etcd

@@ -36,6 +36,8 @@ std::string_view to_text(ObjectErrorCause cause) {
       return "cancelled";
     case ObjectErrorCause::kSource:
       return "source";
+    case ObjectErrorCause::kDamaged:
+      return "damaged";
     case ObjectErrorCause::kBucket:
       return "bucket";
     case ObjectErrorCause::kCredentials:

@@ -22,6 +22,7 @@ enum class ObjectErrorCause {
   kUnavailable,  // a timeout, a lost connection or a server error; a later call may succeed
   kCancelled,    // ObjectStore::cancel() was called
   kSource,       // the source of a put failed, or did not yield the same bytes each time
+  kDamaged,      // the content fails its checks; reported by the readers of objects, never by a store
   // The causes below persist until an operator corrects something.
   kBucket,       // the bucket or directory does not exist
   kCredentials,  // there are no credentials, or they are wrong or lack a permission
