@@ -73,7 +73,7 @@ struct NodeParts {
   Mirror mirror;
   DirectorySet directories;
   const std::shared_ptr<ObjectStore> object_store;
-  std::shared_ptr<RemoteReader> remote_reader;  // null without an object store
+  std::shared_ptr<RemoteReader> remote_reader;
   const std::shared_ptr<Tiering> tiering;
   Node node;
 

@@ -87,7 +87,12 @@ ErrorCode of_partition(PartitionErrc error) {
     case PartitionErrc::not_enough_replicas_after_append:
       return ErrorCode::kNotEnoughReplicasAfterAppend;
     case PartitionErrc::commit_timed_out:
+    case PartitionErrc::remote_pending:
       return ErrorCode::kRequestTimedOut;
+    case PartitionErrc::remote_missing:
+      return ErrorCode::kKafkaStorageError;
+    case PartitionErrc::remote_damaged:
+      return ErrorCode::kCorruptMessage;
     case PartitionErrc::unknown_leader_epoch:
       return ErrorCode::kUnknownLeaderEpoch;
   }

@@ -30,6 +30,12 @@ class PartitionErrcCategory final : public boost::system::error_category {
         return "the records were not committed in time";
       case PartitionErrc::unknown_leader_epoch:
         return "the client's leader epoch is newer than the partition's";
+      case PartitionErrc::remote_pending:
+        return "the object store has not delivered the records yet";
+      case PartitionErrc::remote_missing:
+        return "the records are missing from the object store";
+      case PartitionErrc::remote_damaged:
+        return "the records in the object store are damaged";
     }
     return "unknown";
   }

@@ -17,6 +17,9 @@ enum class PartitionErrc {
   not_enough_replicas,               // NOT_ENOUGH_REPLICAS(19)
   not_enough_replicas_after_append,  // NOT_ENOUGH_REPLICAS_AFTER_APPEND(20)
   commit_timed_out,                  // REQUEST_TIMED_OUT(7)
+  remote_pending,                    // REQUEST_TIMED_OUT(7); a fetch returns no records instead
+  remote_missing,                    // KAFKA_STORAGE_ERROR(56)
+  remote_damaged,                    // CORRUPT_MESSAGE(2)
 };
 
 const boost::system::error_category& partition_errc_category();

@@ -18,6 +18,9 @@ struct TopicCounters {
   std::uint64_t invalid_magic = 0;
   std::uint64_t without_key = 0;  // of a compacted topic
   std::uint64_t out_of_sequence = 0;
+  std::uint64_t remote_fetch_bytes = 0;  // read from the object store, from here on
+  std::uint64_t remote_fetch_requests = 0;
+  std::uint64_t remote_fetch_errors = 0;
 
   bool operator==(const TopicCounters&) const = default;
 };
