@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
@@ -27,6 +28,8 @@ class LogCleaner final : private storage::CleanerHost {
   ~LogCleaner() override;
 
   std::shared_ptr<const storage::CleanerStatus> status() const { return cleaner_.status(); }
+  /// Whether more than kEagerDiskPercent of the disk is used. It is measured only while some topic is tiered.
+  bool disk_is_nearly_full() const { return is_nearly_full_; }
 
  private:
   /// Shared with the posted job, which may still be queued when this object is gone.
@@ -39,6 +42,8 @@ class LogCleaner final : private storage::CleanerHost {
 
   /// Null unless the partition is served from this store.
   Partition* find(const storage::PartitionKey& key) const;
+  Cleanable tiered_cleanable(const Partition& partition, storage::Offset stable_end) const;
+  void measure_disk();
   protocol::Result<void> on_lane(const std::function<void()>& job) override;
   protocol::Result<void> pause(std::int64_t duration_ms) override;
   void report(Severity severity, const std::string& message) override;
@@ -60,6 +65,8 @@ class LogCleaner final : private storage::CleanerHost {
   const std::function<void()> rewrite_internal_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
   LogRate error_rate_;
+  std::atomic<bool> has_tiered_topics_{false};
+  std::atomic<bool> is_nearly_full_{false};
   storage::Cleaner cleaner_;
   std::thread thread_;
 };

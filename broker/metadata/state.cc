@@ -95,6 +95,9 @@ Result<void> MetadataState::replay(protocol::ByteView record) {
       if (topic) put(*std::move(topic));
       return protocol::ok();
     }
+    case MetadataType::kRemoteStore:
+    case MetadataType::kRemoteTopic:
+      break;
     case MetadataType::kProducerIds: {
       protocol::MetaProducerIdsData ids;
       TRY_DO(protocol::decode(in, kVersion, arena, ids));

@@ -52,4 +52,8 @@ bool lacks_lost_records(const ReplicaLogView& log, const LeaderRefusal& refusal)
 /// Rule 12: whether the vote is for a log that continues that of a leader that had lost records.
 bool is_divergent(const PartitionState& state, const ReplicaVote& vote);
 
+/// Whether the log of a tiered partition ends below the committed remote end, or has another history than the remote
+/// records. It must then restart at that end before it leads: docs/internals/decisions/tiered_storage.md.
+bool contradicts_remote_log(const ReplicaLogView& log);
+
 }  // namespace braid::broker

@@ -14,9 +14,9 @@ namespace {
 
 constexpr std::uint32_t kManifestMagic = 0x42524d46;  // BRMF
 constexpr std::uint16_t kManifestVersion = 1;
-constexpr std::size_t kManifestFixedBytes = 142;
+constexpr std::size_t kManifestFixedBytes = 150;
 constexpr std::size_t kManifestSpanningBytes = 19;
-constexpr std::size_t kManifestEntryBytes = 89;
+constexpr std::size_t kManifestEntryBytes = 97;
 /// Keeps sums over the entries of a damaged manifest from overflowing.
 constexpr std::int64_t kManifestCountMax = std::int64_t{1} << 52;
 constexpr std::size_t kManifestEntriesMax = kEntriesPerPage * (kManifestLevelMax + 1);
@@ -26,9 +26,12 @@ void write_upload_id(protocol::Writer& out, const UploadId& id) {
   out.i32(id.leader_epoch.value);
   out.u64(id.writer);
   out.u64(id.random);
+  out.i64(id.time_ms);
 }
 
-UploadId read_upload_id(protocol::Reader& in) { return {in.i64(), storage::LeaderEpoch{in.i32()}, in.u64(), in.u64()}; }
+UploadId read_upload_id(protocol::Reader& in) {
+  return {in.i64(), storage::LeaderEpoch{in.i32()}, in.u64(), in.u64(), in.i64()};
+}
 
 bool is_manifest_count(std::int64_t count) { return count >= 0 && count <= kManifestCountMax; }
 
@@ -76,7 +79,6 @@ protocol::Bytes encode_manifest(const Manifest& manifest) {
   out.u16(kManifestVersion);
   write_upload_id(out, manifest.upload);
   write_upload_id(out, manifest.predecessor);
-  out.i64(manifest.written_ms);
   out.i64(manifest.start.value);
   out.i64(manifest.end.value);
   out.i32(manifest.last_epoch.value);
@@ -115,7 +117,6 @@ std::optional<Manifest> decode_manifest(protocol::ByteView bytes) {
   if (in.u32() != kManifestMagic || in.u16() != kManifestVersion) return std::nullopt;
   Manifest manifest{.upload = read_upload_id(in),
                     .predecessor = read_upload_id(in),
-                    .written_ms = in.i64(),
                     .start = storage::Offset{in.i64()},
                     .end = storage::Offset{in.i64()},
                     .last_epoch = storage::LeaderEpoch{in.i32()},

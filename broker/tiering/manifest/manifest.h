@@ -40,7 +40,6 @@ ManifestEntry entry_of_object(const ObjectSummary& summary, const UploadId& uplo
 struct Manifest {
   UploadId upload = {};
   UploadId predecessor = {};
-  std::int64_t written_ms = 0;
   storage::Offset start = {};  // entries may begin below it, and those in pages may also end below it
   storage::Offset end = {};
   storage::LeaderEpoch last_epoch{-1};

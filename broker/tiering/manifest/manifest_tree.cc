@@ -1,6 +1,7 @@
 #include "broker/tiering/manifest/manifest_tree.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "broker/tiering/manifest/limits.h"
@@ -41,8 +42,20 @@ ObjectResult<ManifestPointer> load_manifest(ObjectStore& store, const std::strin
   std::optional<Manifest> manifest = decode_manifest(bytes);
   const std::optional<ObjectName> name = parse_object_name(key);
   if (!manifest || !name || !matches_its_name(*manifest, *name))
-    return object_error(ObjectErrorCause::kRejected, "read", key, "the manifest is damaged or has an unknown version");
+    return object_error(ObjectErrorCause::kDamaged, "read", key, "the manifest is damaged or has an unknown version");
   return std::make_shared<const Manifest>(*std::move(manifest));
+}
+
+ManifestLoader caching_manifest_loader(ObjectStore& store) {
+  constexpr std::size_t kCachedPagesMax = 256;
+  const auto cache = std::make_shared<std::map<std::string, ManifestPointer>>();
+  return [&store, cache](const std::string& key) -> ObjectResult<ManifestPointer> {
+    if (const auto found = cache->find(key); found != cache->end()) return found->second;
+    TRY(ManifestPointer loaded, load_manifest(store, key));
+    if (cache->size() == kCachedPagesMax) cache->clear();
+    cache->emplace(key, loaded);
+    return loaded;
+  };
 }
 
 ObjectResult<ManifestPointer> ManifestTree::load_page(const ManifestEntry& entry) const { return load(key_of(entry)); }

@@ -18,8 +18,11 @@ using ManifestPointer = std::shared_ptr<const Manifest>;
 using ManifestLoader = std::function<ObjectResult<ManifestPointer>(const std::string& key)>;
 
 /// Reads a manifest or page with one request. One that is damaged, or is not the one that its key names, fails with
-/// kRejected and a message that names the key.
+/// kDamaged and a message that names the key.
 ObjectResult<ManifestPointer> load_manifest(ObjectStore& store, const std::string& key);
+
+/// A loader for one task on one thread, which remembers a few pages. The store must outlive it.
+ManifestLoader caching_manifest_loader(ObjectStore& store);
 
 /// Where the objects of one partition are listed. The loader must outlive it.
 struct ManifestTree {

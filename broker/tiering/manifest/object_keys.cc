@@ -18,6 +18,15 @@ Number take_name_field(std::string_view& text, int base) {
   return number;
 }
 
+std::string format_object_name(const ObjectName& name) {
+  const UploadId& upload = name.upload;
+  const std::string id = fmt::format("{:010}-{}-{}-{:016x}-{:016x}", upload.sequence, upload.leader_epoch.value,
+                                     upload.time_ms, upload.writer, upload.random);
+  if (name.kind == ObjectName::Kind::kManifest) return id + ".manifest";
+  const std::string stem = fmt::format("{:020}-{:020}-{}", name.begin.value, name.end.value, id);
+  return name.kind == ObjectName::Kind::kPage ? fmt::format("{}.{}.page", stem, int{name.level}) : stem + ".records";
+}
+
 }  // namespace
 
 std::string cluster_folder(std::string_view cluster_id) {
@@ -39,13 +48,13 @@ std::string partition_folder(std::string_view generation_folder, std::int32_t in
   return fmt::format("{}{}/", generation_folder, index);
 }
 
+std::string manifests_folder(std::string_view partition_folder) {
+  return fmt::format("{}manifests/", partition_folder);
+}
+
 std::string key_in_folder(std::string_view folder, const ObjectName& name) {
-  const UploadId& upload = name.upload;
-  const std::string id = fmt::format("{:010}-{}-{:016x}-{:016x}", upload.sequence, upload.leader_epoch.value,
-                                     upload.writer, upload.random);
-  if (name.kind == ObjectName::Kind::kManifest) return fmt::format("{}{}.manifest", folder, id);
-  const std::string stem = fmt::format("{}{:020}-{:020}-{}", folder, name.begin.value, name.end.value, id);
-  return name.kind == ObjectName::Kind::kPage ? fmt::format("{}.{}.page", stem, int{name.level}) : stem + ".records";
+  const bool is_manifest = name.kind == ObjectName::Kind::kManifest;
+  return (is_manifest ? manifests_folder(folder) : std::string(folder)) + format_object_name(name);
 }
 
 std::string manifest_key(std::string_view folder, const UploadId& upload) {
@@ -65,6 +74,7 @@ std::optional<ObjectName> parse_object_name(std::string_view key) {
   }
   name.upload.sequence = take_name_field<std::int64_t>(rest, 10);
   name.upload.leader_epoch.value = take_name_field<std::int32_t>(rest, 10);
+  name.upload.time_ms = take_name_field<std::int64_t>(rest, 10);
   name.upload.writer = take_name_field<std::uint64_t>(rest, 16);
   name.upload.random = take_name_field<std::uint64_t>(rest, 16);
   if (rest.ends_with(".page")) {
@@ -72,7 +82,7 @@ std::optional<ObjectName> parse_object_name(std::string_view key) {
     name.level = take_name_field<std::uint8_t>(rest, 10);
     if (name.level == 0 || name.level > kManifestLevelMax) return std::nullopt;
   }
-  if (name.upload.sequence <= 0 || key_in_folder({}, name) != last_part) return std::nullopt;
+  if (name.upload.sequence <= 0 || format_object_name(name) != last_part) return std::nullopt;
   return name;
 }
 

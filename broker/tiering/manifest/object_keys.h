@@ -16,6 +16,8 @@ std::string cluster_folder(std::string_view cluster_id);
 std::string generation_folder(std::string_view cluster_id, const protocol::Uuid& topic,
                               const protocol::Uuid& generation);
 std::string partition_folder(std::string_view generation_folder, std::int32_t index);
+/// Manifests have a folder of their own, so that a short listing finds them.
+std::string manifests_folder(std::string_view partition_folder);
 
 /// What the last part of a key in a partition's folder says.
 struct ObjectName {

@@ -14,6 +14,8 @@ namespace braid::broker {
 
 /// Identifies the process that wrote an object. It is random, and committed before its first use.
 using WriterId = std::uint64_t;
+/// The writer of what `braid remote restore` copies. Every cluster trusts it.
+inline constexpr WriterId kRestoreWriter = 1;
 
 /// Identifies one attempt to change a partition's remote log. It is part of the key of all that the attempt writes.
 struct UploadId {
@@ -21,6 +23,7 @@ struct UploadId {
   storage::LeaderEpoch leader_epoch = {};
   WriterId writer = 0;
   std::uint64_t random = 0;
+  std::int64_t time_ms = 0;  // when it began
 
   bool empty() const { return sequence == 0; }
   bool operator==(const UploadId&) const = default;
@@ -44,11 +47,13 @@ struct RemotePartition {
   storage::Offset end = {};
   storage::LeaderEpoch last_epoch{-1};  // of the record before `end`; -1 if it was deleted without an upload
   UploadId manifest = {};
-  storage::Offset manifest_start = {};             // below `start` from DeleteRecords until the next manifest
-  RemoteTotals totals = {};                        // from `manifest_start` on
-  storage::Offset gap_end = {};                    // if it is above `start`, some records below it are in neither tier
-  storage::Offset swept_start = {};                // the objects below it have been deleted
-  std::int64_t swept_sequence = 0;                 // and so has all that the manifest with this sequence did not need
+  storage::Offset manifest_start = {};  // below `start` from DeleteRecords until the next manifest
+  RemoteTotals totals = {};             // from `manifest_start` on
+  storage::Offset gap_end = {};         // if it is above `start`, some records below it are in neither tier
+  storage::Offset swept_start = {};     // the objects below it have been deleted
+  std::int64_t swept_sequence = 0;      // and so has all that the manifest with this sequence did not need
+  std::int64_t unswept_objects = 0;     // these two are of the expired objects above `swept_start`
+  std::int64_t unswept_bytes = 0;
   std::vector<SpanningTransaction> spanning = {};  // open at `end`; at most kSpanningInMetadataMax
 
   bool has_records() const { return start < end; }

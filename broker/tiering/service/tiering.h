@@ -1,9 +1,12 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
+#include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "broker/runtime/outcome.h"
+#include "storage/types.h"
 
 namespace braid::broker {
 
@@ -18,8 +21,15 @@ struct TieringStatus;
 /// remote.storage.url is set.
 Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config);
 
-/// The write side of tiered storage: uploads, retention and deletions. It has no thread or timer until a tiered topic
-/// needs one. Lane only, unless noted.
+struct LogStartChange {
+  storage::TopicId topic;
+  std::int32_t index = 0;
+  storage::LeaderEpoch epoch;
+  storage::Offset start;  // not above the high watermark
+};
+
+/// The write side of tiered storage: uploads, retention and deletions. It has no thread without an object store, and no
+/// timer unless it leads a tiered partition or has objects to delete. Lane only.
 class Tiering {
  public:
   /// The references must outlive this object. `store` may be null.
@@ -31,6 +41,10 @@ class Tiering {
   void start();
   /// After the loops have ended. Cancels all calls of the object store, also those of readers.
   void stop();
+
+  /// Commits higher log starts of tiered partitions, which needs no object store. It leaves out those that this broker
+  /// no longer leads in the given epoch. Fails like MetadataLog::commit().
+  boost::asio::awaitable<protocol::Result<void>> commit_starts(std::vector<LogStartChange> changes);
 
   TieringStatus status() const;
 
