@@ -140,6 +140,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
 endif()
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
+braid_fuzzers(FOLDERS tiering/manifest DEPS braid_broker)
 braid_fuzzers(FOLDERS mirror DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

@@ -5,8 +5,12 @@ braid_fuzzers(FOLDERS protocol SOURCES protocol/stream_codec.cc DEPS braid_wire)
 
 if(BRAID_TESTS)
   braid_files(simulation *.cc testing)
+  braid_files(tiering *.cc ../tiering/manifest ../tiering/rules)
+  list(FILTER tiering EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   braid_program(replication_simulation
-    SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc DEPS braid_replication)
+    SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc
+      ${tiering} ../tiering/format/object_index.cc ../tiering/store/object_store.cc ../testing/memory_object_store.cc
+    DEPS braid_replication fmt::fmt)
   # The linker sends the calls of each safety rule through testing/broken_rules.cc.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS testing/broken_rules.cc)
   file(READ testing/broken_rules.cc broken_rules)
@@ -15,8 +19,11 @@ if(BRAID_TESTS)
   target_link_options(replication_simulation PRIVATE ${symbols})
 endif()
 set(seeds 30)
+set(tiered_seeds 10)
 if(CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT BRAID_SANITIZE)
   set(seeds 500)
+  set(tiered_seeds 150)
 endif()
 braid_script_test(replication.simulation COMMAND replication_simulation run ${seeds})
+braid_script_test(replication.simulation_with_tiering COMMAND replication_simulation run-tiered ${tiered_seeds})
 braid_script_test(replication.simulation_detects_broken_rules COMMAND replication_simulation break 10000 TIMEOUT 600)

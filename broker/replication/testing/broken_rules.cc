@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/replication/protocol/recovery_rules.h"
+#include "broker/tiering/rules/bucket_tasks.h"
 
 namespace braid::broker {
 namespace {
@@ -28,11 +29,14 @@ constexpr BrokenRule kEarlyDiscard{11, "a follower discards its log before the n
 constexpr BrokenRule kTrustSnapshot{12, "a replica that crashed leads without a comparison"};
 constexpr BrokenRule kSilentTruncation{12, "a follower truncates below its high watermark"};
 constexpr BrokenRule kDivergentVotes{12, "the election after a refusal counts the refused leader's epochs"};
-constexpr std::array kBrokenRules{&kNoTruncation,  &kEarlyShrink,   &kLateExpansion,    &kNoBrokerEpoch,
-                                  &kNoMinimum,     &kTrustNewStore, &kTrustUnsynced,    &kMinorityElects,
-                                  &kLongestWins,   &kNoDrain,       &kAsyncFailover,    &kResumeEpoch,
-                                  &kEarlyLogStart, &kIsrTombstones, &kPartialRepair,    &kOldLogCatchesUp,
-                                  &kEarlyDiscard,  &kTrustSnapshot, &kSilentTruncation, &kDivergentVotes};
+constexpr BrokenRule kEarlyLocalTrim{3, "local records go before their upload is committed", true};
+constexpr BrokenRule kIgnoredRemoteLog{5, "a leader ignores the committed remote range", true};
+constexpr BrokenRule kEarlyObjectDeletion{6, "objects go before the log start has passed them", true};
+constexpr std::array kBrokenRules{
+    &kNoTruncation,     &kEarlyShrink,    &kLateExpansion,  &kNoBrokerEpoch,    &kNoMinimum,          &kTrustNewStore,
+    &kTrustUnsynced,    &kMinorityElects, &kLongestWins,    &kNoDrain,          &kAsyncFailover,      &kResumeEpoch,
+    &kEarlyLogStart,    &kIsrTombstones,  &kPartialRepair,  &kOldLogCatchesUp,  &kEarlyDiscard,       &kTrustSnapshot,
+    &kSilentTruncation, &kDivergentVotes, &kEarlyLocalTrim, &kIgnoredRemoteLog, &kEarlyObjectDeletion};
 
 const BrokenRule* active_fault = nullptr;
 
@@ -65,6 +69,9 @@ BRAID_WRAP(must_keep_log, "_ZN5braid6broker13must_keep_logERKNS0_14PartitionStat
 BRAID_WRAP(needs_verification, "_ZN5braid6broker18needs_verificationERKNS0_14PartitionStateERKNS0_12BrokerStatusE");
 BRAID_WRAP(leader_lost_records, "_ZN5braid6broker19leader_lost_recordsERKNS0_14ReplicaLogViewES3_NS_8protocol9StrongIntINS_7storage9OffsetTagElEENS5_INS6_14LeaderEpochTagEiEE");
 BRAID_WRAP(is_divergent, "_ZN5braid6broker12is_divergentERKNS0_14PartitionStateERKNS0_11ReplicaVoteE");
+BRAID_WRAP(local_deletion_end, "_ZN5braid6broker18local_deletion_endEPKNS0_15RemotePartitionERKNS0_15TieringSettingsE");
+BRAID_WRAP(contradicts_remote_log, "_ZN5braid6broker22contradicts_remote_logERKNS0_14ReplicaLogViewE");
+BRAID_WRAP(run_sweep, "_ZN5braid6broker9run_sweepERKNS0_11BucketPlaceERKNS0_15RemotePartitionE");
 // clang-format on
 
 std::optional<storage::Offset> broken_common_log_end(const ReplicaLogView& follower, const ReplicaLogView& leader) {
@@ -146,6 +153,20 @@ bool broken_leader_lost_records(const ReplicaLogView& follower, const ReplicaLog
 
 bool broken_is_divergent(const PartitionState& state, const ReplicaVote& vote) {
   return active_fault != &kDivergentVotes && real_is_divergent(state, vote);
+}
+
+storage::Offset broken_local_deletion_end(const RemotePartition* state, const TieringSettings& settings) {
+  return active_fault == &kEarlyLocalTrim ? storage::Offset{INT64_MAX} : real_local_deletion_end(state, settings);
+}
+
+bool broken_contradicts_remote_log(const ReplicaLogView& log) {
+  return active_fault != &kIgnoredRemoteLog && real_contradicts_remote_log(log);
+}
+
+ObjectResult<SweepResult> broken_run_sweep(const BucketPlace& place, const RemotePartition& state) {
+  RemotePartition seen = state;
+  if (active_fault == &kEarlyObjectDeletion) ++seen.manifest_start.value;
+  return real_run_sweep(place, seen);
 }
 
 }  // namespace braid::broker

@@ -9,6 +9,7 @@ namespace braid::broker {
 struct BrokenRule {
   int rule = 0;
   std::string_view description;
+  bool is_tiered = false;  // the rule is one of tiered storage
 };
 
 std::span<const BrokenRule* const> broken_rules();

@@ -97,6 +97,12 @@ bool SafetyChecker::covers(const SimulatedLog& log, const SimulatedBatch& batch)
   return rest.front() == batch;
 }
 
+bool SafetyChecker::is_committed(const SimulatedBatch& batch) const {
+  const auto promise =
+      std::ranges::lower_bound(committed_, batch.end, {}, [](const Promise& each) { return each.batch.end; });
+  return promise != committed_.end() && promise->batch == batch;
+}
+
 bool SafetyChecker::has_all_committed(const SimulatedLog& log) const {
   return std::ranges::all_of(committed_, [&](const Promise& promise) { return covers(log, promise.batch); });
 }

@@ -54,6 +54,7 @@ class SafetyChecker {
 
   /// Whether the log has the batch, or was entitled to delete it.
   bool covers(const SimulatedLog& log, const SimulatedBatch& batch) const;
+  bool is_committed(const SimulatedBatch& batch) const;
   bool has_all_committed(const SimulatedLog& log) const;
   /// Whether the log has all committed records, and the epoch in which the last of them was committed.
   bool is_full_copy(const SimulatedLog& log) const;

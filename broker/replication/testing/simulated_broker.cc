@@ -284,7 +284,7 @@ void SimulatedBroker::clean(std::size_t partition) {
   const bool overlooks_damage = world_.has_faults && !world_.has_retention && world_.random.percent(95);
   if (is_damaged(partition) && !overlooks_damage) replicator_->damaged(key_of(partition), *damaged_at_[partition]);
   const storage::Offset high_watermark = watermarks(partition).high_watermark;
-  if (!world_.has_faults || high_watermark <= log(partition).start) return;
+  if (!world_.has_faults || world_.is_tiered || high_watermark <= log(partition).start) return;
   storage::Offset offset{world_.random.between(log(partition).start.value + 1, high_watermark.value)};
   if (world_.random.percent(world_.has_retention ? 25 : 80)) offset = high_watermark;
   if (replicas_[partition].duty.writable && world_.has_retention && world_.random.percent(40)) {
@@ -294,6 +294,13 @@ void SimulatedBroker::clean(std::size_t partition) {
   } else if (!is_damaged(partition)) {
     compact_log(partition, offset);
   }
+}
+
+void SimulatedBroker::trim_locally(std::size_t partition, storage::Offset start) {
+  if (!replicas_[partition].assigned || files_.is_installing(partition) || start <= log(partition).start) return;
+  submit({Operation::kTrim, partition, {{}, start}});
+  replicator_->trimmed(key_of(partition));
+  flush_at_ = world_.now;
 }
 
 void SimulatedBroker::compact_log(std::size_t partition, storage::Offset end) {
@@ -331,7 +338,12 @@ ReplicaLogs::Change SimulatedBroker::try_submit(const LogOperation& operation) {
 
 ReplicaLogView SimulatedBroker::view(const ReplicaKey& key) const {
   ++world_.work_count;
-  return log(partition_of(key)).view();
+  const RemotePartition& remote = world_.metadata[version_].remote[partition_of(key)];
+  ReplicaLogView local = log(partition_of(key)).view();
+  local.is_compacted = !world_.is_tiered;
+  local.remote_end = remote.end;
+  local.remote_epoch = remote.last_epoch;
+  return local;
 }
 
 ReplicaLogs::Change SimulatedBroker::append(const ReplicaKey& key, const ReplicaBatch& batch, bool fsync) {

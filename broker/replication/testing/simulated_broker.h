@@ -40,6 +40,10 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   const SimulatedDisk& disk() const override { return disk_; }
   const SimulatedLog& log(std::size_t partition) const { return disk_.current().logs[partition]; }
   const ReplicaWatermarks& watermarks(std::size_t partition) const { return replicas_[partition].watermarks; }
+  const ReplicaDuty& duty(std::size_t partition) const { return replicas_[partition].duty; }
+  BrokerEpoch epoch() const { return epoch_; }
+  /// Of the metadata that it has applied.
+  std::size_t version() const { return version_; }
   bool is_damaged(std::size_t partition) const { return damaged_at_[partition].has_value(); }
 
   bool has_backup() const { return backup_.has_value(); }
@@ -53,6 +57,8 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   void disconnect(BrokerId peer);
   /// Marks a random batch as corrupt until the log drops it.
   void damage(std::size_t partition);
+  /// Deletes local records as the cleaner does.
+  void trim_locally(std::size_t partition, storage::Offset start);
   /// Does a random part of the work that is pending.
   void step();
 
@@ -119,7 +125,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   std::size_t unsent_bytes(BrokerId peer) const override { return world_.links[id_][peer].size_bytes; }
   void close(BrokerId peer, std::string_view reason) override;
   ThrottledSides throttled(const ReplicaKey& key, BrokerId follower) const override;
-  bool rewrites_records(const ReplicaKey& key) const override { return key.index == 0; }
+  bool rewrites_records(const ReplicaKey& key) const override { return key.index == 0 && !world_.is_tiered; }
   void role_changed(const ReplicaKey& key, const ReplicaDuty& duty) override;
   void watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) override;
 

@@ -17,7 +17,9 @@ void print_brokers(const char* name, const BrokerIds& ids) {
 
 }  // namespace
 
-SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace) : world{SeededRandom(seed)}, trace_(trace) {
+SimulatedCluster::SimulatedCluster(std::uint64_t seed, bool trace, bool is_tiered)
+    : world{SeededRandom(seed)}, trace_(trace) {
+  world.is_tiered = is_tiered;
   world.broker_count = world.random.percent(50) ? 3 : 5;
   world.settings = {.lag_time_max = std::chrono::milliseconds(world.random.between(400, 1200)),
                     .stream_timeout = std::chrono::milliseconds(world.random.between(800, 3000)),
@@ -103,7 +105,7 @@ ReplicationPolicy SimulatedCluster::random_policy() {
   return {.mode = static_cast<ReplicationMode>(world.random.between(0, 2)),
           .min_isr = world.random.between(1, 3),
           .fsync = world.random.percent(60),
-          .unclean_election = world.random.percent(5)};
+          .unclean_election = world.random.percent(world.is_tiered ? 30 : 5)};
 }
 
 BrokerIds SimulatedCluster::random_replicas() {
@@ -230,6 +232,7 @@ void SimulatedCluster::trace_state(std::size_t partition) {
   print_brokers("removing", current.removing);
   if (current.refusal.divergent_epoch >= 0) std::cout << " divergent_epoch=" << current.refusal.divergent_epoch;
   std::cout << " purge_end=" << current.purge_end << " committed=" << world.checkers[partition].committed_end().value;
+  if (world.is_tiered) std::cout << " remote_end=" << metadata().remote[partition].end.value;
   for (const BrokerId id : current.replicas) {
     const SimulatedLog& log = broker(id).log(partition);
     std::cout << ' ' << id << ":[" << log.start.value << ',' << log.end.value << ")@" << log.epochs.last().value;

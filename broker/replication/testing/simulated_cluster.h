@@ -14,7 +14,7 @@ namespace braid::broker {
 /// Brokers together with what keeps them running: leases, the controller, reconnects and restarts.
 class SimulatedCluster {
  public:
-  SimulatedCluster(std::uint64_t seed, bool trace);
+  SimulatedCluster(std::uint64_t seed, bool trace, bool is_tiered);
 
   /// Lets a little time pass, and checks the metadata against the logs.
   void step();

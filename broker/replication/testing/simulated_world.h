@@ -12,6 +12,7 @@
 #include "broker/replication/machine/ports.h"
 #include "broker/replication/testing/safety_checker.h"
 #include "broker/replication/testing/seeded_random.h"
+#include "broker/tiering/manifest/remote_state.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {
@@ -30,6 +31,7 @@ struct SimulatedMetadata final : BrokerStatuses {
   PerBroker<BrokerStatus> brokers;
   PerPartition<PartitionState> partitions;
   PerPartition<std::optional<storage::LeaderEpoch>> lossy_epochs;
+  PerPartition<RemotePartition> remote;
   FeatureLevel level = kSupportedFeatureLevel;
 
   BrokerStatus status(BrokerId broker) const override { return brokers[broker]; }
@@ -53,6 +55,7 @@ struct SimulatedWorld {
   bool has_faults = true;
   bool has_clients = true;
   bool has_retention = true;  // without it, old values stay long enough to outlive their tombstones
+  bool is_tiered = false;     // then SimulatedTiering deletes records, and nothing is compacted
   PerBroker<PerBroker<SimulatedLink>> links = {};                    // by sender and receiver
   std::deque<SimulatedMetadata> metadata = {};                       // every version so far
   std::multimap<protocol::Instant, ReplicaProposal> proposals = {};  // by the time at which they reach etcd

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "broker/replication/testing/fault_injector.h"
 #include "broker/replication/testing/lasting_fault.h"
 #include "broker/replication/testing/simulated_cluster.h"
+#include "broker/replication/testing/simulated_tiering.h"
 
 namespace braid::broker {
 namespace {
@@ -19,7 +21,9 @@ constexpr int kLastingFaultPercent = 30;
 
 class Simulation {
  public:
-  Simulation(std::uint64_t seed, bool trace) : cluster_(seed, trace) {}
+  Simulation(std::uint64_t seed, bool trace, bool is_tiered) : cluster_(seed, trace, is_tiered) {
+    if (is_tiered) tiering_.emplace(cluster_);
+  }
 
   std::string_view run(SimulationCounts& counts) {
     FaultInjector injector(cluster_);
@@ -30,15 +34,31 @@ class Simulation {
         injector.inject();
         ++counts.faults;
       }
-      cluster_.step();
+      step();
     }
-    const std::string_view failure = recover();
+    std::string_view failure = recover();
+    if (tiering_ && failure.empty()) failure = finish_tiering(counts);
     counts.elections += cluster_.election_count;
     for (const SafetyChecker& checker : world_.checkers) counts.committed_batches += checker.committed_count();
     return cluster_.violation().empty() ? failure : cluster_.violation();
   }
 
  private:
+  void step() {
+    cluster_.step();
+    if (tiering_) tiering_->step();
+  }
+
+  std::string_view finish_tiering(SimulationCounts& counts) {
+    const auto is_uploaded = [&](std::size_t partition) {
+      return is_healthy(partition) && tiering_->is_uploaded(partition);
+    };
+    if (!run_until(is_uploaded)) return "uploads or deletions did not catch up";
+    counts.uploads += tiering_->upload_count();
+    counts.deleted_objects += tiering_->deleted_count();
+    return tiering_->delete_topics();
+  }
+
   std::string_view recover() {
     if (!run_until([&](std::size_t partition) { return is_healthy(partition); })) return "the cluster did not recover";
     PerPartition<storage::Offset> ends;
@@ -67,7 +87,7 @@ class Simulation {
   bool run_until(const auto& condition) {
     for (int i = 0; i < kRecoveryStepsMax && cluster_.violation().empty(); ++i) {
       const std::uint64_t work_count = world_.work_count;
-      cluster_.step();
+      step();
       idle_steps_ = world_.work_count == work_count ? idle_steps_ + 1 : 0;
       bool holds = true;
       for (std::size_t partition = 0; partition < kSimulatedPartitions; ++partition) {
@@ -119,13 +139,14 @@ class Simulation {
 
   SimulatedCluster cluster_;
   SimulatedWorld& world_ = cluster_.world;
+  std::optional<SimulatedTiering> tiering_;
   int idle_steps_ = 0;
 };
 
 }  // namespace
 
-std::string_view simulate_cluster(std::uint64_t seed, bool trace, SimulationCounts& counts) {
-  return Simulation(seed, trace).run(counts);
+std::string_view simulate_cluster(std::uint64_t seed, bool trace, bool is_tiered, SimulationCounts& counts) {
+  return Simulation(seed, trace, is_tiered).run(counts);
 }
 
 }  // namespace braid::broker

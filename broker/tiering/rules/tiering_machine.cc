@@ -86,12 +86,14 @@ void TieringMachine::updated(RemoteUpdate update, ManifestPointer manifest) {
 void TieringMachine::swept(const SweptRange& range, std::size_t listed_objects, std::int64_t now_ms) {
   stage_ = Stage::kCommitting;
   swept_ = range;
+  has_failed_sweep_ = false;
   sweep_at_ms_ = now_ms + static_cast<std::int64_t>(listed_objects) * kSweepPauseMsPerObject;
   backoff_.reset();
 }
 
 void TieringMachine::failed(std::int64_t now_ms) {
   stage_ = Stage::kIdle;
+  if (task_ == Task::kSweep) has_failed_sweep_ = true;
   (task_ == Task::kSweep ? sweep_at_ms_ : retry_at_ms_) = now_ms + backoff_.next().count();
 }
 

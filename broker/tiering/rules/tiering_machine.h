@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -71,6 +73,11 @@ class TieringMachine {
   void commit_finished(const RemotePartition& latest);
 
   bool is_uploading() const { return stage_ == Stage::kWorking && task_ == Task::kUpdate && has_range_; }
+  /// Whether it has no task, and does not wait to repeat a failed one.
+  bool is_at_rest(std::int64_t now_ms) const {
+    return stage_ == Stage::kIdle && now_ms >= retry_at_ms_ && !has_failed_sweep_;
+  }
+  bool has_failed_sweep() const { return has_failed_sweep_; }
   const Backlog& backlog() const { return backlog_; }
 
  private:
@@ -85,6 +92,7 @@ class TieringMachine {
   std::int64_t retry_at_ms_ = 0;
   std::int64_t sweep_at_ms_ = 0;
   bool has_looked_ = false;
+  bool has_failed_sweep_ = false;
   ManifestPointer manifest_;  // the last one that this leader stored
 
   // -- the current task

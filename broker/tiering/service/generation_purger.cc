@@ -44,7 +44,7 @@ boost::asio::awaitable<void> GenerationPurger::run() {
       round.has_failed = round.has_failed || committed.has_error();
     }
     if (!round.has_failed) backoff.reset();
-    const std::chrono::milliseconds tick{std::min(context_.config().task_interval_ms, kTieringScanIntervalMsMax)};
+    const std::chrono::milliseconds tick{std::min(context_.config().task_interval_ms, kTieringTickMs)};
     if (round.has_failed || !round.has_more) co_await delay(round.has_failed ? backoff.next() : tick);
   }
 }

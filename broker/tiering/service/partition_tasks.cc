@@ -134,6 +134,7 @@ boost::asio::awaitable<void> run_update_task(TieringContext& context, std::share
   };
   if (is_synced) co_await context.run(channel->control, work);
   tiered->task = nullptr;
+  if (result.has_error() && channel->control.is_cancelled()) co_return tiered->machine.failed(context.now_ms());
   if (result.has_error()) co_return note_task_failure(context, *tiered, result.error(), true);
   tiered->problem.clear();
   tiered->suspects = std::move(result->suspects);

@@ -75,8 +75,8 @@ void TieredPartitions::leadership_gained(Partition& partition) {
   if (sleeps_) work_.fire();
   if (partition.remote() == nullptr || partition.remote()->spanning.empty()) return;
   post_to(context_.lane.loop(), [this, id = partition.topic().id, index = partition.place().index] {
-    Partition* const led = context_.registry.find(id, index);
-    if (led != nullptr && led->is_writable()) write_spanning_markers(*led, context_.lane.clock().wall_now());
+    Partition* const gained = context_.registry.find(id, index);
+    if (gained != nullptr && gained->is_writable()) write_spanning_markers(*gained, context_.lane.clock().wall_now());
   });
 }
 
@@ -99,11 +99,14 @@ void TieredPartitions::retire(Pointer& tiered) {
 boost::asio::awaitable<void> TieredPartitions::run() {
   while (!context_.lane.failed()) {
     if (context_.lane.clock().now() >= commit_at_) co_await commit();
-    const bool leads = co_await scan();
+    const std::int64_t led = co_await scan();
+    // An error ends with the next success, or when nothing is left to try.
     if (updates_.running == 0) context_.health.forget(StoreActivity::kUpload);
-    if (leads || !abandoned_.empty() || updates_.running > 0) {
-      co_await delay(
-          std::chrono::milliseconds(std::min(context_.config().task_interval_ms, kTieringScanIntervalMsMax)));
+    if (!has_failed_sweep_ && context_.metadata.image()->tiering->ended.size() == 0)
+      context_.health.forget(StoreActivity::kDelete);
+    if (led > 0 || !abandoned_.empty() || updates_.running > 0) {
+      const std::int64_t interval_ms = std::max(kTieringTickMs, led / kScannedPartitionsPerMs);
+      co_await delay(std::chrono::milliseconds(std::min(context_.config().task_interval_ms, interval_ms)));
       continue;
     }
     image_ = nullptr;
@@ -164,10 +167,12 @@ void TieredPartitions::sample_disks() {
   }
 }
 
-boost::asio::awaitable<bool> TieredPartitions::scan() {
+boost::asio::awaitable<std::int64_t> TieredPartitions::scan() {
   sleeps_ = true;  // whatever changes from here on is seen by another round
+  has_failed_sweep_ = false;
+  if (topics_.empty() && context_.metadata.image()->tiered.size() == 0) co_return 0;
   const auto image = co_await context_.durable_image();
-  if (image == nullptr) co_return false;
+  if (image == nullptr) co_return 0;
   image_ = image;
   sample_disks();
   for (auto next = topics_.begin(); next != topics_.end();) {
@@ -176,7 +181,7 @@ boost::asio::awaitable<bool> TieredPartitions::scan() {
     if (!is_tiered) std::ranges::for_each(next->second.partitions, [this](Pointer& each) { retire(each); });
     next = is_tiered ? std::next(next) : topics_.erase(next);
   }
-  bool leads = false;
+  std::int64_t led = 0;
   Pacer pacer;
   for (const auto& topic : image->tiered) {
     Topic& known = topics_[topic->id];
@@ -184,7 +189,7 @@ boost::asio::awaitable<bool> TieredPartitions::scan() {
       if (pacer.due(2)) co_await pacer.yield();
       Partition* const partition = context_.registry.find(topic->id, index);
       if (partition == nullptr || !partition->is_writable()) continue;
-      leads = true;
+      ++led;
       // The metadata may have moved on while this round waited.
       const RemoteTopic* const latest = partition->settings().remote.get();
       if ((latest != nullptr ? latest->generation : protocol::Uuid{}) == generation_of(*topic))
@@ -193,8 +198,8 @@ boost::asio::awaitable<bool> TieredPartitions::scan() {
   }
   start_tasks(Task::kUpdate);
   start_tasks(Task::kSweep);
-  sleeps_ = !leads;
-  co_return leads;
+  sleeps_ = led == 0;
+  co_return led;
 }
 
 TieredPartitions::Pointer& TieredPartitions::follow(Topic& topic, const TopicImage& image, Partition& partition) {
@@ -240,7 +245,9 @@ void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
   const Task task = observe_partition(*tiered, facts);
   const bool needs_generation = task != Task::kNone && tiered->generation.unset();
   const bool needs_start = partition.requested_start() > std::max(facts.remote.start, partition.log_start());
-  if (needs_generation || needs_start) await_commit(tiered);
+  if (needs_generation || needs_start || tiered->machine.awaits_commit()) await_commit(tiered);
+  if (task == Task::kNone && tiered->machine.is_at_rest(facts.now_ms)) tiered->problem.clear();
+  has_failed_sweep_ = has_failed_sweep_ || tiered->machine.has_failed_sweep();
   if (task == Task::kNone || needs_generation || std::exchange(tiered->is_queued, true)) return;
   (task == Task::kUpdate ? updates_ : sweeps_).waiting.push_back(tiered);
 }

@@ -50,8 +50,8 @@ class TieredPartitions final : private LeadershipListener {
   boost::asio::awaitable<void> run();
   boost::asio::awaitable<void> commit();
   void decide(TieringDecision& decision, const TieredPartition& tiered) const;
-  /// Returns whether this broker leads a tiered partition.
-  boost::asio::awaitable<bool> scan();
+  /// Returns how many tiered partitions this broker leads.
+  boost::asio::awaitable<std::int64_t> scan();
   void sample_disks();
   Pointer& follow(Topic& topic, const TopicImage& image, Partition& partition);
   void visit(const TopicImage& topic, const Pointer& tiered);
@@ -63,6 +63,7 @@ class TieredPartitions final : private LeadershipListener {
   const StoreCheck* const check_;
   Trigger work_;
   bool sleeps_ = false;
+  bool has_failed_sweep_ = false;               // in the last round
   std::shared_ptr<const MetadataImage> image_;  // durable
   std::map<protocol::Uuid, Topic> topics_;
   std::vector<Disk> disks_;  // by HostedStore::index()
