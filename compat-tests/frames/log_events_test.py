@@ -42,10 +42,10 @@ class Events(unittest.TestCase):
             for number in range(3):
                 client.round_trip(create_topics({"replicated": 1}, replicas=3))
                 create_topic(broker.port, f"t{number}", 1, [("preallocate", "true")])
-                client.round_trip(set_config(TOPIC, "local.retention.ms", {f"t{number}": "1000"}))
+                client.round_trip(set_config(TOPIC, "file.delete.delay.ms", {f"t{number}": "1000"}))
                 client.round_trip(set_config(BROKER, "num.io.threads", {"1": str(5 + number)}))
             broker.stop()
-        for subject in ("feature: replication", "preallocate", "local.retention.ms", "num.io.threads"):
+        for subject in ("feature: replication", "preallocate", "file.delete.delay.ms", "num.io.threads"):
             self.assertEqual(sum(" warning " in line and subject in line for line in broker.log_lines), 1, subject)
 
 

@@ -16,9 +16,9 @@ CONFIGS = {"cleanup.policy": "compact", "segment.ms": 200, "min.cleanable.dirty.
            "tag.header": "tag", "index.enable": "true"}
 
 
-def read_replica(port, topic):
+def read_replica(port, topic, offset=0):
     """The (key, value) pairs that this broker serves with read_committed, or None while it serves nothing."""
-    records, offset = [], 0
+    records = []
     while True:
         wanted = {"topic": topic, "partitions": [{"partition": 0, "fetch_offset": offset, "partition_max_bytes": 1 << 24}]}
         try:

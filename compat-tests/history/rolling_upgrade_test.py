@@ -32,7 +32,7 @@ from harness.transaction_calls import Session, sized
 from rules import findings
 
 PREVIOUS_RELEASE = "8c9d365"
-PREVIOUS_LEVEL, LEVEL = 1, 3
+PREVIOUS_LEVEL, LEVEL = 1, 4
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"

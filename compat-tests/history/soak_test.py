@@ -1,6 +1,6 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
 group offsets, a streams group, a share group with back-off, a schedule topic, compaction, relocation, retention, tags, views, the key index,
-both ConsumeQueue formats, two data directories on each broker with moves between them, and mirroring from a source that is killed too.
+both ConsumeQueue formats, two data directories on each broker with moves between them, tiered storage, and mirroring from a source that is killed too.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -35,11 +35,13 @@ from harness.faults import Faults
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.streams_member import keep_rebalancing
+from harness.tiered_topics import tiering_settings
 from harness.transaction_calls import Session
 from mirrored_source import MirroredSource
 from schedule_workload import ScheduleWorkload
 from share_workload import BROKER_SETTINGS as SHARE_SETTINGS
 from share_workload import ShareWorkload
+from tiered_log import TieredLog
 from transaction_rules import findings
 from transaction_workload import Workload
 
@@ -72,6 +74,7 @@ class Soak(unittest.TestCase):
         self.disks = {node_id: self.enterContext(Faults()) for node_id in LAYOUTS}
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
         self.source = self.enterContext(contextlib.closing(MirroredSource(directory, SEED)))
+        self.bucket = directory / "bucket"
 
     def start_brokers(self):
         for node_id, layout in LAYOUTS.items():
@@ -107,6 +110,13 @@ class Soak(unittest.TestCase):
         self.hold()
         away.rename(second)
 
+    def bucket_outage(self, victim):
+        """The victim is killed meanwhile, so that its partitions change their leaders without the bucket."""
+        away = self.bucket.rename(self.bucket.with_name("away"))
+        victim.kill()
+        self.hold()
+        away.rename(self.bucket)
+
     def old_directory(self, victim):
         """The broker returns from a copy that has missed tombstones and markers, which the others have removed since."""
         copy = victim.directory.with_suffix(".copy")
@@ -124,7 +134,7 @@ class Soak(unittest.TestCase):
         def process_fault(fault):
             return fault.name, lambda victim: (fault.inject(self.cluster, victim), self.hold())
 
-        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk, self.moves_and_unmount)]
+        disks = [(each.__name__, each) for each in (self.old_directory, self.full_disk, self.hung_disk, self.moves_and_unmount, self.bucket_outage)]
         processes = [process_fault(fault) for fault in FAULTS if fault.name != "etcd loses its leader"]  # it has one member here
         yield from disks
         while True:
@@ -160,7 +170,7 @@ class Soak(unittest.TestCase):
                 return False
         eventually(is_set, f"consumequeue.format={name}")
 
-    def inject_faults(self, workload, table, writers):
+    def inject_faults(self, workload, table, tiered, writers):
         end = time.monotonic() + SECONDS
         for number, (name, inject) in enumerate(self.faults()):
             commits = table.commits
@@ -168,7 +178,7 @@ class Soak(unittest.TestCase):
             eventually(lambda before=commits: table.commits > before or any(each.done() for each in writers), "a commit to the table")
             for writer in filter(concurrent.futures.Future.done, writers):
                 writer.result()
-            if number >= 4 and time.monotonic() > end:
+            if number >= 5 and time.monotonic() > end:
                 return number
             victim = self.chance.choice(list(self.cluster.brokers.values()))
             print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
@@ -179,19 +189,22 @@ class Soak(unittest.TestCase):
             repair(self.cluster)
             self.await_health()
             table.check_replicas()
+            tiered.check_replicas()
             self.source.check_replicas(self.ports)
 
     def soak(self):
         table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
+        tiered = TieredLog(self.ports, SEED, self.bucket)
         with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
-                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(5) as pool:
+                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(6) as pool:
             writers = [pool.submit(table.run), pool.submit(self.source.run), pool.submit(self.write_expiring_records),
-                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run)]
+                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run), pool.submit(tiered.run)]
             try:
-                count = self.inject_faults(workload, table, writers)
+                count = self.inject_faults(workload, table, tiered, writers)
                 eventually(lambda: len(moves.completed) == len(LAYOUTS), "a completed move on every broker")
             finally:
                 table.stop()
+                tiered.stop()
                 self.source.stop()
                 self.stopped.set()
             for writer in writers:
@@ -200,17 +213,19 @@ class Soak(unittest.TestCase):
             self.assertEqual(schedule.finish()[:20], [])
         self.assertEqual(findings(workload.history)[:20], [])
         table.check_replicas()
+        tiered.check_replicas()
+        tiered.delete_topics()
         self.source.promote(self.ports)
         eventually(lambda: table.stored_records() < table.committed_records, "every replica to be compacted")
         for port in self.ports:
             eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
         print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
-              f"{self.source.rounds} mirrored transactions, {moves.completed.total()} completed moves between directories")
+              f"{tiered.commits} to the tiered topics, {self.source.rounds} mirrored transactions, {moves.completed.total()} completed moves between directories")
 
     def test_every_replica_serves_exactly_what_was_committed(self):
         print(f"BRAID_SEED={SEED}", flush=True)
         self.source.start()
-        with Cluster(0, SETTINGS | self.source.cluster_settings, partitionable=True) as self.cluster:
+        with Cluster(0, tiering_settings(self.bucket, 200) | SETTINGS | self.source.cluster_settings, partitionable=True) as self.cluster:
             self.start_brokers()
             self.source.check_replicas(self.ports)
             self.soak()

@@ -180,6 +180,41 @@ tests:
             exp_annotations: {summary: "Share group workers has more than 100,000 incomplete records on jobs."}
   - interval: 1m
     input_series:
+      - series: braid_remote_store_error{job="braid", instance="b1", activity="upload", cause="credentials"}
+        values: 1+0x40
+      - series: braid_remote_upload_lag_seconds{job="braid", instance="b1", topic="orders"}
+        values: 6000+60x40
+      - series: braid_remote_blocked_partitions{job="braid", instance="b1", topic="orders"}
+        values: 0+0x19 2+0x20
+      - series: braid_remote_foreign_writers{job="braid", instance="b1"}
+        values: 0+0x19 1+0x20
+    alert_rule_test:
+      - {alertname: BraidObjectStoreUnavailable, eval_time: 9m}
+      - alertname: BraidObjectStoreUnavailable
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: braid, instance: b1, activity: upload, cause: credentials}
+            exp_annotations: {summary: "b1 cannot use the object store (upload: credentials). Its disks fill meanwhile."}
+      - {alertname: BraidUploadsLate, eval_time: 20m}
+      - alertname: BraidUploadsLate
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: braid, topic: orders}
+            exp_annotations: {summary: "Records of orders have awaited their upload for two hours, which is twice the default of remote.upload.ms."}
+      - {alertname: BraidTieringBlocked, eval_time: 29m}
+      - alertname: BraidTieringBlocked
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid, topic: orders}
+            exp_annotations: {summary: "2 partitions of orders cannot upload or delete remote records. Their leaders' logs give the cause."}
+      - {alertname: BraidForeignRemoteWriter, eval_time: 19m}
+      - alertname: BraidForeignRemoteWriter
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid}
+            exp_annotations: {summary: "Another cluster writes under this cluster's keys in the object store. Uploads and deletions wait for braid remote adopt."}
+  - interval: 1m
+    input_series:
       - series: braid_schedule_lateness_seconds{job="braid", instance="b1", topic="later"}
         values: 60+0x19 61+60x20
       - series: braid_schedule_blocked_partitions{job="braid", instance="b1", topic="later"}

@@ -112,6 +112,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not deliver scheduled records ({{ $labels.outcome }}). Its log names them."
+      - alert: BraidObjectStoreUnavailable
+        expr: braid_remote_store_error{job="braid"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the object store ({{ $labels.activity }}: {{ $labels.cause }}). Its disks fill meanwhile."
+      - alert: BraidUploadsLate
+        expr: max by (job, topic) (braid_remote_upload_lag_seconds{job="braid"}) > 7200
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} have awaited their upload for two hours, which is twice the default of remote.upload.ms."
+      - alert: BraidTieringBlocked
+        expr: sum by (job, topic) (braid_remote_blocked_partitions{job="braid"}) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.topic }} cannot upload or delete remote records. Their leaders' logs give the cause."
+      - alert: BraidForeignRemoteWriter
+        expr: max by (job) (braid_remote_foreign_writers{job="braid"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Another cluster writes under this cluster's keys in the object store. Uploads and deletions wait for braid remote adopt."
       - alert: BraidMirrorStopped
         expr: max by (job) (braid_mirror_topics{job="braid", state="stopped"}) > 0
         for: 5m

@@ -1,0 +1,26 @@
+"""Tiered storage in a directory, with uploads and retention that run at once."""
+
+import os
+import pathlib
+
+from harness.broker import eventually
+from harness.cluster_admin import Admin
+
+TIERED = {"remote.storage.enable": "true", "remote.upload.ms": 0, "local.retention.bytes": 0, "retention.ms": -1}
+
+
+def tiering_settings(bucket: pathlib.Path, interval_ms: int = 20) -> dict[str, object]:
+    bucket.mkdir(exist_ok=True)
+    return {"remote.log.storage.system.enable": "true", "remote.storage.url": bucket.as_uri(), "remote.log.manager.task.interval.ms": interval_ms,
+            "remote.log.manager.task.retry.backoff.ms": 20, "remote.log.manager.task.retry.backoff.max.ms": 200,
+            "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.grace.ms": 0}
+
+
+def bucket_files(bucket: pathlib.Path) -> list[pathlib.Path]:
+    """Without the store's temporary files."""
+    return [pathlib.Path(folder, name) for folder, _, names in os.walk(bucket) for name in names if not name.startswith(".")]
+
+
+def await_remote_only(port: int, topic: str, index: int = 0) -> None:
+    """Waits until this broker's replica has no local records. Some must have been written."""
+    eventually(lambda: Admin(port).stored(topic).get(index, {}).get("partition_size") == 0, f"the local records of {topic} to be dropped")
