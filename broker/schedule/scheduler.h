@@ -11,7 +11,8 @@
 
 namespace braid::broker {
 
-/// Delivers the records of one schedule partition during one term of its leader: docs/decisions/schedule_topics.md.
+/// Delivers the records of one schedule partition during one term of its leader:
+/// docs/internals/decisions/schedule_topics.md.
 ///
 /// It has no clock and no sockets. Each step takes the facts and the outcome of the previous action, and returns the
 /// next action. Only its index uses files, so a step may wait for the disk. It may be destroyed between any two steps.
@@ -28,6 +29,8 @@ class Scheduler {
   ScheduleStatus status() const;
   /// Retention may delete the records below this offset.
   std::int64_t retained_from() const { return stored_floor_; }
+  /// The waiting records of status() include those below this offset.
+  std::int64_t scanned_end() const { return waiting_.scanned_end(); }
   /// The timers and tombstones in memory.
   std::size_t memory_entries() const { return waiting_.index().memory_entries() + waiting_.index().tombstone_count(); }
   ScheduleEvents take_events() { return std::exchange(events_, {}); }
