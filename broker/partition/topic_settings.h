@@ -20,7 +20,7 @@ struct MirrorState;
 struct RemoteTopic;
 struct TieringSettings;
 
-/// A tag view stores nothing and serves the matching records of its source: docs/tags.md.
+/// A tag view stores nothing and serves the matching records of its source: docs/guides/tags.md.
 struct ViewSettings {
   std::string source;
   std::vector<std::string> tags;

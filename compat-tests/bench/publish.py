@@ -1,4 +1,4 @@
-"""Measures the sections of docs/performance.md, and rewrites their tables.
+"""Measures the sections of docs/operations/performance.md, and rewrites their tables.
 
 A section is a list of benchmark commands. Each command's results are saved with the revision of the program, and the page is rewritten at once.
 Commands that have succeeded at this revision are skipped, so the same command line resumes an interrupted run and repeats what failed."""
@@ -22,7 +22,7 @@ from bench.processes import Failed, output_of
 from bench.results import Results, progress
 from harness.broker import PROGRAM
 
-PAGE = arguments.ROOT / "docs/performance.md"
+PAGE = arguments.ROOT / "docs/operations/performance.md"
 CATCH_UP = "throughput --catch-up --mib 512 --cases"
 SECTIONS: Mapping[str, Sequence[str]] = {
     "cores": ["lane --cases cpu --seconds 1 --mib 128", "broker durable durable-batches --partitions 128", "lane --cases restart --mib 128",
@@ -33,11 +33,12 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "tls": ["security --cases tls --bytes 256MiB --jvm-warm-up 30"],
     "share-groups": ["share --cases backlog --records 2000000 --jvm-warm-up 30", "share --cases idle --no-kafka --seconds 5"],
     "tags": ["tags --records 4000000"],
+    "schedule": ["schedule --cases lateness,burst", "schedule --cases waiting,failover,idle"],
     "clusters": ["cluster throughput failover --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB --jvm-warm-up 45",
                  "cluster paused --only braid --seconds 2 --warm-up 0.5",
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
 }
-WITHOUT_SINGLE_KAFKA = ("cores", "tags", "clusters")
+WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "clusters")
 
 
 def program_revision() -> str:
