@@ -220,7 +220,8 @@ class Soak(unittest.TestCase):
         for port in self.ports:
             eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
         print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
-              f"{tiered.commits} to the tiered topics, {self.source.rounds} mirrored transactions, {moves.completed.total()} completed moves between directories")
+              f"{tiered.commits} to the tiered topics, {self.source.rounds} mirrored transactions, "
+              f"{moves.completed.total()} completed moves between directories")
 
     def test_every_replica_serves_exactly_what_was_committed(self):
         print(f"BRAID_SEED={SEED}", flush=True)

@@ -23,6 +23,7 @@ from harness.broker import PROGRAM, READY, TEST_DEFAULTS, BraidProcess
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.server_process import ServerProcess, clean_environment, wait_until
+from harness.tiered_topics import tiering_settings
 from harness.transaction_calls import Producer, Session
 
 BLOCK_SECONDS = 300
@@ -94,6 +95,8 @@ class Reader:
         settings = {"listeners": "PLAINTEXT://127.0.0.1:9092", "log.dirs": self.folder / "data", **TEST_DEFAULTS, **FEW_PARTITIONS}
         if self.mentions("/mnt/disk2"):
             settings["log.dirs"] = f"{self.folder}/data,{self.folder}/disk2"
+        if self.mentions("remote.storage.enable"):
+            settings |= tiering_settings(self.folder / "bucket")
         if self.mentions(r"braid acl"):
             settings |= {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
         self.write_properties("server.properties", settings)
