@@ -94,6 +94,8 @@ braid_unit(shares share/state share/members share/delivery api/share)
 braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
+braid_unit(object_stores tiering/store/s3 tiering/store)
+braid_unit(tiering tiering/format tiering/manifest tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD telemetry api/group_reports http http/explorer .)
 
@@ -110,6 +112,8 @@ set_source_files_properties(runtime/build_info.cc PROPERTIES SKIP_UNITY_BUILD_IN
 set(folders
   .
   security/acl security/quota security/delegation
+  tiering/store/s3 tiering/store
+  tiering/format tiering/manifest tiering/rules tiering/service
   cluster/model cluster/controller
   partition/producers partition partition/read
   metadata metadata/etcd
@@ -142,6 +146,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
 endif()
 braid_fuzzers(FOLDERS transport security/kerberos security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror telemetry DEPS braid_broker)
+braid_fuzzers(FOLDERS tiering/manifest DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator

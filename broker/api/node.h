@@ -29,6 +29,7 @@ class ShareCoordinator;
 class ShareSessions;
 class StoreSet;
 class Telemetry;
+class Tiering;
 class TransactionCoordinator;
 
 /// What handlers reach of the broker. Outlives every request. Each part says whose it is.
@@ -59,6 +60,7 @@ struct Node {
   Schedules& schedules;
   Mirror& mirror;
   Telemetry& telemetry;
+  Tiering& tiering;
   ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
   ByteBudget& fetch_bytes;    // of answers to fetches
 };
