@@ -6,6 +6,7 @@ find_package(Threads REQUIRED)
 find_package(OpenSSL 3 REQUIRED)
 pkg_check_modules(re2 REQUIRED re2)
 find_library(unistring_LIBRARY unistring REQUIRED)
+find_library(pugixml_LIBRARY pugixml REQUIRED)
 pkg_check_modules(libsystemd REQUIRED IMPORTED_TARGET libsystemd)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -126,7 +127,7 @@ braid_library(braid_broker
   FOLDERS ${folders}
   SOURCES ${metadata_sources}
   DEPS braid_messages braid_records braid_replication braid_boost spdlog::spdlog prometheus-cpp::core braid_broker_foundation)
-target_link_libraries(braid_broker PRIVATE braid_explorer_assets)
+target_link_libraries(braid_broker PRIVATE braid_explorer_assets ${pugixml_LIBRARY})
 
 braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -140,7 +141,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
 endif()
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
-braid_fuzzers(FOLDERS mirror DEPS braid_broker)
+braid_fuzzers(FOLDERS mirror tiering/store/s3 DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/tiering/store/object_checks.h"
+
 namespace braid::broker {
 namespace {
 
@@ -19,15 +21,10 @@ ObjectResult<> memory_store_response(ObjectFault fault, ObjectCall call, const s
 
 ObjectResult<protocol::Bytes> read_source_once(const std::string& key, ObjectSource& source) {
   protocol::Bytes content;
-  source.rewind();
-  for (;;) {
-    const Outcome<protocol::ByteView> piece = source.next();
-    if (piece.has_error()) return object_error(ObjectErrorCause::kSource, "write", key, piece.error().message);
-    if (piece->empty()) break;
-    content.insert(content.end(), piece->begin(), piece->end());
-  }
-  if (content.size() != source.size_bytes())
-    return object_error(ObjectErrorCause::kSource, "write", key, "the content does not have the announced size");
+  TRY_DO(read_object_source(key, source, [&](protocol::ByteView piece) -> ObjectResult<> {
+    content.insert(content.end(), piece.begin(), piece.end());
+    return {};
+  }));
   return content;
 }
 
@@ -152,8 +149,7 @@ ObjectResult<ObjectPart> MemoryObjectStore::get(const std::string& key, ObjectRa
   TRY(const ObjectFault fault, admit(lock, ObjectCall::kGet, key));
   TRY_DO(memory_store_response(fault, ObjectCall::kGet, key));
   const auto found = bucket_->objects_.find(key);
-  if (found == bucket_->objects_.end())
-    return object_error(ObjectErrorCause::kNotFound, "read", key, "it does not exist");
+  if (found == bucket_->objects_.end()) return object_error(ObjectErrorCause::kNotFound, "read", key, kObjectIsMissing);
   protocol::ByteView bytes = found->second;
   bytes = bytes.subspan(std::min<std::uint64_t>(range.at, bytes.size()));
   bytes = bytes.first(std::min<std::uint64_t>(range.bytes, bytes.size()));
@@ -179,6 +175,7 @@ ObjectResult<> MemoryObjectStore::remove(std::span<const std::string> keys) {
 }
 
 ObjectResult<ObjectPage> MemoryObjectStore::list(const ObjectQuery& query) {
+  TRY_DO(require_object_prefix(query.prefix));
   std::unique_lock lock(bucket_->mutex_);
   ++bucket_->counts_.lists;
   TRY(const ObjectFault fault, admit(lock, ObjectCall::kList, query.prefix));

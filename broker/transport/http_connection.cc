@@ -29,16 +29,26 @@ struct HttpConnection::Response {
 HttpConnection::HttpConnection(Stream stream, std::string host) : stream_(std::move(stream)), host_(std::move(host)) {}
 HttpConnection::~HttpConnection() = default;
 
-asio::awaitable<protocol::Result<void>> HttpConnection::send(const HttpClientRequest& request,
-                                                             Stream::Timeout timeout) {
+std::string HttpConnection::begin(const HttpClientRequest& request, std::uint64_t body_bytes) {
   response_ = std::make_unique<Response>(request.response_bytes_max);
   std::string header(request.method);
   header.append(" ").append(request.target).append(" HTTP/1.1\r\nHost: ").append(host_);
   header.append("\r\nUser-Agent: braid\r\n");
   for (const auto& [name, value] : request.headers) header.append(name).append(": ").append(value).append("\r\n");
-  if (request.method != "GET")
-    header.append("Content-Length: ").append(std::to_string(request.body.size())).append("\r\n");
-  header.append("\r\n");
+  if (request.method != "GET") header.append("Content-Length: ").append(std::to_string(body_bytes)).append("\r\n");
+  return header.append("\r\n");
+}
+
+asio::awaitable<protocol::Result<void>> HttpConnection::send_header(const HttpClientRequest& request,
+                                                                    std::uint64_t body_bytes, Stream::Timeout timeout) {
+  const std::string header = begin(request, body_bytes);
+  const auto written = co_await stream_.write_all(protocol::as_bytes(header), timeout);
+  co_return written;
+}
+
+asio::awaitable<protocol::Result<void>> HttpConnection::send(const HttpClientRequest& request,
+                                                             Stream::Timeout timeout) {
+  const std::string header = begin(request, request.body.size());
   const std::array pieces{protocol::as_bytes(header), protocol::as_bytes(request.body)};
   const auto written = co_await stream_.write_all(pieces, timeout);
   co_return written;
@@ -77,6 +87,20 @@ protocol::Result<void> HttpConnection::parse() {
     if (complete() && status() < kFirstFinalStatus) response_->restart();  // an interim response, such as 103
   }
   return protocol::ok();
+}
+
+std::optional<std::uint64_t> HttpConnection::missing_body_bytes() const {
+  const auto& parser = *response_->parser;
+  if (complete()) return 0;
+  if (!parser.is_header_done() || !parser.content_length()) return std::nullopt;
+  return *parser.content_length_remaining();
+}
+
+std::vector<std::pair<std::string, std::string>> HttpConnection::headers() const {
+  std::vector<std::pair<std::string, std::string>> fields;
+  for (const auto& field : response_->parser->get())
+    fields.emplace_back(std::string(field.name_string()), std::string(field.value()));
+  return fields;
 }
 
 bool HttpConnection::complete() const { return response_->parser->is_done(); }

@@ -2,7 +2,9 @@
 
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,18 +32,27 @@ class HttpConnection {
 
   /// The request must outlive the call.
   boost::asio::awaitable<protocol::Result<void>> send(const HttpClientRequest& request, Stream::Timeout timeout);
+  /// Like send(), but only announces a body of `body_bytes`. The caller then writes it to stream().
+  boost::asio::awaitable<protocol::Result<void>> send_header(const HttpClientRequest& request, std::uint64_t body_bytes,
+                                                             Stream::Timeout timeout);
   /// Reads more of the response.
   boost::asio::awaitable<protocol::Result<void>> receive(Stream::Timeout timeout);
   /// Sends the request and reads the whole response. The timeout applies to each step.
   boost::asio::awaitable<protocol::Result<void>> exchange(const HttpClientRequest& request, Stream::Timeout timeout);
 
   bool complete() const;
+  /// How much of the body has yet to arrive, once the header has announced a length. The caller may read exactly that
+  /// much from stream(), which saves two copies.
+  std::optional<std::uint64_t> missing_body_bytes() const;
   /// What has arrived of the body. The reader of a streamed response erases what it has consumed.
   std::string& received();
-  /// These three need a complete response.
+  /// These need the complete header of a response.
   unsigned status() const;
   std::string location() const;
+  std::vector<std::pair<std::string, std::string>> headers() const;
   bool reusable() const;
+
+  Stream& stream() { return stream_; }
 
   /// Aborts the operation in progress.
   void close() { stream_.close(); }
@@ -49,6 +60,8 @@ class HttpConnection {
  private:
   struct Response;
 
+  /// Prepares for a new response, and returns the header of the request.
+  std::string begin(const HttpClientRequest& request, std::uint64_t body_bytes);
   protocol::Result<void> parse();
 
   Stream stream_;

@@ -72,4 +72,8 @@ boost::system::error_code certificate_error(long verify_result) {
   return {static_cast<int>(verify_result), category};
 }
 
+bool is_certificate_error(const boost::system::error_code& error) {
+  return error.category() == certificate_error(0).category();
+}
+
 }  // namespace braid::broker

@@ -24,5 +24,6 @@ boost::system::error_code take_openssl_error();
 
 /// From an X509_V_ERR_* value.
 boost::system::error_code certificate_error(long verify_result);
+bool is_certificate_error(const boost::system::error_code& error);
 
 }  // namespace braid::broker

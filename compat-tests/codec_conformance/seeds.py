@@ -24,6 +24,16 @@ SASL = ("user\0user\0guess", "n,a=user,n=user,r=x,tokenauth=true", "n,,n=user,r=
 PROPERTIES = ("listeners=PLAINTEXT://:9092\nnum.partitions = 3\n", "# a comment\n! another\n\nlog.dirs:/var/lib/braid\n",
               "advertised.listeners=A://a:1,\\\n    B://b:2\n", "broker.rack=\\u00e9\\t\\\\ \\=\\:\r\n", "key\nkey value\nkey\t:\tvalue")
 
+S3 = ("206|bytes 2-4/10|\n234",
+      "403||Thu, 01 Jan 2026 01:00:00 GMT\n<Error><Code>AuthorizationHeaderMalformed</Code><Message>hush</Message><Region>r</Region></Error>",
+      "200||\n<DeleteResult><Error><Key>pre/t/a&amp;</Key><Code>NoSuchKey</Code></Error><Error><Code>SlowDown</Code></Error></DeleteResult>",
+      "200||\n<ListBucketResult><Contents><Key>pre/t/a</Key><Size>1</Size></Contents><CommonPrefixes><Prefix>pre/t/b/</Prefix></CommonPrefixes>"
+      "<IsTruncated>true</IsTruncated><NextContinuationToken>n</NextContinuationToken></ListBucketResult>",
+      "200||\n<R><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>a</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+      "<Expiration>2026-01-01T01:00:00Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult></R>",
+      '200||\n{"AccessKeyId":"a","SecretAccessKey":"s","Token":"t","Expiration":"2026-01-01T01:00:00.5+01:00"}',
+      "200||\n[profile braid] # comment\naws_access_key_id = a ; comment\n")
+
 
 def seeds():
     """(fuzzer, bytes) of each message and record set, and of short frames."""
@@ -38,7 +48,7 @@ def seeds():
             yield "source_response_fuzz", bytes([int(name)]) + bytes(5 if int(name) >= 12 else 4) + body
         if len(body) <= FRAME_BYTES_MAX and direction == "request":
             yield "frame_fuzz", len(body).to_bytes(4, "big") + body
-    for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL)):
+    for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL), ("s3_response_fuzz", S3)):
         yield from ((fuzzer, text.encode()) for text in texts)
     for given, _ in corpus.read_batches():
         yield "records_fuzz", bytes.fromhex(given)

@@ -1,6 +1,7 @@
 """A server on the loopback interface that can be stopped, killed, paused and wiped."""
 
 import abc
+import functools
 import os
 import pathlib
 import shutil
@@ -38,10 +39,18 @@ def reserve_port() -> int:
     return int(holder.getsockname()[1])
 
 
+@functools.cache
+def without_aws() -> dict[str, str]:
+    """Variables that hide the user's AWS profile, and replace AWS's endpoints with a loopback port that refuses connections."""
+    nowhere = f"http://{HOST}:{reserve_port()}"
+    return {"AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_CONFIG_FILE": os.devnull, "AWS_ENDPOINT_URL": nowhere, "AWS_EC2_METADATA_SERVICE_ENDPOINT": nowhere}
+
+
 def clean_environment(extra: Mapping[str, str] | None = None) -> dict[str, str]:
-    """This process's environment, without the variables that configure a broker or etcd."""
-    kept = {name: value for name, value in os.environ.items() if not name.startswith(("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD"))}
-    return {**kept, **(extra or {})}
+    """This process's environment, without the variables that configure a broker, etcd, or an S3 client or server."""
+    prefixes = ("KAFKA_", "BRAID_", "CLUSTER_ID", "ETCD", "AWS_", "VGW_", "MINIO_", "GARAGE_")
+    kept = {name: value for name, value in os.environ.items() if not name.startswith(prefixes)}
+    return {**kept, **without_aws(), **(extra or {})}
 
 
 class ServerProcess(abc.ABC):

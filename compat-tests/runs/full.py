@@ -94,6 +94,7 @@ PARTS = {
     "damage to stores": lambda: random_test("random corruption of stores", "storage/store_test", "StoreDamage*:StoreDerived*"),
     "damage to what is inspected": lambda: random_test("inspection of corrupt stores", "storage/inspect_test", "InspectDamage*"),
     "readers beside a lane": lambda: random_test("concurrent reads and appends", "storage/store_test", "*Stress*"),
+    "object stores": lambda: script("the object store on versitygw, MinIO and Garage, with faults and TLS", "tiering/object_store_test.py"),
     "client logins": lambda: script("SASL logins and session renewal of Braid's clients", "security/client_login_test.py"),
     "mirror failovers": lambda: script("a mirror's first copy and promotion over failovers", "mirror/cluster_test.py"),
     "planner and moves": lambda: random_test("plans, their time for 100,000 partitions, and moves under faults", "tools/rebalance/rebalance_test", "*"),

@@ -28,6 +28,7 @@
 #include "broker/runtime/large_block_pool.h"
 #include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/authentication.h"
+#include "broker/tiering/store/object_store.h"
 #include "storage/inspect/json_row.h"
 #include "tools/cli/ephemeral_directory.h"
 #include "tools/cli/exit_code.h"
@@ -223,6 +224,8 @@ int prepare_and_act(const ServeOptions& options) {
     prepared.problems.add(loaded.error().message);
   } else if (const auto mirror = load_mirror_settings(prepared.config); mirror.has_error()) {
     prepared.problems.add(mirror.error().message);
+  } else if (const auto store = open_object_store(prepared.config); store.has_error()) {
+    prepared.problems.add(store.error().message);
   } else if (options.check_config && !authentication.provider_problem().empty()) {
     prepared.problems.add(authentication.provider_problem());
   }

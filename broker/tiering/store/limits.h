@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 namespace braid::broker {
 
@@ -13,5 +14,12 @@ inline constexpr std::size_t kObjectKeyPartBytesMax = 200;
 inline constexpr std::size_t kObjectPageEntriesMax = 1000;
 /// Ends a listing whose server keeps returning empty pages.
 inline constexpr std::size_t kObjectEmptyPagesMax = 10'000;
+
+/// A directory store gathers small pieces into writes of this size.
+inline constexpr std::size_t kObjectFileWriteBytes = 1024 * 1024;
+/// How often a put makes its folder again after concurrent removals pruned it.
+inline constexpr int kObjectRenameAttemptsMax = 16;
+/// An incomplete file of this age was left by a broker that was killed.
+inline constexpr std::int64_t kIncompleteObjectAgeMsMax = 6 * 60 * 60 * 1000;
 
 }  // namespace braid::broker

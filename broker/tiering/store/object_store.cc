@@ -53,7 +53,8 @@ std::string_view to_text(ObjectErrorCause cause) {
 }
 
 ObjectError object_error(ObjectErrorCause cause, std::string_view verb, std::string_view key, std::string_view reason) {
-  return {cause, std::string(key), protocol::printable(fmt::format("cannot {} object '{}': {}", verb, key, reason))};
+  const std::string_view noun = verb == "list" ? "prefix" : "object";
+  return {cause, std::string(key), protocol::printable(fmt::format("cannot {} {} '{}': {}", verb, noun, key, reason))};
 }
 
 bool is_object_key(std::string_view key) {
@@ -90,11 +91,11 @@ ObjectResult<ObjectPage> list_objects(ObjectStore& store, ObjectQuery query, std
     std::ranges::move(page.objects, std::back_inserter(all.objects));
     std::ranges::move(page.folders, std::back_inserter(all.folders));
     if (all.objects.size() + all.folders.size() > entries_max) {
-      return object_error(ObjectErrorCause::kRejected, "list", query.prefix + "*",
+      return object_error(ObjectErrorCause::kRejected, "list", query.prefix,
                           fmt::format("there are more than {} entries", entries_max));
     }
     if (empty_pages > kObjectEmptyPagesMax)
-      return object_error(ObjectErrorCause::kRejected, "list", query.prefix + "*", "the listing does not end");
+      return object_error(ObjectErrorCause::kRejected, "list", query.prefix, "the listing does not end");
     query.continuation = std::move(page.continuation);
   } while (!query.continuation.empty());
   std::ranges::sort(all.objects, {}, &ListedObject::key);

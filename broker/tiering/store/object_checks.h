@@ -1,0 +1,22 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "broker/tiering/store/object_store.h"
+
+/// The checks and errors that all back ends share.
+namespace braid::broker {
+
+inline constexpr std::string_view kObjectIsMissing = "it does not exist";
+
+ObjectResult<> require_object_key(std::string_view verb, std::string_view key);
+ObjectResult<> require_object_prefix(std::string_view prefix);
+ObjectError cancelled_object_call(std::string_view verb, std::string_view key);
+
+/// Makes one pass over the source. Fails if `take` does, or if the source does not have its announced size.
+ObjectResult<> read_object_source(const std::string& key, ObjectSource& source,
+                                  const std::function<ObjectResult<>(protocol::ByteView)>& take);
+
+}  // namespace braid::broker
