@@ -75,6 +75,7 @@ struct NodeParts {
   const std::shared_ptr<ObjectStore> object_store;
   std::shared_ptr<RemoteReader> remote_reader;
   const std::shared_ptr<Tiering> tiering;
+  std::shared_ptr<RemoteAdmin> remote_admin;  // null without an object store
   Node node;
 
  private:

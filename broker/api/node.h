@@ -24,6 +24,7 @@ class Indexer;
 class MappedReads;
 class Mirror;
 class Peers;
+class RemoteAdmin;
 class Schedules;
 class ShareCoordinator;
 class ShareSessions;
@@ -59,8 +60,9 @@ struct Node {
   Schedules& schedules;
   Mirror& mirror;
   Tiering& tiering;
-  ByteBudget& request_bytes;  // of requests that came in part, are held back, or wait
-  ByteBudget& fetch_bytes;    // of answers to fetches
+  ByteBudget& request_bytes;            // of requests that came in part, are held back, or wait
+  ByteBudget& fetch_bytes;              // of answers to fetches
+  RemoteAdmin* remote_admin = nullptr;  // null without tiered storage
 };
 
 }  // namespace braid::broker

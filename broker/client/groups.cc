@@ -206,16 +206,23 @@ Outcome<GroupOffsets> committed_offsets(Cluster& cluster, const std::string& gro
 
 Outcome<> commit_offsets(Cluster& cluster, const std::string& group, const GroupOffsets& offsets,
                          const Deadline& deadline) {
+  std::vector<GroupCommit> commits;
+  for (const auto& [topic, of_topic] : offsets)
+    for (const auto& [index, offset] : of_topic) commits.push_back({topic, index, offset});
+  return commit_offsets(cluster, group, commits, deadline);
+}
+
+Outcome<> commit_offsets(Cluster& cluster, const std::string& group, std::span<const GroupCommit> commits,
+                         const Deadline& deadline) {
   using Request = protocol::OffsetCommitRequest;
-  std::vector<std::vector<Request::Partition>> partitions;
-  partitions.reserve(offsets.size());
-  std::vector<Request::Topic> topics;
-  for (const auto& [topic, of_topic] : offsets) {
-    auto& listed = partitions.emplace_back();
-    for (const auto& [index, offset] : of_topic)
-      listed.push_back({.partition_index = index, .committed_offset = offset});
-    topics.push_back({.name = topic, .partitions = listed});
+  std::map<std::string_view, std::vector<Request::Partition>> partitions;
+  for (const GroupCommit& each : commits) {
+    partitions[each.topic].push_back(
+        {.partition_index = each.partition, .committed_offset = each.offset, .committed_metadata = each.metadata});
   }
+  std::vector<Request::Topic> topics;
+  topics.reserve(partitions.size());
+  for (const auto& [topic, listed] : partitions) topics.push_back({.name = topic, .partitions = listed});
   const Request request{.group_id = group, .topics = topics};
   return cluster.retry(deadline, [&]() -> Outcome<> {
     TRY(const auto response, call_coordinator<protocol::OffsetCommitResponse>(cluster, group, request, deadline));

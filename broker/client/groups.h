@@ -3,10 +3,12 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "broker/client/cluster.h"
+#include "broker/client/group_commits.h"
 #include "broker/client/offsets.h"
 
 namespace braid::client {
@@ -46,6 +48,8 @@ using GroupOffsets = std::map<std::string, PartitionOffsets>;
 Outcome<GroupOffsets> committed_offsets(Cluster& cluster, const std::string& group, const Deadline& deadline);
 /// Commits without joining the group, which the coordinator refuses while the group has members.
 Outcome<> commit_offsets(Cluster& cluster, const std::string& group, const GroupOffsets& offsets,
+                         const Deadline& deadline);
+Outcome<> commit_offsets(Cluster& cluster, const std::string& group, std::span<const GroupCommit> commits,
                          const Deadline& deadline);
 /// Fails if the group has members.
 Outcome<> require_inactive(Cluster& cluster, const std::string& group, const Deadline& deadline);

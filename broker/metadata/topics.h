@@ -14,6 +14,8 @@
 
 namespace braid::broker {
 
+struct RestoredTopic;
+
 /// The brokers of each new partition, preferred leader first.
 using ReplicaAssignments = std::vector<std::vector<std::int32_t>>;
 
@@ -23,8 +25,9 @@ struct NewTopic {
   std::int32_t partition_count = -1;
   std::int16_t replication_factor = -1;
   OwnConfigs configs;
-  ReplicaAssignments assignments = {};             // if not empty, it replaces the two counts
-  std::shared_ptr<const MirrorState> mirror = {};  // set if it is a mirror
+  ReplicaAssignments assignments = {};                 // if not empty, it replaces the two counts
+  std::shared_ptr<const MirrorState> mirror = {};      // set if it is a mirror
+  std::shared_ptr<const RestoredTopic> restored = {};  // set if it comes from an object store
 };
 
 /// The result of creating, growing or deleting a topic.
