@@ -85,8 +85,8 @@ struct ScriptedS3 {
                 {"s3.instance.endpoint", "http://127.0.0.1:4"}};
   S3Fields variables{{"AWS_ACCESS_KEY_ID", "the-key-id"}, {"AWS_SECRET_ACCESS_KEY", "the-secret"}};
   std::shared_ptr<ScriptedHttp> http = std::make_shared<ScriptedHttp>();
-  SteppedClock clock;
-  std::unique_ptr<ObjectStore> opened;
+  SteppedClock clock = {};
+  std::unique_ptr<ObjectStore> opened = {};
 };
 
 }  // namespace braid::broker

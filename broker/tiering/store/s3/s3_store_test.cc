@@ -170,12 +170,14 @@ TEST(S3Signature, EqualsThatOfBotocore) {
                                    .at("authorization");
     return header.substr(header.rfind('=') + 1);
   };
-  EXPECT_EQ(signature({.method = "GET", .path = "/a b+c=d/~*%", .headers = {{"range", "bytes=0-9"}}}, ""), "SIG1");
+  EXPECT_EQ(signature({.method = "GET", .path = "/a b+c=d/~*%", .headers = {{"range", "bytes=0-9"}}}, ""),
+            "54586e8e5c4f356dd10dd9876d2fd63c52c26c2f7a1f81236c58b83dc8b29391");
   EXPECT_EQ(signature({.method = "GET", .path = "/", .query = {{"prefix", "l/ +"}, {"list-type", "2"}}}, "to/ken="),
-            "SIG2");
-  EXPECT_EQ(signature({.method = "POST", .path = "/", .query = {{"delete", ""}}, .body = "<Delete/>"}, ""), "SIG3");
+            "babf45cdc1c9b8e4d9b774e66a8fbbf70e8d96a47c133fd2c2c44d1c420e4887");
+  EXPECT_EQ(signature({.method = "POST", .path = "/", .query = {{"delete", ""}}, .body = "<Delete/>"}, ""),
+            "af76f6adeab16bf04e101c5d8e794c5fba2ebb4cb530b8907c2b681913fe72f8");
   EXPECT_EQ(signature({.method = "PUT", .path = "/k", .headers = {{"content-md5", "x=="}}, .streams_body = true}, ""),
-            "SIG4");
+            "ab3d1825ee170878c23d5a56592036e18ea125d0d07cee7ff1cf2cbcef129b61");
 }
 
 // These only read settings. No store is opened.
