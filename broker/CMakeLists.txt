@@ -91,7 +91,7 @@ braid_unit(schedules schedule)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(object_stores tiering/store/s3 tiering/store)
-braid_unit(tiering tiering/format tiering/manifest tiering/rules tiering/service)
+braid_unit(tiering tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD api/group_reports http http/explorer .)
 
@@ -110,7 +110,7 @@ set(folders
   tiering/store/s3 tiering/store
   tiering/format tiering/manifest tiering/rules tiering/service
   cluster/model cluster/controller
-  partition/producers partition partition/read
+  partition/producers partition tiering/read partition/read
   metadata metadata/etcd
   peer replication/service cluster/service
   indexing
@@ -140,6 +140,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
   braid_test(directory_simulation_test FOLDERS directories/testing DEPS braid_directory_simulation)
 endif()
 braid_fuzzers(FOLDERS transport security/sasl DEPS braid_broker_foundation)
+braid_fuzzers(FOLDERS tiering/format DEPS braid_broker)
 braid_fuzzers(FOLDERS mirror DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

@@ -8,6 +8,7 @@
 #include "broker/api/share/local_produce.h"
 #include "broker/group_kinds.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 
 namespace braid::broker {
@@ -61,6 +62,9 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       mirror({registry, metadata, topics, groups, transactions, share_coordinator, peers, of.config}),
       directories(registry, metadata, of.directories, of.config),
       object_store(of.object_store),
+      remote_reader(std::make_shared<RemoteReader>(
+          registry, object_store, static_cast<std::size_t>(of.config.integer("remote.fetch.cache.bytes")),
+          [this] { return metadata.image()->broker; })),
       tiering(std::make_shared<Tiering>(registry, metadata, directories, object_store)),
       node{.facts = of.facts,
            .config = of.config,
@@ -90,6 +94,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .tiering = *tiering,
            .request_bytes = of.request_bytes,
            .fetch_bytes = of.fetch_bytes} {
+  registry.set_remote_reader(remote_reader.get());
   metadata.listen([this](const MetadataChange& change) {
     // Iterators of two indexes are equal only while they share their root, which any change copies.
     if (change.before.resources.begin() != change.after.resources.begin()) share_sessions.settings_changed();

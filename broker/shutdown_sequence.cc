@@ -8,6 +8,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/service_state.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 
 namespace braid::broker {
@@ -67,6 +68,7 @@ int ShutdownSequence::close_storage() {
   parts_->directories.stop_cleaning();
   parts_->mirror.stop();
   parts_->tiering->stop();
+  parts_->remote_reader->stop();
   parts_->workers.stop();
   for (HostedStore* const store : parts_->stores.all()) store->stop_reading();
   if (cluster_ != nullptr) cluster_->close();

@@ -26,7 +26,7 @@ struct VersionRange {
 constexpr VersionRange kClientVersions[] = {
     {ApiKey::kProduce, 3, 12},
     {ApiKey::kFetch, 4, 12},
-    {ApiKey::kListOffsets, 1, 7},
+    {ApiKey::kListOffsets, 1, 9},
     {ApiKey::kMetadata, 4, 12},
     {ApiKey::kDescribeCluster, 0, 2},
     {ApiKey::kDescribeQuorum, 0, 2},

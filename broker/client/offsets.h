@@ -12,6 +12,8 @@ namespace braid::client {
 /// The special timestamps of ListOffsets.
 inline constexpr std::int64_t kLatest = -1;
 inline constexpr std::int64_t kEarliest = -2;
+inline constexpr std::int64_t kEarliestLocal = -4;
+inline constexpr std::int64_t kLatestTiered = -5;
 
 /// Offsets by partition.
 using PartitionOffsets = std::map<std::int32_t, std::int64_t>;

@@ -17,6 +17,7 @@
 #include "broker/http/share_metrics.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
+#include "broker/metrics/remote_read_statistics.h"
 #include "broker/metrics/request_counters.h"
 #include "broker/metrics/sent_bytes.h"
 #include "broker/partition/disk_state.h"
@@ -149,6 +150,7 @@ struct MetricsSnapshot {
   std::int64_t compact_queues = 0;
   std::size_t fetch_sessions = 0;
   MappedReadStatistics mapped_reads;
+  RemoteReadStatistics remote_reads;
   std::size_t waiting_for_room = 0;
   MemoryFigures request_memory;
   MemoryFigures fetch_memory;

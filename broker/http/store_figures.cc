@@ -16,6 +16,7 @@
 #include "broker/partition/read/fetch_session.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -47,7 +48,7 @@ void add_partition(const Partition& partition, const PartitionHealth& health, Me
   snapshot.partitions.push_back(
       {.topic = snapshot.topics.size() - 1,
        .index = partition.place().index,
-       .start = view.start.value,
+       .start = partition.log_start().value,
        .high_watermark = partition.high_watermark().value,
        .unstable_offsets = partition.high_watermark().value - partition.last_stable_offset().value,
        .end = view.end.value,
@@ -194,6 +195,7 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   snapshot->all_topics = node.registry.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
   snapshot->mapped_reads = node.mapped_reads.statistics();
+  snapshot->remote_reads = node.registry.remote_reader()->statistics();
   snapshot->waiting_for_room = node.stores.room_waiter_count();
   snapshot->request_memory = figures_of(node.request_bytes);
   snapshot->fetch_memory = figures_of(node.fetch_bytes);

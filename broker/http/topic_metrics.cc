@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <string>
@@ -29,6 +30,30 @@ constexpr std::array kTopicMetrics = {
                 "batches refused for a record without a key, on a compacted topic"},
     TopicMetric{"invalidoffsetorsequencerecords", &TopicCounters::out_of_sequence,
                 "batches with wrong offsets or without a sequence"}};
+constexpr std::array kRemoteFetchMetrics = {
+    TopicMetric{"remotefetchbytes", &TopicCounters::remote_fetch_bytes, "bytes of batches read from the object store"},
+    TopicMetric{"remotefetchrequests", &TopicCounters::remote_fetch_requests,
+                "reads of batches or of an index from the object store"},
+    TopicMetric{"remotefetcherrors", &TopicCounters::remote_fetch_errors, "failed reads from the object store"}};
+
+void add_remote_reads(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  for (const TopicMetric& metric : kRemoteFetchMetrics) {
+    page.counter(std::string("kafka_server_brokertopicmetrics_") + metric.name + "_total",
+                 std::string(metric.help) + " (broker total without the topic label)");
+    page.add(snapshot.all_topics.*metric.member);
+    for (const TopicFigures& topic : snapshot.topics)
+      if (topic.counters.remote_fetch_requests > 0) page.add(topic.counters.*metric.member, {{"topic", topic.name}});
+  }
+  const RemoteReadStatistics& reads = snapshot.remote_reads;
+  page.gauge("org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreadertaskqueuesize",
+             "remote reads that wait for a thread, for memory or for the quota")
+      .add(reads.queued_loads);
+  page.gauge("org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreaderavgidlepercent",
+             "idle share of the remote reader threads, from 0 to 1")
+      .add(1 - static_cast<double>(std::min(reads.running_loads, reads.threads)) / static_cast<double>(reads.threads));
+  page.gauge("braid_remote_fetch_cache_bytes", "memory of cached and requested remote batches and indexes")
+      .add(reads.cache_bytes);
+}
 
 }  // namespace
 
@@ -40,6 +65,7 @@ void add_topics(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     for (const TopicFigures& topic : snapshot.topics)
       if (topic.counters != TopicCounters{}) page.add(topic.counters.*metric.member, {{"topic", topic.name}});
   }
+  add_remote_reads(snapshot, page);
   if (snapshot.detail == MetricsDetail::kBroker) return;
   page.gauge("kafka_topic_partitions", "partitions of a topic");
   for (const TopicFigures& topic : snapshot.topics) page.add(topic.partitions, {{"topic", topic.name}});

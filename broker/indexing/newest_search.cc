@@ -113,7 +113,7 @@ class NewestRun {
   /// Scans the offsets just below the cursor. Returns kStop, and leaves the cursor, if the scan was interrupted.
   boost::asio::awaitable<Result<Visit>> step_back(BackwardCursor& cursor, protocol::Instant deadline) {
     const Partition* const partition = finder_.partition(cursor.index);
-    cursor.begin = partition == nullptr ? cursor.end : std::max(cursor.begin, partition->view().start.value);
+    cursor.begin = partition == nullptr ? cursor.end : std::max(cursor.begin, partition->log_start().value);
     if (cursor.end <= cursor.begin) co_return Visit::kContinue;
 
     BackwardCursor after = cursor;
@@ -164,7 +164,7 @@ class NewestRun {
       const storage::OffsetSpan span{Offset{place.second}, Offset{place.second + 1}};
       for (int reads = 0; loaded_end <= place; ++reads) {
         const Partition* const partition = finder_.partition(place.first);
-        if (partition == nullptr || span.begin < partition->view().start) break;
+        if (partition == nullptr || span.begin < partition->log_start()) break;
         if (reads == kSelectedReadsMax) co_return make_error_code(StorageErrc::stale_read);
         auto scanning = finder_.scan(place.first, span, finder_.now(), visit);
         const Result<Offset> reached = co_await std::move(scanning);

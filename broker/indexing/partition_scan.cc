@@ -9,6 +9,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/stored_partitions.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 
@@ -18,33 +19,65 @@ using protocol::Result;
 using storage::Offset;
 using storage::OffsetSpan;
 
+// A scan that the local start overtakes fails, because the aborted transactions of its local part are gone.
 boost::asio::awaitable<Result<void>> PartitionScan::run() {
-  Result<void> outcome = protocol::ok();
-  const auto read = [&] { outcome = read_round(); };
-  while (next_ < options_.span.end && !stopped_ && outcome.has_value()) {
-    const Result<Query> query = plan_query();
-    if (query.has_error()) co_return query.error();
-    if (*query) {
-      const boost::system::error_code error = co_await query_store_->disk().finish(*query);
-      if (error) co_return error;
-    }
-    outcome = plan_reads();
-    if (outcome.has_error()) break;
-    if (plans_.empty()) {
-      next_ = candidates_.end;
-    } else {
-      const boost::system::error_code error = co_await (*partition())->store().disk().finish(read);
-      if (error) co_return error;
-    }
+  bool is_local = false;
+  while (next_ < options_.span.end && !stopped_) {
+    Partition* const scanned = indexer_.registry().find(options_.id.topic, options_.id.queue.value);
+    is_local = is_local || scanned == nullptr || !is_remote(*scanned, next_);
+    auto round = is_local ? scan_local_round() : scan_remote_round(*scanned);
+    const Result<void> outcome = co_await std::move(round);
+    if (outcome.has_error()) co_return outcome;
     if (indexer_.lane().clock().now() >= options_.deadline) break;
   }
+  co_return protocol::ok();
+}
+
+boost::asio::awaitable<Result<void>> PartitionScan::scan_local_round() {
+  const Result<Query> query = plan_query();
+  if (query.has_error()) co_return query.error();
+  if (*query) {
+    const boost::system::error_code error = co_await query_store_->disk().finish(*query);
+    if (error) co_return error;
+  }
+  Result<void> outcome = plan_reads();
+  if (outcome.has_error()) co_return outcome;
+  if (plans_.empty()) {
+    next_ = candidates_.end;
+    co_return outcome;
+  }
+  const auto read = [&] { outcome = visit_round([&](std::size_t index) { return read_planned(plans_[index]); }); };
+  const boost::system::error_code error = co_await (*partition())->store().disk().finish(read);
+  if (error) co_return error;
+  co_return outcome;
+}
+
+boost::asio::awaitable<Result<void>> PartitionScan::scan_remote_round(Partition& scanned) {
+  HostedStore& store = scanned.store();
+  const Offset end = options_.span.end;
+  const RemoteRequest request{{next_, end, kScanReadBytes, options_.timestamp_min}, end};
+  const protocol::Instant now = indexer_.lane().clock().now();
+  const protocol::Instant deadline = options_.awaits_remote ? now + kScanRemoteWait : now;
+  RemoteBatches step = co_await indexer_.registry().remote_reader()->await_read(scanned, request, deadline);
+  if (step.error) co_return step.error;
+  step.next = std::min(step.next, end);
+  remote_aborts_.add(step);
+  candidates_ = storage::Candidates::all({next_, step.next});
+  Result<void> outcome = protocol::ok();
+  const auto visit = [&] {
+    outcome = visit_round([&](std::size_t /*index*/) { return storage::ReadBatches{{}, std::move(step.batches)}; });
+  };
+  const boost::system::error_code error = co_await store.disk().finish(visit);
+  if (error) co_return error;
+  remote_aborts_.end = std::max(remote_aborts_.end, next_);  // the last batch may reach beyond the span
   co_return outcome;
 }
 
 Result<const Partition*> PartitionScan::partition() const {
   const Partition* const found = indexer_.registry().find(options_.id.topic, options_.id.queue.value);
   if (found == nullptr) return make_error_code(storage::StorageErrc::unknown_partition);
-  if (next_ < found->view().start) return make_error_code(storage::StorageErrc::offset_out_of_range);
+  if (next_ < std::max(found->view().start, found->log_start()))
+    return make_error_code(storage::StorageErrc::offset_out_of_range);
   return found;
 }
 
@@ -130,9 +163,8 @@ Result<void> PartitionScan::plan_reads() {
   return protocol::ok();
 }
 
-Result<void> PartitionScan::read_round() {
+Result<void> PartitionScan::visit_round(const std::function<Result<storage::ReadBatches>(std::size_t)>& read) {
   const std::size_t bytes_end = read_bytes_ + kScanRoundBytesMax;
-  const auto read = [&](std::size_t index) { return read_planned(plans_[index]); };
   const auto visit = [&](const protocol::RecordBatch& batch) -> Result<storage::Visit> {
     if (read_bytes_ >= bytes_end) return storage::Visit::kStop;
     read_bytes_ += batch.bytes().size();

@@ -33,8 +33,9 @@ bool record_contains(const protocol::Record& record, std::string_view text) {
 
 /// An abort is indexed only once its marker is below the high watermark. Until then, the transaction counts as open.
 Result<TransactionOutcome> transaction_outcome(const Partition& partition, LogVersion version,
-                                               protocol::ProducerId producer, Offset offset) {
-  const auto aborted = list_aborted(partition, version, offset, Offset{offset.value + 1});
+                                               const RemoteAborts& remote, protocol::ProducerId producer,
+                                               Offset offset) {
+  const auto aborted = list_aborted(partition, version, offset, Offset{offset.value + 1}, remote);
   if (!aborted) return make_error_code(StorageErrc::stale_read);
   if (std::ranges::count(*aborted, producer.value, &storage::AbortedTransaction::producer_id) > 0)
     return TransactionOutcome::kAborted;
@@ -91,16 +92,18 @@ boost::asio::awaitable<Result<Offset>> RecordFinder::scan(std::int32_t index, st
   const Partition* const scanned = partition(index);
   if (scanned == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
   const LogVersion version = LogVersion::of(*scanned);
-  PartitionScan reader(indexer_,
-                       {{stored_.id, storage::QueueId{index}}, span, deadline, &keys_, tags_ ? &*tags_ : nullptr},
-                       std::move(visit));
+  PartitionScan::Options options{
+      {stored_.id, storage::QueueId{index}}, span, deadline, &keys_, tags_ ? &*tags_ : nullptr};
+  if (search_.since >= 0) options.timestamp_min = search_.since;
+  options.awaits_remote = true;
+  PartitionScan reader(indexer_, options, std::move(visit));
   const Result<void> read = co_await reader.run();
   const bool log_changed = read.error() == make_error_code(StorageErrc::stale_read) ||
                            read.error() == make_error_code(StorageErrc::offset_out_of_range);
   if (read.has_error() && !log_changed) co_return read.error();
   page_.used_index = page_.used_index || reader.used_index();
   page_.read_bytes += reader.read_bytes();
-  const Result<void> decided = decide_outcomes(index, version);
+  const Result<void> decided = decide_outcomes(index, version, reader.take_remote_aborts());
   if (decided.has_error()) co_return decided.error();
   co_return reader.next();
 }
@@ -126,12 +129,12 @@ bool RecordFinder::matches(const protocol::Record& record) const {
   return search_.contains.empty() || record_contains(record, search_.contains);
 }
 
-Result<void> RecordFinder::decide_outcomes(std::int32_t index, LogVersion version) {
+Result<void> RecordFinder::decide_outcomes(std::int32_t index, LogVersion version, const RemoteAborts& remote) {
   const Partition* const scanned = partition(index);
   for (const Undecided& each : std::exchange(undecided_, {})) {
     if (scanned == nullptr) return make_error_code(StorageErrc::unknown_partition);
     FoundRecord& record = page_.records[each.place];
-    TRY(record.outcome, transaction_outcome(*scanned, version, each.producer, Offset{record.offset}));
+    TRY(record.outcome, transaction_outcome(*scanned, version, remote, each.producer, Offset{record.offset}));
   }
   return protocol::ok();
 }

@@ -49,7 +49,7 @@ class RecordFinder {
   };
 
   bool matches(const protocol::Record& record) const;
-  protocol::Result<void> decide_outcomes(std::int32_t index, LogVersion version);
+  protocol::Result<void> decide_outcomes(std::int32_t index, LogVersion version, const RemoteAborts& remote);
 
   Indexer& indexer_;
   const RecordSearch& search_;

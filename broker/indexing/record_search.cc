@@ -42,7 +42,7 @@ class SearchRun {
   boost::asio::awaitable<Result<Visit>> scan_partition(protocol::Instant deadline) {
     const Partition* const partition = finder_.partition(cursor_.partition);
     if (partition == nullptr) co_return Visit::kContinue;
-    cursor_.offset = std::max(cursor_.offset, partition->view().start.value);
+    cursor_.offset = std::max(cursor_.offset, partition->log_start().value);
     const storage::OffsetSpan span{Offset{cursor_.offset}, visible_end(*partition, Isolation::kReadUncommitted)};
     auto scanning = finder_.scan(cursor_.partition, span, deadline,
                                  [this](const protocol::RecordBatch& batch) { return visit(batch); });

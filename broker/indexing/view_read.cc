@@ -33,6 +33,7 @@ boost::asio::awaitable<VisibleReader::Outcome> read_view(Indexer& indexer, ViewQ
   const auto scanned = co_await scan.run();
   if (!scan.stopped()) batches.skip_to(scan.next(), query.read_committed);
   outcome.batches = batches.take();
+  outcome.remote = scan.take_remote_aborts();
   outcome.has_more = scan.next() < request.end || outcome.batches.bytes() == 0;
   if (outcome.batches.bytes() == 0) outcome.error = scanned.error();  // otherwise the next Fetch meets the error
   co_return outcome;

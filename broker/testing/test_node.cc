@@ -8,6 +8,7 @@
 
 #include "broker/partition/store_set.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/store/object_store.h"
 #include "protocol/messages/header_request.h"
@@ -108,6 +109,7 @@ void TestNode::close() {
 void TestNode::stop() {
   parts_.directories.stop_cleaning();
   parts_.tiering->stop();
+  parts_.remote_reader->stop();
   parts_.workers.stop();
   parts_.stores.stop();
 }

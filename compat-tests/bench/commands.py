@@ -3,12 +3,13 @@
 import argparse
 from types import ModuleType
 
-from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, schedule, security, share, tags, throughput, transactions
+from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, schedule, security, share, tags, throughput, tiering, transactions
 from bench.lab import Run
 from harness import kafka
 
 BENCHMARKS: dict[str, ModuleType] = {"throughput": throughput, "lane": lane, "broker": broker, "cluster": cluster, "security": security, "share": share,
-                                     "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions, "schedule": schedule}
+                                     "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions, "schedule": schedule,
+                                     "tiering": tiering}
 BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror")
 SMOKE = "--rounds 1 --jvm-warm-up 0.5"
 
@@ -30,12 +31,14 @@ def parse(words: list[str]) -> argparse.Namespace:
 
 
 def download(options: argparse.Namespace) -> None:
-    """Gets what a run needs from Maven, which a network namespace cannot reach. Raises fetched.NotRun."""
+    """Gets what a run needs from registries, which a network namespace cannot reach. Raises fetched.NotRun."""
     has_kafka = options.name in BESIDE_KAFKA and not options.no_kafka
     if has_kafka or "clients" in getattr(options, "cases", ()):
         kafka.home()
     if has_kafka and options.name == "mirror" and "copy" in options.cases:
         mirror.connect_worker()
+    if options.name == "tiering":
+        tiering.download(options)
 
 
 def execute(run: Run) -> None:

@@ -35,7 +35,7 @@ ORDER = {
                "tiering/store", "tiering/store/s3", "tiering/store/open_object_store",
                "tiering/format", "tiering/manifest", "tiering/rules",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
-               "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
+               "partition/limits", "partition/partition_errc", "partition/producers", "partition", "tiering/read", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",

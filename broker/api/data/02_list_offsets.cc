@@ -1,11 +1,13 @@
 // ListOffsets, key 2, versions 1-11: the offset at a time, or at either end.
 //
 // - -1 the end that readers see (the high watermark, or for read_committed the last stable offset), with
-//   timestamp -1; -2 the log start; from 8 on -4, the local log start, is the same.
+//   timestamp -1; -2 the log start; from 8 on -4, the local log start, which is higher only if tiered.
 // - A time: the first record, not batch, with that timestamp or a later one; none: offset and timestamp -1, no error.
 // - From 7 on -3: the first record that has the greatest timestamp; -1 and -1 for an empty partition.
 // - read_committed finds no record at or above the last stable offset.
-// - From 9 on -5 and from 11 on -6 ask for a tier that does not exist: offset -1.
+// - From 9 on -5, the last uploaded offset, and from 11 on -6, the next one to upload; -1 if there is none.
+// - Only a look-up by time reads the object store. If that takes longer than the request's timeout (from 10 on) or
+//   remote.list.offsets.request.timeout.ms: REQUEST_TIMED_OUT.
 // - Any of these in too low a version: UNSUPPORTED_VERSION, whether the partition is there or not.
 // - The same partition twice: one answer, INVALID_REQUEST.
 // - From 4 on the client's leader epoch is checked, and the answer has the partition's.
@@ -17,6 +19,7 @@
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -30,6 +33,9 @@
 #include "broker/partition/read/time_lookup.h"
 #include "broker/partition/read/visibility.h"
 #include "broker/runtime/request_hash.h"
+#include "broker/runtime/together.h"
+#include "broker/tiering/manifest/remote_state.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {
@@ -74,27 +80,55 @@ std::int16_t allowed_from(std::int64_t timestamp) {
   }
 }
 
-void tell(const protocol::Result<std::optional<TimedRecord>>& found, Told& told) {
-  if (found.has_error()) {
-    told.error_code = to_kafka(found.error());
-  } else if (*found) {
-    told.timestamp = (*found)->timestamp;
-    told.offset = (*found)->offset.value;
-  }
+/// What the partitions of one request have in common.
+struct Terms {
+  std::int16_t version = 0;
+  Isolation isolation = Isolation::kReadUncommitted;
+  protocol::Instant remote_deadline;
+};
+
+/// A look-up that may wait for the object store, and therefore runs beside others.
+struct Deferred {
+  const TopicImage* topic = nullptr;
+  const Asked* asked = nullptr;
+  Told* told = nullptr;
+};
+
+bool is_by_time(std::int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
+
+std::int64_t last_uploaded(const Partition& partition) {
+  const RemotePartition* const remote = partition.remote();
+  return remote != nullptr && remote->has_records() ? remote->end.value - 1 : -1;
 }
 
-asio::awaitable<void> look_up_time(Node& node, const protocol::Uuid topic, const std::int64_t timestamp, Told& told) {
-  if (timestamp == kMaxTimestamp) {
-    const auto greatest = co_await find_greatest_time(node.registry, node.workers, topic, told.partition_index);
-    tell(greatest, told);
-  } else {
-    const auto found = co_await find_time(node.registry, node.workers, topic, told.partition_index, timestamp);
-    tell(found, told);
-  }
+std::int64_t next_to_upload(const Partition& partition) {
+  if (partition.settings().tiering == nullptr || partition.view().end.value == 0) return -1;
+  return std::max(last_uploaded(partition) + 1, partition.log_start().value);
 }
 
-asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& asked, std::int16_t version,
-                              Isolation isolation) {
+/// A client validates its position with this epoch, which must therefore be the record's, or -1. `of_batch` is -1 if
+/// the record has not been read. The log start must be available during an outage, so no object is read for it.
+std::int32_t epoch_of_record(const Partition& partition, Offset offset, std::int32_t of_batch) {
+  const RemotePartition* const remote = partition.remote();
+  if (remote == nullptr || offset >= partition.view().start)
+    return partition.topic().replicated ? epoch_at(partition.view(), offset).value : partition.leader_epoch().value;
+  const bool is_last_epoch = offset.value == remote->end.value - 1 || remote->last_epoch.value == 0;
+  return is_last_epoch ? remote->last_epoch.value : of_batch;
+}
+
+asio::awaitable<void> look_up_time(TimeLookup lookup, const std::int64_t timestamp, Told& told) {
+  auto finding = timestamp == kMaxTimestamp ? find_greatest_time(lookup) : find_time(lookup, timestamp);
+  const auto found = co_await std::move(finding);
+  told.error_code = to_kafka(found.error());
+  if (found.has_error() || !*found) co_return;
+  told.timestamp = (*found)->timestamp;
+  told.offset = (*found)->offset.value;
+  told.leader_epoch = (*found)->leader_epoch;
+}
+
+asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& asked, Terms terms) {
+  const std::int16_t version = terms.version;
+  const Isolation isolation = terms.isolation;
   Told told;
   told.partition_index = asked.partition_index;
   if (version < allowed_from(asked.timestamp)) {
@@ -113,29 +147,53 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
         version >= kOffsetNotAvailableFrom ? ErrorCode::kOffsetNotAvailable : ErrorCode::kLeaderNotAvailable;
     co_return told;
   }
-  if (version >= kLeaderEpochsFrom) told.leader_epoch = partition->leader_epoch().value;
+  const std::int32_t leader_epoch = partition->leader_epoch().value;
   const Offset end = visible_end(*partition, isolation);
+  told.leader_epoch = -1;
   switch (asked.timestamp) {
     case kLatest:
       told.offset = end.value;
       break;
     case kEarliest:
+      told.offset = partition->log_start().value;
+      break;
     case kEarliestLocal:
-      told.offset = partition->view().start.value;
+      told.offset = std::max(partition->log_start(), partition->view().start).value;
       break;
     case kLatestTiered:
-    case kEarliestPendingUpload:
+      told.offset = last_uploaded(*partition);
       break;
-    default:
-      co_await look_up_time(node, topic->id, asked.timestamp, told);
+    case kEarliestPendingUpload:
+      told.offset = next_to_upload(*partition);
+      break;
+    default: {
+      const TimeLookup lookup{node.registry, node.workers, topic->id, asked.partition_index, terms.remote_deadline};
+      co_await look_up_time(lookup, asked.timestamp, told);
       if (isolation == Isolation::kReadCommitted && told.offset >= end.value) told.offset = told.timestamp = -1;
+    }
   }
-  if (told.offset < 0) told.leader_epoch = -1;
-  // A client validates its position with this epoch, which must therefore be the record's.
   const Partition* const current = node.registry.find(topic->id, asked.partition_index);
-  if (told.leader_epoch > 0 && asked.timestamp != kLatest && current != nullptr && current->topic().replicated)
-    told.leader_epoch = epoch_at(current->view(), Offset{told.offset}).value;
+  if (told.offset < 0 || version < kLeaderEpochsFrom) {
+    told.leader_epoch = -1;
+  } else if (leader_epoch > 0 && asked.timestamp != kLatest && current != nullptr) {
+    told.leader_epoch = epoch_of_record(*current, Offset{told.offset}, told.leader_epoch);
+  } else {
+    told.leader_epoch = leader_epoch;
+  }
   co_return told;
+}
+
+asio::awaitable<void> look_up_deferred(Node& node, Deferred deferred, Terms terms) {
+  const Told told = co_await look_up(node, deferred.topic, *deferred.asked, terms);
+  *deferred.told = told;
+}
+
+Terms terms_of(const Node& node, const KeptRequest<ListOffsetsRequest>& request) {
+  std::chrono::milliseconds timeout(request.message.timeout_ms);
+  if (timeout.count() <= 0) timeout = node.registry.remote_reader()->list_offsets_timeout();
+  return {request.head.version,
+          request.message.isolation_level == 1 ? Isolation::kReadCommitted : Isolation::kReadUncommitted,
+          node.clock.now() + timeout};
 }
 
 asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListOffsetsRequest>> request) {
@@ -150,8 +208,8 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
       if (!seen.emplace(number, asked.partition_index).second) twice.emplace(number, asked.partition_index);
   }
 
-  const Isolation isolation =
-      request->message.isolation_level == 1 ? Isolation::kReadCommitted : Isolation::kReadUncommitted;
+  const Terms terms = terms_of(node, *request);
+  std::vector<Deferred> deferred;
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<ListOffsetsResponse::ListOffsetsTopicResponse> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
@@ -159,6 +217,7 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
     const TopicImage* const named = image->find_stored(topics[i].name);
     const bool authorized =
         request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].name));
+    told[i].reserve(topics[i].partitions.size());  // deferred look-ups point into it
     for (const Asked& asked : topics[i].partitions) {
       if (!authorized) {
         Told& denied = told[i].emplace_back();
@@ -169,13 +228,17 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         Told& bad = told[i].emplace_back();
         bad.partition_index = asked.partition_index;
         bad.error_code = ErrorCode::kInvalidRequest;
+      } else if (named != nullptr && named->settings->remote != nullptr && is_by_time(asked.timestamp)) {
+        deferred.push_back({named, &asked, &told[i].emplace_back()});
       } else {
-        const Told one = co_await look_up(node, named, asked, request->head.version, isolation);
+        const Told one = co_await look_up(node, named, asked, terms);
         told[i].push_back(one);
       }
     }
     answers.push_back({topics[i].name, told[i]});
   }
+  const auto look_up_one = [&](std::size_t index) { return look_up_deferred(node, deferred[index], terms); };
+  if (!deferred.empty()) co_await together(node.lane.loop(), deferred.size(), look_up_one);
   ListOffsetsResponse response;
   response.topics = answers;
   request->reply(response);

@@ -15,6 +15,7 @@
 #include "broker/partition/read/fetch_prefetch.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -123,14 +124,13 @@ FetchRun::Found FetchRun::look_at(FetchedPartition& of) {
     found.error = why_missing(of.key());
     return found;
   }
-  const storage::PartitionView view = partition->view();
-  found.error = check(of, view, found);
+  found.start = partition->log_start().value;
+  found.error = check(of, found);
   if (found.error != ErrorCode::kNone) return found;
   found.high_watermark = partition->high_watermark().value;
-  found.start = view.start.value;
   found.last_stable = visible_end(*partition, Isolation::kReadCommitted).value;
   const storage::ReadRequest request = request_of(found, of.position.from);
-  if (!found.ends_waiting() && request.from < request.end)
+  if (!found.ends_waiting() && !found.held_back && request.from < request.end)
     found.read = reader_.add(*partition, request, limits_.isolation);
   if (found.read && of.view_settings)
     reader_.filter(*found.read, view_read(node_.indexer, *of.view_settings->view, *partition, limits_.isolation));
@@ -144,11 +144,11 @@ ErrorCode FetchRun::why_missing(const FetchKey& key) const {
   return to_kafka(find_replica(node_.registry, &image->stored_topic(*topic), key.partition).error());
 }
 
-ErrorCode FetchRun::check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const {
+ErrorCode FetchRun::check(const FetchedPartition& of, Found& found) const {
   const Partition& partition = *of.partition();
   const std::int32_t known = std::max(of.position.leader_epoch, -1);  // any negative one is none, here alone
   if (const auto checked = partition.check_leader_epoch(known); checked.has_error()) return to_kafka(checked.error());
-  const ErrorCode error = check_position(of, view, found);
+  const ErrorCode error = check_position(of, found);
   const bool is_readable = error == ErrorCode::kNone && found.diverging.epoch < 0;
   if (partition.is_leader()) {
     if (is_readable && !is_replica_ && !rack_.empty())
@@ -162,19 +162,20 @@ ErrorCode FetchRun::check(const FetchedPartition& of, const storage::PartitionVi
   return serves ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
-ErrorCode FetchRun::check_position(const FetchedPartition& of, const storage::PartitionView& view, Found& found) {
-  const std::int32_t epoch = of.partition()->leader_epoch().value;
+ErrorCode FetchRun::check_position(const FetchedPartition& of, Found& found) const {
   const FetchPosition& asked = of.position;
+  if (asked.from.value < found.start) return ErrorCode::kOffsetOutOfRange;
   if (asked.last_fetched_epoch >= 0) {
-    const EpochEnd end = find_epoch_end(view, epoch, asked.last_fetched_epoch);
-    if (end.end_offset < 0 || asked.from < view.start) return ErrorCode::kOffsetOutOfRange;
-    if (end.epoch < asked.last_fetched_epoch || end.end_offset < asked.from.value) {
-      found.diverging = {end.epoch, end.end_offset};
+    const auto end = node_.registry.remote_reader()->find_epoch_end(*of.partition(), asked.last_fetched_epoch);
+    found.held_back = end.error() == PartitionErrc::remote_pending;
+    if (end.has_error()) return found.held_back ? ErrorCode::kNone : to_kafka(end.error());
+    if (end->end_offset < 0) return ErrorCode::kOffsetOutOfRange;
+    if (end->epoch < asked.last_fetched_epoch || end->end_offset < asked.from.value) {
+      found.diverging = {end->epoch, end->end_offset};
       return ErrorCode::kNone;  // even beyond our end: it is told where to go on from
     }
   }
-  if (asked.from < view.start || asked.from > view.end) return ErrorCode::kOffsetOutOfRange;
-  return ErrorCode::kNone;
+  return asked.from > of.partition()->view().end ? ErrorCode::kOffsetOutOfRange : ErrorCode::kNone;
 }
 
 bool FetchRun::take_share() {
@@ -191,7 +192,8 @@ void FetchRun::forget_found() {
 }
 
 protocol::Instant FetchRun::deadline() const {
-  const std::chrono::milliseconds requested(limits_.wait_ms_max);
+  std::chrono::milliseconds requested(limits_.wait_ms_max);
+  if (awaits_remote_) requested = std::max(requested, node_.registry.remote_reader()->fetch_wait());
   return arrived_at_ + (short_of_memory_ ? std::max(requested, kFetchMemoryWaitMin) : requested);
 }
 
@@ -207,6 +209,7 @@ void FetchRun::decide() {
     for (const storage::AbortedTransaction& each : outcome.aborted)
       found.aborted.push_back({protocol::ProducerId{each.producer_id}, each.first.value});
   }
+  awaits_remote_ = reader_.awaits_remote() && reader_.read_bytes() == 0;
   granted_bytes_ = read_limit();
   share_.become(reader_.memory_bytes());
   if (may_answer()) {
@@ -226,6 +229,8 @@ bool FetchRun::may_answer() const {
 
 void FetchRun::wait() {
   missing_bytes_ -= static_cast<std::int64_t>(reader_.available_bytes());
+  // The first local record brings the client's own deadline back.
+  if (awaits_remote_) missing_bytes_ = std::min<std::int64_t>(missing_bytes_, changed_during_read_ ? 0 : 1);
   // What was looked at and is as the client knows it is no news any more: thousands of quiet partitions cost nothing
   // from here on.
   for (const Found& found : found_)
@@ -316,7 +321,7 @@ bool FetchRun::is_outdated(const Found& found) const {
   if (!changed_during_read_) return false;
   const Partition* const partition = found.of->partition();
   return partition == nullptr || !partition->is_leader() || partition->high_watermark().value != found.high_watermark ||
-         partition->view().start.value != found.start;
+         partition->log_start().value != found.start;
 }
 
 void FetchRun::settle(const Found& found) {
@@ -388,7 +393,7 @@ void FetchRun::answer() {
 void FetchRun::prefetch_next() {
   const auto continues = [](const Found& found) {
     return found.read && found.held_back && !found.ends_waiting() && !found.of->view_settings &&
-           found.of->partition() != nullptr;
+           found.of->partition() != nullptr && !is_remote(*found.of->partition(), found.next_offset());
   };
   ByteBudget& budget = node_.fetch_bytes;
   const bool has_memory = budget.used_bytes() + granted_bytes_ <= budget.limit_bytes() - budget.limit_bytes() / 4;

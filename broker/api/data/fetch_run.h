@@ -64,7 +64,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
     std::int32_t preferred_replica = -1;
     std::optional<std::size_t> read;  // its index in the VisibleReader
     FetchedBatches batches;
-    bool held_back = false;  // there is more, but no room for it in this answer
+    bool held_back = false;  // there is more, but it is being loaded or has no room in this answer
     bool stale = false;      // the partition changed under the read
 
     std::size_t bytes() const { return batches.bytes(); }
@@ -82,9 +82,8 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   void resolve(FetchedPartition& partition) const;
   bool authorize(FetchedPartition& fetched) const;
   Found look_at(FetchedPartition& partition);
-  protocol::ErrorCode check(const FetchedPartition& of, const storage::PartitionView& view, Found& found) const;
-  static protocol::ErrorCode check_position(const FetchedPartition& of, const storage::PartitionView& view,
-                                            Found& found);
+  protocol::ErrorCode check(const FetchedPartition& of, Found& found) const;
+  protocol::ErrorCode check_position(const FetchedPartition& of, Found& found) const;
   protocol::ErrorCode why_missing(const FetchKey& key) const;
   /// Takes what there is of the memory for fetches; false: nothing.
   bool take_share();
@@ -124,6 +123,7 @@ class FetchRun final : public WaitingFetch, public std::enable_shared_from_this<
   bool changed_during_read_ = false;
   bool short_of_memory_ = false;  // this look had to leave something out for that
   bool waits_for_memory_ = false;
+  bool awaits_remote_ = false;      // this look found nothing but remote records that are being loaded
   std::int64_t missing_bytes_ = 0;  // before it is worth looking again
   bool waiting_ = false;
   bool looks_soon_ = false;

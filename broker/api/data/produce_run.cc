@@ -332,7 +332,7 @@ bool ProduceRun::append() {
   for (ProducePart& part : parts_) {
     if (part.good()) append_part(part, appender);
     if (!is_refused_for_contents(part)) continue;
-    if (const Partition* const partition = find_partition(part)) part.log_start_offset = partition->view().start.value;
+    if (const Partition* const partition = find_partition(part)) part.log_start_offset = partition->log_start().value;
   }
   count();
   answer(appender);
@@ -367,7 +367,7 @@ void ProduceRun::append_part(ProducePart& part, ProduceAppender& appender) {
   part.commit_end = stored->commit_end;
   part.base_offset = stored->base.value;
   part.log_append_time_ms = stored->original_timestamp.value_or(part.log_append_time_ms);
-  part.log_start_offset = partition->view().start.value;
+  part.log_start_offset = partition->log_start().value;
 }
 
 void ProduceRun::answer(const ProduceAppender& appender) {

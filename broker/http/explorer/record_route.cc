@@ -13,6 +13,7 @@
 #include "broker/indexing/record_search.h"
 #include "broker/runtime/pacer.h"
 #include "broker/runtime/system_clock.h"
+#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -200,16 +201,20 @@ boost::asio::awaitable<HttpReply> get_records(const ExplorerSources& sources, Ur
     records[{index, record.offset}] = record_json(index, record, kListedFieldBytesMax);
     return records.size() < wanted.limit;
   };
+  const auto failed = [&](const boost::system::error_code& error) {
+    const storage::TopicId stored = image->find_stored(wanted.search.topic)->id;
+    return read_error_response(error, sources.node.registry.remote_reader()->last_failure(stored));
+  };
   if (!wanted.newest) {
     auto searching = search_records(sources.node.indexer, wanted.search);
     const auto page = co_await std::move(searching);
-    if (page.has_error()) co_return read_error_response(page.error());
+    if (page.has_error()) co_return failed(page.error());
     body["next"] = cursor_json(page->next);
     co_return records_response(*page, records, std::move(body));
   }
   auto searching = search_newest_records(sources.node.indexer, wanted.search, *wanted.newest);
   const auto page = co_await std::move(searching);
-  if (page.has_error()) co_return read_error_response(page.error());
+  if (page.has_error()) co_return failed(page.error());
   body["next"] = nullptr;
   if (page->older) body["next"] = offsets_json("cursor", *page->older);
   body["newer"] = offsets_json("after", page->high_watermarks);

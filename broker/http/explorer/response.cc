@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/http/explorer/limits.h"
+#include "broker/partition/partition_errc.h"
 #include "protocol/base/utf8.h"
 #include "storage/errors.h"
 
@@ -27,12 +28,17 @@ HttpReply error_response(HttpStatus status, std::string_view message) {
   return json_response({{"error", message}}, status);
 }
 
-HttpReply read_error_response(const boost::system::error_code& error) {
+HttpReply read_error_response(const boost::system::error_code& error, const std::string& remote_failure) {
   using storage::StorageErrc;
   if (error == StorageErrc::unknown_partition || error == StorageErrc::offset_out_of_range)
     return error_response(HttpStatus::kNotFound, "the records have been deleted");
   if (error == StorageErrc::not_yet || error == StorageErrc::stale_read)
     return error_response(HttpStatus::kUnavailable, "the data is being moved or reindexed; try again");
+  if (error.category() == partition_errc_category()) {
+    const bool is_lasting = error == PartitionErrc::remote_missing || error == PartitionErrc::remote_damaged;
+    return error_response(is_lasting ? HttpStatus::kFailed : HttpStatus::kUnavailable,
+                          error.message() + (remote_failure.empty() ? "" : ": " + remote_failure));
+  }
   return error_response(HttpStatus::kFailed, "cannot read the log: " + error.message());
 }
 

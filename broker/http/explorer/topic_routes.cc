@@ -15,6 +15,7 @@
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/pacer.h"
 #include "broker/schedule/schedules.h"
+#include "broker/tiering/manifest/remote_state.h"
 
 namespace braid::broker {
 namespace {
@@ -112,6 +113,18 @@ json::value schedule_json(const std::optional<ScheduleStatus>& status) {
                       {"problem", status->problem.empty() ? json::value() : json::value(status->problem)}};
 }
 
+json::value partition_tiers_json(const Partition& partition) {
+  if (partition.settings().tiering == nullptr) return nullptr;
+  const RemotePartition* const remote = partition.remote();
+  const bool has_records = remote != nullptr && remote->has_records();
+  const storage::Offset uploaded_end = has_records ? remote->end : partition.log_start();
+  return json::object{{"remote_start_offset", has_records ? json::value(remote->start.value) : json::value()},
+                      {"remote_end_offset", has_records ? json::value(remote->end.value) : json::value()},
+                      {"remote_bytes", has_records ? remote->totals.bytes : 0},
+                      {"local_start_offset", std::max(partition.log_start(), partition.view().start).value},
+                      {"upload_lag", std::max<std::int64_t>(0, partition.high_watermark().value - uploaded_end.value)}};
+}
+
 json::object partition_json(const ExplorerSources& sources, const TopicImage& topic, const Partition& partition) {
   const storage::PartitionView view = partition.view();
   const std::vector<StoredSegment> segments = sources.segments(topic, partition);
@@ -121,11 +134,12 @@ json::object partition_json(const ExplorerSources& sources, const TopicImage& to
   return {{"topic", topic.name},
           {"partition", partition.place().index},
           {"directory", directory_number(sources, partition)},
-          {"start_offset", view.start.value},
+          {"start_offset", partition.log_start().value},
           {"high_watermark", partition.high_watermark().value},
           {"last_stable_offset", visible_end(partition, Isolation::kReadCommitted).value},
           {"size_bytes", topic.settings->view ? 0 : view.size_bytes},
           {"schedule", schedule_json(sources.node.schedules.status(topic.id, partition.place().index))},
+          {"tiering", partition_tiers_json(partition)},
           {"segment_count", segments.size()},
           {"segments", std::move(newest)}};
 }
@@ -161,7 +175,7 @@ boost::asio::awaitable<HttpReply> get_topics(const ExplorerSources& sources, Url
       const storage::PartitionView view = partition->view();
       ++totals.local_partitions;
       totals.counters = partition->topic().counters;
-      totals.offsets += partition->high_watermark().value - view.start.value;
+      totals.offsets += std::max<std::int64_t>(0, partition->high_watermark().value - partition->log_start().value);
       if (!topic->settings->view) totals.size_bytes += view.size_bytes;
     }
     topics.push_back(totals);

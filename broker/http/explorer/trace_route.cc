@@ -11,6 +11,8 @@
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/errors.h"
 #include "storage/segment/segment.h"
@@ -124,7 +126,7 @@ Locator prepare_locator(const ExplorerSources& sources, const TopicImage& topic,
 }
 
 std::optional<HttpReply> check_range(const Partition& partition, Offset offset) {
-  const Offset start = partition.view().start;
+  const Offset start = partition.log_start();
   if (start <= offset && offset < partition.high_watermark()) return std::nullopt;
   return error_response(HttpStatus::kNotFound, "offset " + std::to_string(offset.value) +
                                                    " is out of range: the log start offset is " +
@@ -161,11 +163,18 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
   };
   auto searching = search_records(sources.node.indexer, std::move(search));
   const auto searched = co_await std::move(searching);
-  if (searched.has_error()) co_return read_error_response(searched.error());
+  if (searched.has_error())
+    co_return read_error_response(searched.error(), sources.node.registry.remote_reader()->last_failure(topic.id));
   const bool interrupted = searched->next && searched->next->offset <= offset.value;
   if (interrupted) co_return read_error_response(storage::StorageErrc::stale_read);
   if (!trace.empty()) trace["record"].as_object()["transaction"] = outcome_json(searched->records.front().outcome);
 
+  const Partition* const traced = sources.find(topic, index);
+  if (!trace.empty() && traced != nullptr && is_remote(*traced, offset)) {
+    trace["directory"] = nullptr;
+    trace["remote"] = json::object{{"folder", partition_folder(traced->settings().remote->folder, index)}};
+    co_return json_response(trace);
+  }
   const Locator locator = prepare_locator(sources, topic, index, offset);
   if (!trace.empty() && locator) trace["directory"] = directory_number(sources, *sources.find(topic, index));
   if (trace.empty() || !locator)

@@ -34,12 +34,18 @@ Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& lead
     TRY(const auto partitions, client::decode_fetch(frame, version, arena));
     if (partitions.empty()) return Failure{"the source throttles the mirror", true};
     // Retention has moved on. The fetcher skips to the new log start.
-    if (partitions.front().error_code == protocol::ErrorCode::kOffsetOutOfRange) break;
+    if (partitions.front().error_code == protocol::ErrorCode::kOffsetOutOfRange) return start.offset;
     TRY_DO(client::require_no_error("fetch the first batch", partitions.front().error_code));
     if (partitions.front().records.empty()) continue;
     const std::int64_t base = protocol::Reader(partitions.front().records).i64();
     return std::clamp(base, std::max<std::int64_t>(start.offset - INT32_MAX, 0), start.offset);
   }
+  // Compaction may have removed all batches, but a tiered source also sends none while its object store is down.
+  client::PartitionOffsets local_starts;
+  const Outcome<> listed = client::list_offsets_on(leader, topic, {&start.index, 1}, {client::kEarliestLocal},
+                                                   local_starts, link.deadline());
+  if (listed.has_value() && local_starts[start.index] > start.offset)
+    return Failure{"the source cannot read the remote records of " + topic, true};
   return start.offset;
 }
 

@@ -29,7 +29,8 @@ Result<std::optional<TimedRecord>> find_in_batch(const protocol::RecordBatch& ba
     const Offset offset{batch.base_offset() + record.offset_delta};
     if (offset >= end) break;
     const std::int64_t time = time_of(batch, record);
-    if (offset >= from && time >= timestamp) return std::optional(TimedRecord{time, offset});
+    if (offset >= from && time >= timestamp)
+      return std::optional(TimedRecord{time, offset, batch.partition_leader_epoch()});
   }
   return std::optional<TimedRecord>{};
 }

@@ -13,6 +13,7 @@ namespace braid::broker {
 struct TimedRecord {
   std::int64_t timestamp = 0;
   storage::Offset offset;
+  std::int32_t leader_epoch = -1;  // of its batch
 };
 
 /// The first record of the batches with at least this timestamp, at or above `from` and below `end`; none: it is not

@@ -7,24 +7,31 @@
 
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/partition_errc.h"
 #include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
+#include "broker/partition/read/remote_round.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
+#include "broker/tiering/manifest/remote_state.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
 
-std::size_t estimate_bytes(const storage::PartitionView& view, const storage::ReadRequest& request) {
+std::size_t estimate_bytes(const Partition& partition, const storage::ReadRequest& request) {
   return std::min(request.bytes_max,
-                  average_record_bytes(view) * static_cast<std::size_t>(request.end.value - request.from.value));
+                  average_record_bytes(partition) * static_cast<std::size_t>(request.end.value - request.from.value));
 }
 
 }  // namespace
 
-std::size_t average_record_bytes(const storage::PartitionView& view) {
+std::size_t average_record_bytes(const Partition& partition) {
+  const storage::PartitionView view = partition.view();
+  const RemotePartition* const remote = view.start == view.end ? partition.remote() : nullptr;
+  if (remote != nullptr && remote->has_records())
+    return static_cast<std::size_t>(1 + remote->totals.bytes / (remote->end.value - remote->start.value));
   return static_cast<std::size_t>(1 + view.size_bytes / std::max<std::int64_t>(1, view.end.value - view.start.value));
 }
 
@@ -44,7 +51,7 @@ std::size_t VisibleReader::add(const Partition& partition, storage::ReadRequest 
   totals_.requested_bytes += request.bytes_max;
   totals_.partition_bytes_max = std::max(totals_.partition_bytes_max, request.bytes_max);
   if (totals_.large_reads < kFetchResponseBytesPreferred / kFetchSliceBytesMin) {
-    const std::size_t expected = estimate_bytes(partition.view(), request);
+    const std::size_t expected = estimate_bytes(partition, request);
     totals_.expected_bytes += expected;
     if (expected > kFetchSliceBytesMin) ++totals_.large_reads;
   }
@@ -134,6 +141,13 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
       next.outcome.error = make_error_code(storage::StorageErrc::unknown_partition);
       continue;
     }
+    if (is_remote(*partition, next.request.from)) {
+      if (round_end_ > round_begin_ + 1) {
+        --round_end_;
+        break;
+      }
+      if (const std::optional<Round> round = plan_remote_round(next, *partition)) return *round;
+    }
     storage::ReadRequest request = next.request;
     request.bytes_max = std::min({request.bytes_max, totals_.slice_bytes, budget_.bytes_left});
     auto plan = partition->store().plan_read(*partition, request);
@@ -141,13 +155,30 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
       next.outcome.error = plan.error();
       continue;
     }
-    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(partition->view(), next.request));
+    expected_bytes += std::min(totals_.slice_bytes, estimate_bytes(*partition, next.request));
     next.generation = plan->generation;
     if (mapped_reads_ != nullptr && !plan->from_memory) plan->mappings = mapped_reads_->mappings(partition->store());
     uses_mappings_ = uses_mappings_ || plan->mappings != nullptr;
     plans_.push_back(*std::move(plan));
   }
   return place_round(std::min(expected_bytes, budget_.bytes_left));
+}
+
+std::optional<VisibleReader::Round> VisibleReader::plan_remote_round(Read& remote, const Partition& partition) {
+  storage::ReadRequest request = remote.request;
+  request.bytes_max = std::min(request.bytes_max, totals_.slice_bytes);
+  RemoteRound round = RemoteRound::collect(*registry_.remote_reader(), partition, request, budget_);
+  if (round.bytes == 0 && round.next < request.end && !is_remote(partition, round.next)) {
+    remote.request.from = round.next;
+    return std::nullopt;
+  }
+  remote.outcome.error = round.error;
+  remote.outcome.has_more = round.next < request.end;
+  remote.outcome.remote = std::move(round.aborts);
+  remote_round_ = std::make_shared<RemoteRound>(std::move(round));
+  totals_.lagging = totals_.lagging || remote_round_->bytes > 0;
+  // Even if the copying loop is the lane, other work gets a turn between the copies of many partitions.
+  return remote_round_->bytes <= kFetchOnLaneBytesMax ? Round::kOnLane : Round::kOnLoop;
 }
 
 // A copy from memory avoids the reader threads if it can, because they may all be waiting for the disk.
@@ -194,11 +225,15 @@ void VisibleReader::read_round_on_disks(std::function<void()> next) {
                            });
 }
 
-void VisibleReader::read_round() { store_round(read_planned(plans_, budget_)); }
+void VisibleReader::read_round() {
+  if (remote_round_ == nullptr) return store_round(read_planned(plans_, budget_));
+  reads_[round_begin_].outcome.batches = remote_round_->copy();
+}
 
 void VisibleReader::finish_round(std::size_t bytes_max) {
   if (std::exchange(uses_mappings_, false)) mapped_reads_->schedule_sweep();
   plans_.clear();
+  remote_round_ = nullptr;
   for (Read& each : std::span(reads_).subspan(round_begin_, round_end_ - round_begin_)) {
     if (each.outcome.error) {
       if (!is_speculative_) handle_error(each);
@@ -220,9 +255,9 @@ void VisibleReader::attach_aborted() {
   for (Read& each : reads_) {
     if (each.isolation != Isolation::kReadCommitted || each.outcome.batches.bytes() == 0) continue;
     const Partition* const partition = registry_.find(each.topic, each.partition);
-    auto aborted = partition == nullptr
-                       ? std::nullopt
-                       : list_aborted(*partition, each.version, each.request.from, each.outcome.batches.end);
+    auto aborted = partition == nullptr ? std::nullopt
+                                        : list_aborted(*partition, each.version, each.request.from,
+                                                       each.outcome.batches.end, each.outcome.remote);
     if (aborted) {
       each.outcome.aborted = *std::move(aborted);
     } else {
@@ -237,8 +272,12 @@ void VisibleReader::handle_error(Read& failed) {
   // The offset was in range, so records are being deleted. Clients learn of that only once it is durable.
   outcome.trimmed = outcome.error == make_error_code(storage::StorageErrc::offset_out_of_range);
   outcome.stale = outcome.trimmed || outcome.error == make_error_code(storage::StorageErrc::stale_read);
-  if (outcome.stale) {
+  outcome.pending = outcome.error == PartitionErrc::remote_pending;
+  totals_.awaits_remote = totals_.awaits_remote || outcome.pending;
+  if (outcome.stale || outcome.pending) {
     outcome.error = {};
+  } else if (outcome.error.category() == partition_errc_category()) {
+    return;  // the RemoteReader has reported it
   } else if (const Partition* const partition = registry_.find(failed.topic, failed.partition)) {
     partition->store().report_read_error(*partition, failed.request.from, outcome.error);
   }

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -18,15 +20,17 @@
 namespace braid::broker {
 
 class MappedReads;
+struct RemoteRound;
 
 /// The stored size of a partition's average record, at least 1, for estimating the size of a read.
-std::size_t average_record_bytes(const storage::PartitionView& view);
+std::size_t average_record_bytes(const Partition& partition);
 
 /// Reads what a client may see: the batches below visible_end(), of a topic or a view, with their aborted transactions.
 /// Partitions go to the store together, so that it can merge their I/O.
 ///
 /// Sizes are not known in advance. A round plans as many partitions as are expected to fill the response, and another
-/// round follows only if they did not. Belongs to the lane.
+/// round follows only if they did not. A partition whose offset is remote has a round of its own, which takes what the
+/// RemoteReader has cached and never waits for the object store. Belongs to the lane.
 class VisibleReader {
  public:
   struct Outcome {
@@ -36,6 +40,8 @@ class VisibleReader {
     bool has_more = true;                                   // visible records were left unread
     bool stale = false;                                     // the partition changed during the read: read again
     bool trimmed = false;  // stale, because the records are being deleted; the partition will announce its new start
+    bool pending = false;  // remote records are being loaded; the partition will announce when to read again
+    RemoteAborts remote = {};
   };
 
   /// Reads a partition of a view, and later passes the outcome to its last argument on the lane.
@@ -89,6 +95,8 @@ class VisibleReader {
   std::size_t available_bytes() const { return totals_.available_bytes; }
   /// Whether to respond regardless of min_bytes: the response is full, or the consumer is a segment behind.
   bool must_respond() const { return totals_.full || totals_.lagging; }
+  /// Whether any outcome is pending.
+  bool awaits_remote() const { return totals_.awaits_remote; }
   void clear();
 
  private:
@@ -114,11 +122,14 @@ class VisibleReader {
     std::size_t expected_bytes = 0;
     bool full = false;
     bool lagging = false;
+    bool awaits_remote = false;
   };
   enum class Round : std::uint8_t { kNone, kOnLane, kOnLoop, kOnDisks, kFiltered };
   struct Packed;
 
   Round plan_round(std::size_t bytes_max);
+  /// Returns nothing if the read has passed over all remote offsets, and continues in the local log.
+  std::optional<Round> plan_remote_round(Read& remote, const Partition& partition);
   Round place_round(std::size_t expected_bytes);
   bool can_adopt(const Read& wanted, const Read& earlier) const;
   /// Calls `next` on the lane after a round on the copying loop.
@@ -146,6 +157,7 @@ class VisibleReader {
   std::size_t round_begin_ = 0;
   std::size_t round_end_ = 0;
   protocol::RecycledVector<storage::ReadPlan> plans_;
+  std::shared_ptr<RemoteRound> remote_round_;  // instead of plans
   storage::ReadBudget budget_;
   bool uses_mappings_ = false;
   std::function<void()> after_loop_round_;

@@ -106,7 +106,7 @@ boost::asio::awaitable<std::optional<protocol::RecycledBytes>> DeadLetterQueue::
   if (!letters.copies_records || topic == nullptr) co_return protocol::RecycledBytes{};
   const Partition* const partition = registry_.find(image->stored_topic(*topic).id, letters.source.partition);
   if (partition == nullptr) co_return std::nullopt;
-  const storage::Offset from = std::max(storage::Offset{letters.ranges.front().begin}, partition->view().start);
+  const storage::Offset from = std::max(storage::Offset{letters.ranges.front().begin}, partition->log_start());
   const storage::ReadRequest request{from, storage::Offset{letters.ranges.back().end}, kDeadLetterReadBytes};
   if (request.from >= request.end) co_return protocol::RecycledBytes{};
   // A new leader's high watermark can be below records that its predecessor delivered.
@@ -116,7 +116,8 @@ boost::asio::awaitable<std::optional<protocol::RecycledBytes>> DeadLetterQueue::
   reader.add(*partition, request, Isolation::kReadUncommitted);  // the group has decided which records it may see
   co_await reader.read(request.bytes_max);
   VisibleReader::Outcome& read = reader.outcome(0);
-  if (read.stale || read.error == make_error_code(storage::StorageErrc::not_yet)) co_return std::nullopt;
+  if (read.stale || read.pending || read.error == make_error_code(storage::StorageErrc::not_yet))
+    co_return std::nullopt;
   if (read.error) report(letters, "writing dead letters without their keys and values", read.error.message());
   co_return std::move(read.batches.copied);
 }

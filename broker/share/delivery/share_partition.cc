@@ -35,7 +35,7 @@ void SharePartition::partition_changed(std::size_t /*bytes*/) {
 
 void SharePartition::skip_deleted() {
   const std::int64_t waiting_before = records_->waiting_count();
-  records_->skip_deleted(source_->view().start.value);
+  records_->skip_deleted(source_->log_start().value);
   const std::int64_t lost = waiting_before - records_->waiting_count();
   if (lost == 0) return;
   context_.counters.deleted_while_waiting += static_cast<std::uint64_t>(lost);
@@ -91,7 +91,7 @@ void SharePartition::offer() {
 }
 
 std::size_t SharePartition::acquirable_bytes() {
-  return average_record_bytes(source_->view()) * static_cast<std::size_t>(readable_end() - records_->next_offset());
+  return average_record_bytes(*source_) * static_cast<std::size_t>(readable_end() - records_->next_offset());
 }
 
 /// Reads little more than can be acquired, because the rest would be read again for the next member.
@@ -99,7 +99,7 @@ SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, 
   const std::int64_t wanted = std::min(records_max, records_->room());
   storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{readable_end()},
                                kShareReadBytesMax};
-  const std::size_t expected_bytes = average_record_bytes(source_->view()) * static_cast<std::size_t>(wanted);
+  const std::size_t expected_bytes = average_record_bytes(*source_) * static_cast<std::size_t>(wanted);
   if (is_view || request.from < source_->view().compacted_end) {
     request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
   } else {
@@ -113,8 +113,12 @@ SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, 
 SharePartition::Delivery SharePartition::acquire(ShareRead& read, AcquireRequest request) {
   is_reading_ = false;
   const VisibleReader::Outcome& outcome = read.outcome();
-  // The partition announces a new log start once that is durable.
-  if (has_ended() || outcome.trimmed) return {};
+  // The partition announces a new log start once that is durable, and remote records once they are loaded.
+  if (has_ended()) return {};
+  if (outcome.trimmed || outcome.pending) {
+    offer();  // in case it did so during the read
+    return {};
+  }
   if (read.scan_error()) source_->store().report_read_error(*source_, read.request().from, read.scan_error());
   Delivery delivery{.error = outcome.error ? outcome.error : read.scan_error()};
   const bool is_empty = read.offsets().end == read.offsets().begin;

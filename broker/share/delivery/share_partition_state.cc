@@ -5,13 +5,13 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
-#include "broker/partition/epoch_end.h"
 #include "broker/partition/read/partition_reads.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "broker/runtime/wake.h"
 #include "broker/share/delivery/limits.h"
 #include "broker/share/delivery/share_partition.h"
+#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 
@@ -98,8 +98,12 @@ boost::asio::awaitable<ErrorCode> SharePartition::rewind_to_log(ShareState& kept
 
   const std::int32_t epoch = summary.state.leader_epoch;
   if (epoch > leader_epoch_.value && source_->topic().replicated) co_return ErrorCode::kFencedLeaderEpoch;
-  const std::int64_t valid_end =
-      find_epoch_end(source_->view(), leader_epoch_.value, std::min(epoch, leader_epoch_.value)).end_offset;
+  RemoteReader& remote = *context_.registry.remote_reader();
+  const auto epoch_end = co_await remote.await_epoch_end(*source_, std::min(epoch, leader_epoch_.value),
+                                                         lane().clock().now() + remote.list_offsets_timeout());
+  if (has_ended()) co_return ErrorCode::kNone;
+  if (epoch_end.has_error()) co_return ErrorCode::kOffsetNotAvailable;
+  const std::int64_t valid_end = epoch_end->end_offset;
   ShareState& state = stored.state;
   const std::int64_t old_start = state.start_offset;
   if (old_start <= valid_end && (state.batches.empty() || state.batches.back().last < valid_end))
@@ -132,14 +136,15 @@ boost::asio::awaitable<ErrorCode> SharePartition::rewind_to_log(ShareState& kept
 /// Nothing if that is not possible yet.
 boost::asio::awaitable<std::optional<std::int64_t>> SharePartition::choose_start_offset() {
   const std::string strategy = settings_.get().offset_reset;
-  if (strategy == "earliest") co_return source_->view().start.value;
+  if (strategy == "earliest") co_return source_->log_start().value;
   if (!source_->status().high_watermark_is_known) co_return std::nullopt;
   const std::int64_t latest = source_->high_watermark().value;
   const std::optional<std::int64_t> duration_ms = reset_duration_ms(strategy);
   if (!duration_ms) co_return latest;
   const std::int64_t since = std::max<std::int64_t>(0, lane().clock().wall_now().milliseconds - *duration_ms);
-  const auto found =
-      co_await find_time(context_.registry, context_.workers, source_->topic().id, key_.partition, since);
+  const TimeLookup lookup{context_.registry, context_.workers, source_->topic().id, key_.partition,
+                          lane().clock().now() + context_.registry.remote_reader()->list_offsets_timeout()};
+  const auto found = co_await find_time(lookup, since);
   if (found.has_error()) co_return std::nullopt;
   co_return *found ? (*found)->offset.value : latest;
 }

@@ -13,6 +13,7 @@
 #include "tools/cli/client/mirror_call.h"
 #include "tools/cli/client/schedule_topics.h"
 #include "tools/cli/client/text_table.h"
+#include "tools/cli/client/tiered_topics.h"
 
 namespace braid::broker {
 
@@ -144,6 +145,7 @@ Outcome<> run_topic_describe(ClientSession& session, const DescribeTopicOptions&
   text.append("\n").append(
       text_table(partitions, {"partition", "leader", "replicas", "isr", "start_offset", "end_offset"}));
   text += describe_schedule(session, topic, configs, partitions);
+  text += describe_tiering(session, topic, configs, partitions);
   result["configs"] = shown;
   result["partitions"] = partitions;
   return session.report(text, result);

@@ -15,8 +15,9 @@
  * @typedef {{topic: string, partition: number, mode: string, phase: string, leader: number, leader_epoch: number, replicas: Replica[]}} Assignment
  * @typedef {{file: string, base_offset: number, end_offset: number, size_bytes: number, relocated: boolean}} Segment
  * @typedef {{loading: boolean, waiting: number, next_due_ms: number | null, lateness_ms: number, last_lateness_ms: number, problem: string | null}} Schedule
+ * @typedef {{remote_start_offset: number | null, remote_end_offset: number | null, remote_bytes: number, local_start_offset: number, upload_lag: number}} Tiers
  * @typedef {{topic: string, partition: number, start_offset: number, high_watermark: number, size_bytes: number,
- *   last_stable_offset: number, segment_count: number, segments: Segment[], schedule: Schedule | null}} Partition
+ *   last_stable_offset: number, segment_count: number, segments: Segment[], schedule: Schedule | null, tiering: Tiers | null}} Partition
  * @typedef {{file: string, position: number, end_position: number, live_bytes: number, topics: {topic: string, size_bytes: number}[]}} LogFile
  * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
  *   base_offset: number, end_offset: number, live: boolean}} Entry
@@ -29,8 +30,8 @@
  * @typedef {{file: string, offset: number, file_position: number}} IndexStep
  * @typedef {{base_offset: number, end_offset: number, records: number, size_bytes: number, compression: string,
  *   leader_epoch: number, producer_id: number, crc: number}} Batch
- * @typedef {{topic: string, directory: number, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
- *   batch: Batch, record: KafkaRecord}} Trace
+ * @typedef {{topic: string, directory: number | null, queue?: QueueStep, entry?: EntryStep, index?: IndexStep, segment?: Segment & {file_position: number},
+ *   remote?: {folder: string}, batch: Batch, record: KafkaRecord}} Trace
  * @typedef {{name: string, state: string, type: string, members: number, topics: number, lag: number, partitions_unavailable: number,
  *   partitions_uncommitted: number}} Group
  * @typedef {{id: string, client_id: string, type: string, epoch: number, assigned: number, revoking: number, target: number,

@@ -115,6 +115,22 @@ async function configurationCard(query) {
       button("partitions", { ...query, defaults: query.defaults ? null : "shown" }, query.defaults ? "Hide defaults" : "Show defaults")));
 }
 
+/** @param {Partition[]} partitions */
+function tiersCard(partitions) {
+  const rows = partitions.flatMap(({ partition, high_watermark: end, tiering }) => (tiering ? [{ partition, end, ...tiering }] : []));
+  if (rows.length === 0) return null;
+  /** @type {(begin: number | null, end: number | null) => string} */
+  const range = (begin, end) => (begin === null || end === null || begin >= end ? "none" : `${count(begin)} to ${count(end - 1)}`);
+  return card("Tiered storage", "The upload lag counts the offsets that are not in the object store yet.",
+    table(rows, [
+      ["Partition", (row) => String(row.partition)],
+      ["Remote offsets", (row) => range(row.remote_start_offset, row.remote_end_offset), "number"],
+      ["Remote size", (row) => size(row.remote_bytes), "number"],
+      ["Local offsets", (row) => range(row.local_start_offset, row.end), "number"],
+      ["Upload lag", (row) => count(row.upload_lag), "number"],
+    ]));
+}
+
 /**
  * @param {Query} query
  * @param {Broker} broker
@@ -137,6 +153,7 @@ export async function partitionsPage(query, broker) {
       ...summary.traffic && { "Records in": rate(summary, "records_in"), "Bytes in": rate(summary, "bytes_in"), "Bytes out": rate(summary, "bytes_out") },
     }),
     scheduleCard(summary, page.items),
+    tiersCard(page.items),
     await consumersCard(query),
     card(page.total < summary.partitions ? "Partitions on this broker" : "Partitions",
       summary.view_source ? "A view has its source's offsets and stores no records." : "Select a partition to see its newest records.",

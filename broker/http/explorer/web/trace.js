@@ -48,6 +48,12 @@ function segmentSteps({ topic, index, segment, record }) {
 }
 
 /** @param {Trace} trace */
+function remoteSteps({ remote }) {
+  if (!remote) return [];
+  return [card("Object store", "The batch has left the local log. A manifest in this folder lists its object.", facts({ Folder: code(remote.folder) }))];
+}
+
+/** @param {Trace} trace */
 function recordSteps({ topic, batch, record }) {
   return [
     card("Record batch", "The batch is stored in Kafka's wire format.", facts({
@@ -67,5 +73,5 @@ function recordSteps({ topic, batch, record }) {
 export async function tracePage({ topic, partition, offset }) {
   if (!topic) return [empty("Enter an offset to follow it to its index entry, its place on disk and its record.")];
   const trace = await get("trace", { topic, partition, offset });
-  return [html("div", { class: "steps" }, ...commitLogSteps(trace), ...segmentSteps(trace), ...recordSteps(trace))];
+  return [html("div", { class: "steps" }, ...commitLogSteps(trace), ...segmentSteps(trace), ...remoteSteps(trace), ...recordSteps(trace))];
 }

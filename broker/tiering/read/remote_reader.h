@@ -1,0 +1,86 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <boost/system/error_code.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "broker/metrics/remote_read_statistics.h"
+#include "broker/partition/epoch_end.h"
+#include "broker/partition/partition.h"
+#include "storage/aborted_transaction.h"
+
+namespace braid::broker {
+
+class Config;
+class ObjectStore;
+class PartitionRegistry;
+class RemoteLoader;
+
+/// Whether the local log of a tiered partition has dropped the offset, or is dropping it.
+bool has_left_local_log(const Partition& partition, storage::Offset offset);
+/// Whether a read of this offset, which is not below the log start, goes to the RemoteReader.
+inline bool is_remote(const Partition& partition, storage::Offset offset) {
+  return partition.settings().remote != nullptr && has_left_local_log(partition, offset);
+}
+
+struct RemoteRequest {
+  storage::ReadRequest read;
+  storage::Offset ahead_end = {};  // the reader is expected to continue up to here
+  std::size_t earlier_bytes = 0;   // of `read.bytes_max`, which earlier steps have returned
+};
+
+/// One step of a remote read: batches of one object, progress over offsets without batches, or an error.
+struct RemoteBatches {
+  boost::system::error_code error = {};
+  storage::Offset next = {};  // all batches below it have been returned or passed over
+  protocol::RecycledVector<protocol::ByteView> batches = {};
+  std::shared_ptr<const void> memory = {};                // keeps the batches alive; any thread may drop it
+  std::vector<storage::AbortedTransaction> aborted = {};  // those that overlap the batches, from the same object
+  bool is_limited = false;                                // the next batch exceeds a byte limit
+};
+
+/// Reads the remote part of tiered partitions: docs/internals/decisions/remote_reads.md.
+///
+/// No call waits for the object store. What is not cached is requested, and the call fails with remote_pending. The
+/// partition's followers are woken when it is worth calling again. An outage only prolongs this, whereas
+/// remote_missing and remote_damaged are logged with the object's key. Lane only.
+class RemoteReader {
+ public:
+  /// The registry must outlive this object. `store` may be null. `config` returns the broker's current configuration.
+  RemoteReader(PartitionRegistry& registry, std::shared_ptr<ObjectStore> store, std::size_t cache_bytes,
+               std::function<std::shared_ptr<const Config>()> config);
+  ~RemoteReader();
+
+  /// Takes the next step of a read whose range is not empty and begins at a remote offset, and charges the budget.
+  RemoteBatches read(const Partition& partition, const RemoteRequest& request, storage::ReadBudget& budget);
+  /// Like read(), but waits until the deadline while the result is pending. Fails with unknown_partition if the
+  /// partition is closed meanwhile, and with stale_read if the offset is no longer remote.
+  boost::asio::awaitable<RemoteBatches> await_read(Partition& partition, RemoteRequest request,
+                                                   protocol::Instant deadline);
+
+  /// find_epoch_end() over both tiers. It reads nothing unless the epoch has ended below the local start.
+  protocol::Result<EpochEnd> find_epoch_end(const Partition& partition, std::int32_t asked);
+  boost::asio::awaitable<protocol::Result<EpochEnd>> await_epoch_end(Partition& partition, std::int32_t asked,
+                                                                     protocol::Instant deadline);
+
+  /// remote.fetch.max.wait.ms and remote.list.offsets.request.timeout.ms.
+  std::chrono::milliseconds fetch_wait() const;
+  std::chrono::milliseconds list_offsets_timeout() const;
+  /// Why a recent read of the topic has failed, with the object's key. Empty if none has.
+  std::string last_failure(const storage::TopicId& topic) const;
+  RemoteReadStatistics statistics() const;
+  /// Cancels the store and ends the threads.
+  void stop();
+
+ private:
+  PartitionRegistry& registry_;
+  const std::unique_ptr<RemoteLoader> loader_;
+};
+
+}  // namespace braid::broker

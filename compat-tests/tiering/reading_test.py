@@ -1,0 +1,182 @@
+"""Remote records as clients and operators see them, with a directory as the object store. BRAID_LAYOUT selects the layout."""
+
+import contextlib
+import json
+import os
+import pathlib
+import tempfile
+import unittest
+
+import confluent_kafka
+
+from harness import partition_calls
+from harness.broker import Broker, eventually, run
+from harness.cluster_admin import Admin
+from harness.config_calls import TOPIC
+from harness.http_pages import get, scrape
+from harness.share_calls import ShareSession, configure_group, dead_letters, heartbeat, progress, topic_id, values_of
+from harness.tagged_batches import START_MS, Row, encode
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
+from harness.transaction_calls import Producer, Session
+
+SETTINGS = {"storage.layout": os.environ.get("BRAID_LAYOUT", "commitlog"), "http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 1,
+            "share.coordinator.state.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+HOLD_UPLOADS = {"remote.upload.ms": 3_600_000, "local.retention.bytes": -2}
+ACCEPT, REJECT = 1, 3
+CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR = 2, 56
+
+
+class RemoteReads(unittest.TestCase):
+    def setUp(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        self.bucket = directory / "bucket"
+        self.settings = SETTINGS | tiering_settings(self.bucket) | {"log.dirs": directory / "data"}
+        self.start()
+
+    def start(self, changes=None):
+        self.broker = self.enterContext(Broker(self.settings | (changes or {})))
+        self.session = self.enterContext(contextlib.closing(Session(self.broker.port)))
+
+    def restart(self, changes=None):
+        self.broker.kill()
+        self.start(changes)
+
+    def write(self, begin, end, topic="t"):
+        """One batch. A record's value is its number, and it is that many milliseconds late."""
+        rows = [Row("k", {"tag": "odd" if number % 2 else "even"}, number, b"%d" % number) for number in range(begin, end)]
+        self.assertEqual(Admin(self.broker.port).produce(topic, batch=encode(rows)), {0})
+
+    def configure(self, values, topic="t"):
+        self.assertEqual(Admin(self.broker.port).configure(TOPIC, topic, values), 0)
+
+    def hold_uploads(self, topic="t"):
+        await_remote_only(self.broker.port, topic)
+        self.configure(HOLD_UPLOADS, topic)
+
+    def special_offsets(self, topic="t"):
+        """For -2, -1, -4, -5 and -6."""
+        def offset_at(timestamp):
+            wanted = {"name": topic, "partitions": [{"timestamp": timestamp}]}
+            return self.session.call((topic, 0), "list_offsets", 11, replica_id=-1, topics=[wanted])["topics"][0]["partitions"][0]["offset"]
+        return tuple(map(offset_at, (-2, -1, -4, -5, -6)))
+
+    def api(self, target):
+        status, text = get(self.broker, f"/api/{target}")
+        return status, json.loads(text)
+
+    def consume(self, topic, count):
+        """The first values that librdkafka reads, with read_committed."""
+        consumer = confluent_kafka.Consumer({"bootstrap.servers": f"127.0.0.1:{self.broker.port}", "group.id": "g", "enable.auto.commit": False,
+                                             "check.crcs": True, "auto.offset.reset": "error", "fetch.wait.max.ms": 10})
+        with contextlib.closing(consumer):
+            consumer.assign([confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_BEGINNING)])
+            messages = consumer.consume(count, 60)
+            self.assertEqual([each.error() for each in messages if each.error()], [])
+            return [each.value().decode() for each in messages]
+
+    def test_list_offsets_gives_the_values_of_kafka(self):
+        self.session.create("plain", configs={"retention.ms": -1})
+        self.write(0, 3, "plain")
+        self.assertEqual(self.special_offsets("plain"), (0, 3, 0, -1, -1))
+        self.session.create("t", configs=TIERED | HOLD_UPLOADS)
+        self.assertEqual(self.special_offsets(), (0, 0, 0, -1, -1))
+        self.write(0, 3)
+        self.assertEqual(self.special_offsets(), (0, 3, 0, -1, 0))
+        self.write(3, 40)
+        self.configure(TIERED)
+        self.hold_uploads()
+        self.write(40, 45)
+        self.assertEqual(self.special_offsets(), (0, 45, 40, 39, 40))
+        self.assertEqual(self.session.offset_at("t", timestamp=START_MS + 7), 7)
+        self.assertEqual(partition_calls.delete_records(self.broker.port, "t", 15), (0, 15))
+        self.assertEqual(self.special_offsets(), (15, 45, 40, 39, 40))
+        self.assertEqual(self.session.offset_at("t", timestamp=START_MS + 7), 15)
+        self.configure({"remote.log.copy.disable": "true", "remote.upload.ms": 0})
+        self.write(45, 65)
+        self.assertEqual(self.special_offsets(), (15, 65, 40, 39, 40))
+        self.configure({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
+        self.assertEqual(self.special_offsets(), (40, 65, 40, -1, -1))
+
+        # Kafka stops at the last whole segment before the open transaction, and Braid at the transaction itself.
+        self.session.create("open", configs=TIERED)
+        self.write(0, 16, "open")
+        Producer(self.session, "p").send("open", "x")
+        self.write(17, 46, "open")
+        eventually(lambda: self.special_offsets("open") == (0, 46, 16, 15, 16), "the upload up to the transaction")
+
+    def test_clients_and_operators_see_one_log(self):
+        self.session.create("t", configs=TIERED | {"tag.header": "tag"})
+        self.session.create("odd", configs={"view.source": "t", "view.tags": "odd"})
+        self.write(0, 4)
+        producer = Producer(self.session, "p")
+        producer.send("t", "aborted", tag="odd")
+        producer.end(False)
+        eventually(lambda: self.session.offset_at("t") == 6, "the marker")
+        self.write(6, 8)
+        self.hold_uploads()
+        self.write(8, 10)
+        self.restart()
+        self.assertEqual(self.consume("t", 8), list("01236789"))
+        self.assertEqual(self.consume("odd", 4), list("1379"))
+
+        tiers = {"remote_start_offset": 0, "remote_end_offset": 8, "local_start_offset": 8, "upload_lag": 2}
+        describe = ("topic", "describe", "t", "-b", f"127.0.0.1:{self.broker.port}")
+        self.assertEqual(json.loads(run(*describe, "--format", "json").stdout)["partitions"][0]["tiering"], tiers)
+        self.assertRegex(run(*describe).stdout, r"UPLOAD.LAG\n0 +0 +8 +8 +2\n")
+        (partition,) = self.api("partitions?topic=t")[1]["items"]
+        self.assertGreater(partition["tiering"].pop("remote_bytes"), 0)
+        self.assertEqual((partition["start_offset"], partition["tiering"]), (0, tiers))
+        self.assertEqual(self.api("trace?topic=t&partition=0&offset=4")[1]["record"]["transaction"], "aborted")
+        page = scrape(self.broker)
+        self.assertGreater(page.value("kafka_server_brokertopicmetrics_remotefetchbytes_total", topic="t"), 0)
+        self.assertEqual(page.value("kafka_server_brokertopicmetrics_remotefetcherrors_total", topic="t"), 0)
+
+    def test_a_share_group_and_its_dead_letters_read_remote_records(self):
+        self.session.create("t", configs=TIERED)
+        self.session.create("dlq.t", configs={"errors.deadletterqueue.group.enable": "true"})
+        configure_group(self.session, "s", {"share.auto.offset.reset": "earliest", "errors.deadletterqueue.topic.name": "dlq.t",
+                                            "errors.deadletterqueue.copy.record.enable": "true"})
+        self.write(0, 3)
+        await_remote_only(self.broker.port, "t")
+        member = ShareSession(self.broker.port, "s", topic_id(self.session, "t"))
+        self.addCleanup(member.client.close)
+        heartbeat(self.session, "s", member.member_id, 0, ["t"])
+        self.assertEqual(eventually(lambda: values_of(member.fetch()), "a delivery"), {0: "0", 1: "1", 2: "2"})
+        self.assertEqual(member.acknowledge((0, 2, [ACCEPT, REJECT, ACCEPT])), 0)
+        eventually(lambda: progress(self.session, "s") == {("t", 0): (3, 0)}, "the group's progress")
+        self.assertEqual([(each["offset"], each["value"]) for each in dead_letters(self.session, "dlq.t")], [("1", "1")])
+
+    def test_a_lost_store_or_object_skips_nothing_and_is_named(self):
+        def fetch():
+            found = partition_calls.fetch(self.broker.port, "t", 0)
+            return found.error, found.records
+
+        self.session.create("t", configs=TIERED)
+        self.write(0, 3)
+        await_remote_only(self.broker.port, "t")
+        self.restart({"remote.log.storage.system.enable": "false", "remote.fetch.max.wait.ms": 20})
+        self.assertEqual(fetch(), (0, b""))
+        self.assertEqual(self.special_offsets()[:2], (0, 3))
+        eventually(lambda: "cannot read remote records: this broker lacks" in self.broker.log(), "the cause in the log")
+
+        self.restart({"remote.fetch.max.wait.ms": 20})
+        away = self.bucket.rename(self.bucket.with_name("away"))
+        self.assertEqual(fetch(), (0, b""))
+        (stored,) = [path.relative_to(away) for path in bucket_files(away) if path.suffix == ".records"]
+        content = (away / stored).read_bytes()
+        (away / stored).unlink()
+        away.rename(self.bucket)
+        eventually(lambda: fetch() == (KAFKA_STORAGE_ERROR, b""), "the error of a missing object")
+        (self.bucket / stored).write_bytes(content[:70] + b"?" + content[71:])
+        eventually(lambda: fetch() == (CORRUPT_MESSAGE, b""), "the error of a damaged object")
+        eventually(lambda: stored.name in self.broker.log(), "the key in the log")
+        status, body = self.api("records?topic=t")
+        self.assertEqual(status, 500)
+        self.assertIn(stored.name, body["error"])
+        (self.bucket / stored).write_bytes(content)
+        eventually(lambda: fetch()[1], "the records")
+        self.assertEqual(self.consume("t", 3), list("012"))
+
+
+if __name__ == "__main__":
+    unittest.main()
