@@ -107,8 +107,7 @@ def replay(run: Run) -> None:
             proxy.delay_seconds = run.options.delay_ms / 1000
             target.anonymous_mib_max = before = target.memory_mib("RssAnon")
             threads, row = dict(run.options.override).get("remote.log.reader.threads", READER_THREADS), "replay, MiB/s"
-            plain = [sys.executable, "-B", "-c", f"import runpy, sys; sys.path.insert(0, {str(arguments.ROOT / 'compat-tests')!r}); "
-                     "runpy.run_module('bench.plain_gets', run_name='__main__')", proxy.server_port, threads, *sorted(objects)]
+            plain = [sys.executable, "-B", "-m", "bench.plain_gets", proxy.server_port, threads, *sorted(objects)]
             for name, _ in run.rounds("replay", {"Braid": None, PLAIN_GETS: None}):
                 if name == PLAIN_GETS:
                     run.results.table(baseline=PLAIN_GETS).add(row, name, float(output_of(plain, driver.seconds_for(backlog.mib))))
