@@ -18,6 +18,7 @@
 #include "broker/http/tiering_metrics.h"
 #include "broker/metrics/connection_figures.h"
 #include "broker/metrics/growth_window.h"
+#include "broker/metrics/remote_read_statistics.h"
 #include "broker/metrics/request_counters.h"
 #include "broker/metrics/sent_bytes.h"
 #include "broker/partition/disk_state.h"
@@ -153,6 +154,7 @@ struct MetricsSnapshot {
   std::int64_t compact_queues = 0;
   std::size_t fetch_sessions = 0;
   MappedReadStatistics mapped_reads;
+  RemoteReadStatistics remote_reads;
   std::size_t waiting_for_room = 0;
   MemoryFigures request_memory;
   MemoryFigures fetch_memory;
