@@ -65,7 +65,7 @@ void add_topics(const MetricsSnapshot& snapshot, MetricFamilies& page) {
     for (const TopicFigures& topic : snapshot.topics)
       if (topic.counters != TopicCounters{}) page.add(topic.counters.*metric.member, {{"topic", topic.name}});
   }
-  add_remote_reads(snapshot, page);
+  if (snapshot.tiering != nullptr) add_remote_reads(snapshot, page);
   if (snapshot.detail == MetricsDetail::kBroker) return;
   page.gauge("kafka_topic_partitions", "partitions of a topic");
   for (const TopicFigures& topic : snapshot.topics) page.add(topic.partitions, {{"topic", topic.name}});

@@ -9,6 +9,7 @@ a structure or header. OUT_DIR/frame_fuzz: a length and that many bytes. OUT_DIR
 
 import hashlib
 import pathlib
+import re
 import sys
 
 import corpus
@@ -36,6 +37,12 @@ S3 = ("206|bytes 2-4/10|\n234",
       "200||\n[profile braid] # comment\naws_access_key_id = a ; comment\n")
 
 
+def documented_bytes(page: str) -> bytes:
+    """The hexadecimal example of a format."""
+    text = (pathlib.Path(__file__).resolve().parents[2] / "docs/internals/formats" / page).read_text(encoding="utf-8")
+    return bytes.fromhex(re.sub("#.*", "", re.findall("```hex [a-z]+\n(.*?)```", text, re.DOTALL)[0]))
+
+
 def seeds():
     """(fuzzer, bytes) of each message and record set, and of short frames."""
     for instance in corpus.read():
@@ -51,7 +58,12 @@ def seeds():
             yield "frame_fuzz", len(body).to_bytes(4, "big") + body
     for fuzzer, texts in (("properties_fuzz", PROPERTIES), ("jaas_fuzz", JAAS), ("sasl_fuzz", SASL), ("name_rules_fuzz", NAME_RULES), ("s3_response_fuzz", S3)):
         yield from ((fuzzer, text.encode()) for text in texts)
+    # These fuzzers add the checksum and the trailer.
+    yield "manifest_fuzz", documented_bytes("remote_manifest.md")[:-4]
+    yield "manifest_fuzz", f"{0:020}-{9:020}-{1:010}-0-5-{2:016}-{3:016}.1.page".encode()
+    yield "remote_object_fuzz", documented_bytes("remote_object.md")[:-16]
     for given, _ in corpus.read_batches():
+        yield "remote_object_fuzz", b"\1" + bytes.fromhex(given)
         yield "records_fuzz", bytes.fromhex(given)
         yield "source_response_fuzz", b"\0" + bytes.fromhex(given)
 

@@ -5,6 +5,7 @@ import pathlib
 
 from harness.broker import eventually
 from harness.cluster_admin import Admin
+from harness.transaction_calls import Session
 
 TIERED = {"remote.storage.enable": "true", "remote.upload.ms": 0, "local.retention.bytes": 0, "retention.ms": -1}
 
@@ -24,3 +25,11 @@ def bucket_files(bucket: pathlib.Path) -> list[pathlib.Path]:
 def await_remote_only(port: int, topic: str, index: int = 0) -> None:
     """Waits until this broker's replica has no local records. Some must have been written."""
     eventually(lambda: Admin(port).stored(topic).get(index, {}).get("partition_size") == 0, f"the local records of {topic} to be dropped")
+
+
+def special_offsets(session: Session, topic: str) -> tuple[int, ...]:
+    """The offsets of partition 0 for the timestamps -2 (earliest), -1 (latest), -4 (local start), -5 (last tiered) and -6 (next to upload)."""
+    def offset_at(timestamp: int) -> int:
+        wanted = {"name": topic, "partitions": [{"timestamp": timestamp}]}
+        return int(session.call((topic, 0), "list_offsets", 11, replica_id=-1, topics=[wanted])["topics"][0]["partitions"][0]["offset"])
+    return tuple(map(offset_at, (-2, -1, -4, -5, -6)))

@@ -28,6 +28,7 @@ from harness.schema_client import call
 from harness.server_process import wait_until
 from harness.share_calls import GROUP_RESOURCE, RELEASE, ShareSession, delivery_counts, progress, set_start_offsets, topic_id
 from harness.tagged_batches import Row, encode
+from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import Session, sized
 from rules import findings
 from security.token_client import TokenClient, token_settings
@@ -185,6 +186,32 @@ class DelegationTokensInAMixedCluster(unittest.TestCase):
             old.program = PROGRAM
             old.start()
             wait_until(lambda: create() == 0, "a token at the new feature level")
+
+
+class TieringInAMixedCluster(unittest.TestCase):
+    def test_a_topic_of_the_previous_release_is_tiered_once_the_level_has_risen(self):
+        bucket = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "bucket")
+        with Cluster(0) as cluster:
+            brokers = [cluster.add_broker(start=False) for _ in range(2)]
+            for broker in brokers:
+                broker.program = previous_program()
+            cluster.start_brokers()
+            with contextlib.closing(Session(*(broker.port for broker in brokers))) as session:
+                session.create("t", configs={"retention.ms": -1}, replicas=2)
+                data = [{"name": "t", "partition_data": [{"index": 0, "records": record_batch(1, b"old")}]}]
+                session.call(("t", 0), "produce", 9, acks=-1, timeout_ms=30_000, topic_data=data)
+            for broker in brokers:
+                self.assertEqual(Admin(brokers[0].port).configure(TOPIC, "t", TIERED), INVALID_CONFIG)
+                self.assertEqual(broker.stop(), 0)
+                broker.program = PROGRAM
+                broker.settings.update(tiering_settings(bucket))
+                broker.start()
+                broker.await_ready()
+            wait_until(lambda: Admin(brokers[0].port).configure(TOPIC, "t", TIERED) == 0, "the new feature level")
+            for broker in brokers:
+                await_remote_only(broker.port, "t")
+            with contextlib.closing(Session(*(broker.port for broker in brokers))) as session:
+                self.assertEqual(session.values("t"), ["old"])
 
 
 class DelayedDeliveryInAMixedCluster(unittest.TestCase):

@@ -13,7 +13,7 @@ from harness.broker import Broker, eventually
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
 from harness.records_on_the_wire import record_batch
-from harness.tiered_topics import tiering_settings
+from harness.tiered_topics import special_offsets, tiering_settings
 from harness.transaction_calls import Session
 
 ON = {"remote.storage.enable": "true"}
@@ -31,8 +31,6 @@ CONFIGS = [{}, {"cleanup.policy": "compact"}, {"cleanup.policy": "compact,delete
              for local in (-2, -1, 500, 1000) for total in (-1, 1000)),
            {"remote.storage.enable": "false"}, {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"},
            {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true", "cleanup.policy": "compact", "local.retention.ms": -1}]
-# The offsets for the timestamps -2 (earliest), -1 (latest), -4 (local start), -5 (last tiered) and -6 (next to upload).
-SPECIAL_TIMESTAMPS = (-2, -1, -4, -5, -6)
 
 
 def validation(port):
@@ -71,14 +69,10 @@ class BesideKafka(unittest.TestCase):
                 self.walk_through_states(session, Admin(port))
 
     def walk_through_states(self, session, admin):
-        def offset_at(timestamp):
-            wanted = {"name": "t", "partitions": [{"timestamp": timestamp}]}
-            return session.call(("t", 0), "list_offsets", 11, replica_id=-1, topics=[wanted])["topics"][0]["partitions"][0]["offset"]
-
         def expect(*offsets):
             with contextlib.suppress(AssertionError):
-                eventually(lambda: tuple(map(offset_at, SPECIAL_TIMESTAMPS)) == offsets, "the offsets")
-            self.assertEqual(tuple(map(offset_at, SPECIAL_TIMESTAMPS)), offsets)
+                eventually(lambda: special_offsets(session, "t") == offsets, "the offsets")
+            self.assertEqual(special_offsets(session, "t"), offsets)
 
         def write(count):
             data = [{"name": "t", "partition_data": [{"index": 0, "records": record_batch(count, timestamp=int(time.time() * 1000))}]}]

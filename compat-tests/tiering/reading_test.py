@@ -16,7 +16,7 @@ from harness.config_calls import TOPIC
 from harness.http_pages import get, scrape
 from harness.share_calls import ShareSession, configure_group, dead_letters, heartbeat, progress, topic_id, values_of
 from harness.tagged_batches import START_MS, Row, encode
-from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, special_offsets, tiering_settings
 from harness.transaction_calls import Producer, Session
 
 SETTINGS = {"storage.layout": os.environ.get("BRAID_LAYOUT", "commitlog"), "http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 1,
@@ -54,11 +54,7 @@ class RemoteReads(unittest.TestCase):
         self.configure(HOLD_UPLOADS, topic)
 
     def special_offsets(self, topic="t"):
-        """For -2, -1, -4, -5 and -6."""
-        def offset_at(timestamp):
-            wanted = {"name": topic, "partitions": [{"timestamp": timestamp}]}
-            return self.session.call((topic, 0), "list_offsets", 11, replica_id=-1, topics=[wanted])["topics"][0]["partitions"][0]["offset"]
-        return tuple(map(offset_at, (-2, -1, -4, -5, -6)))
+        return special_offsets(self.session, topic)
 
     def api(self, target):
         status, text = get(self.broker, f"/api/{target}")

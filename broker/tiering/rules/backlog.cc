@@ -24,10 +24,7 @@ void Backlog::measure(std::span<const storage::Span> spans, storage::Offset begi
 
 void Backlog::observe(storage::Offset stable_end, storage::Offset end, std::int64_t appended_bytes,
                       std::int64_t now_ms) {
-  if (end <= begin_) {
-    counted_bytes_ = appended_bytes;
-    doubtful_bytes_ = 0;
-  }
+  if (end <= begin_) correct(appended_bytes);
   waiting_since_ms_ = stable_end <= begin_ ? INT64_MAX : std::min(waiting_since_ms_, now_ms);
 }
 
@@ -35,6 +32,11 @@ void Backlog::uploaded(storage::Offset end, std::int64_t bytes, bool is_complete
   begin_ = end;
   counted_bytes_ += bytes;
   if (is_complete) waiting_since_ms_ = planned_ms;
+}
+
+void Backlog::correct(std::int64_t appended_bytes) {
+  counted_bytes_ = appended_bytes;
+  doubtful_bytes_ = 0;
 }
 
 std::int64_t Backlog::bytes(std::int64_t appended_bytes) const {

@@ -21,6 +21,9 @@ class Backlog {
   /// The batches up to `end` have been committed. If that is all that waited at `planned_ms`, the rest came later.
   void uploaded(storage::Offset end, std::int64_t bytes, bool is_complete, std::int64_t planned_ms);
 
+  /// The running count that corresponds to the begin is known, which ends an estimate.
+  void correct(std::int64_t appended_bytes);
+
   std::int64_t bytes(std::int64_t appended_bytes) const;
   /// Never more than the truth, so that retention cannot delete too much.
   std::int64_t bytes_min(std::int64_t appended_bytes) const;

@@ -56,6 +56,7 @@ UpdatePlan TieringMachine::begin_update(const TieringFacts& facts) {
   has_range_ = upload_is_due(facts);
   planned_end_ = has_range_ ? facts.stable_end : begin;
   planned_ms_ = facts.now_ms;
+  planned_bytes_ = planned_end_ == facts.end ? std::optional(facts.appended_bytes) : std::nullopt;
   stage_ = Stage::kWorking;
   task_ = Task::kUpdate;
   const bool is_cached = manifest_ != nullptr && manifest_->upload == facts.remote.manifest;
@@ -111,6 +112,7 @@ void TieringMachine::commit_finished(const RemotePartition& latest) {
   if (task_ != Task::kUpdate || latest.manifest != update.next.manifest || update.uploaded_objects == 0) return;
   continues_upload_ = update.next.end < planned_end_;
   backlog_.uploaded(update.next.end, update.uploaded_bytes, !continues_upload_, planned_ms_);
+  if (planned_bytes_ && !continues_upload_) backlog_.correct(*planned_bytes_);
 }
 
 }  // namespace braid::broker

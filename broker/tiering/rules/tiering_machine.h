@@ -99,6 +99,7 @@ class TieringMachine {
   Task task_ = Task::kNone;
   storage::Offset planned_end_;
   std::int64_t planned_ms_ = 0;
+  std::optional<std::int64_t> planned_bytes_;  // the running count at `planned_end_`, if that was the log end
   bool has_range_ = false;
   bool continues_upload_ = false;  // the last one ended before its range did
   RemoteUpdate update_;

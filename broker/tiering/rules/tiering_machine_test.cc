@@ -85,6 +85,21 @@ TEST(TieringMachine, ANewLeaderDoesNotCountUploadedLocalRecordsAgain) {  // faul
   EXPECT_EQ(machine.observe(facts, spans), Task::kUpdate);
 }
 
+TEST(TieringMachine, TheLagOfABusyPartitionIsExactAfterItsFirstCompleteUpload) {  // fault 11
+  RemotePartition remote{.end = Offset{10}, .manifest = {1}};
+  const TieringSettings settings{.upload_bytes = 1};
+  const auto spans = [] { return std::vector<storage::Span>{{.end = Offset{20}, .bytes = 1010}}; };
+  TieringMachine machine = new_machine();
+  const TieringFacts facts{remote, settings, {}, {}, Offset{20}, Offset{20}};
+  ASSERT_EQ(machine.observe(facts, spans), Task::kUpdate);
+  machine.begin_update(facts);
+  remote = {.end = Offset{20}, .manifest = {2}};
+  machine.updated({.next = remote, .uploaded_objects = 1, .uploaded_bytes = 10}, nullptr);
+  machine.commit_finished(remote);
+  EXPECT_EQ(machine.backlog().bytes(7), 7);
+  EXPECT_EQ(machine.backlog().bytes_min(7), 7);
+}
+
 TEST(TieringRules, ALogContradictsTheRemoteRangeIfItIsShortOrHasAnotherEpoch) {
   const auto contradicts = [](std::int64_t start, std::int64_t end, const std::vector<storage::EpochStart>& epochs) {
     return contradicts_remote_log({.start = Offset{start},
