@@ -27,7 +27,7 @@ add_custom_command(
 
 # Records of the metadata log and the messages of Braid's own APIs, by the generator that makes Kafka's messages.
 set(message_folder ${PROJECT_BINARY_DIR}/generated/protocol/messages)
-file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema mirror/schema/*.schema coordinator/transactions/schema/*.schema)
+file(GLOB metadata_schemas CONFIGURE_DEPENDS metadata/schema/*.schema mirror/schema/*.schema tiering/schema/*.schema coordinator/transactions/schema/*.schema)
 file(GLOB message_generator CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/protocol/codegen/*.py)
 set(metadata_sources)
 foreach(schema_file ${metadata_schemas})
@@ -97,6 +97,7 @@ braid_unit(metadata cluster/model cluster/controller metadata directories/disks 
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
 braid_unit(object_stores tiering/store/s3 tiering/store)
 braid_unit(tiering tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
+braid_unit(restores COLD tiering/catalog tiering/admin)
 braid_unit(simulation COLD directories/testing)
 braid_unit(assembly COLD telemetry api/group_reports http http/explorer .)
 
@@ -114,7 +115,7 @@ set(folders
   .
   security/acl security/quota security/delegation
   tiering/store/s3 tiering/store
-  tiering/format tiering/manifest tiering/rules tiering/service
+  tiering/format tiering/manifest tiering/rules tiering/catalog tiering/service tiering/admin
   cluster/model cluster/controller
   partition/producers partition tiering/read partition/read
   metadata metadata/etcd
@@ -147,7 +148,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
 endif()
 braid_fuzzers(FOLDERS transport security/kerberos security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror telemetry DEPS braid_broker)
-braid_fuzzers(FOLDERS tiering/format tiering/manifest tiering/store/s3 DEPS braid_broker)
+braid_fuzzers(FOLDERS tiering/catalog tiering/format tiering/manifest tiering/store/s3 DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 
 braid_script_test(broker.key_table_generator

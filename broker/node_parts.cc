@@ -8,6 +8,7 @@
 #include "broker/api/share/local_produce.h"
 #include "broker/group_kinds.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/tiering/admin/remote_admin.h"
 #include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 
@@ -66,7 +67,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       remote_reader(std::make_shared<RemoteReader>(
           registry, object_store, static_cast<std::size_t>(of.config.integer("remote.fetch.cache.bytes")),
           [this] { return metadata.image()->broker; })),
-      tiering(std::make_shared<Tiering>(registry, metadata, directories, object_store)),
+      tiering(std::make_shared<Tiering>(registry, metadata, directories, groups, object_store)),
+      remote_admin(object_store ? std::make_shared<RemoteAdmin>(lane, metadata, topics, object_store) : nullptr),
       node{.facts = of.facts,
            .config = of.config,
            .clock = of.clock,
@@ -95,7 +97,8 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
            .telemetry = telemetry,
            .tiering = *tiering,
            .request_bytes = of.request_bytes,
-           .fetch_bytes = of.fetch_bytes} {
+           .fetch_bytes = of.fetch_bytes,
+           .remote_admin = remote_admin.get()} {
   registry.set_remote_reader(remote_reader.get());
   metadata.listen([this](const MetadataChange& change) {
     // Iterators of two indexes are equal only while they share their root, which any change copies.

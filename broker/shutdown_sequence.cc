@@ -8,6 +8,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/service_state.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/admin/remote_admin.h"
 #include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 
@@ -69,6 +70,7 @@ int ShutdownSequence::close_storage() {
   parts_->mirror.stop();
   parts_->tiering->stop();
   parts_->remote_reader->stop();
+  if (parts_->remote_admin != nullptr) parts_->remote_admin->stop();
   parts_->workers.stop();
   for (HostedStore* const store : parts_->stores.all()) store->stop_reading();
   if (cluster_ != nullptr) cluster_->close();

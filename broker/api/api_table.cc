@@ -9,6 +9,7 @@
 #include "broker/mirror/status/mirror_report.h"
 #include "broker/schedule/schedule_call.h"
 #include "broker/schedule/schedule_status.h"
+#include "broker/tiering/admin/remote_messages.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {
@@ -141,6 +142,7 @@ std::span<const ServedApi> private_apis() {
   static const protocol::Api kDescribeSchedule{.key = static_cast<ApiKey>(kDescribeScheduleApiKey),
                                                .name = "DescribeSchedule"};
   static const protocol::Api kScheduleCalls{.key = static_cast<ApiKey>(kScheduleCallsApiKey), .name = "ScheduleCalls"};
+  static const protocol::Api kRemote{.key = static_cast<ApiKey>(kRemoteApiKey), .name = "Remote"};
   static const std::array kServed = {
       ServedApi{
           .api = &kMirror, .access = needs(AclOperation::kDescribe, ResourceType::kCluster), .handler = answer_mirror},
@@ -155,7 +157,9 @@ std::span<const ServedApi> private_apis() {
                 .handler = answer_schedule_calls},
       ServedApi{.api = &kDescribeSchedule,
                 .access = needs(AclOperation::kDescribe, ResourceType::kTopic),
-                .handler = answer_describe_schedule}};
+                .handler = answer_describe_schedule},
+      ServedApi{
+          .api = &kRemote, .access = needs(AclOperation::kAlter, ResourceType::kCluster), .handler = answer_remote}};
   return kServed;
 }
 

@@ -12,6 +12,7 @@
 #include "broker/metadata/metadata_topic.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/restored_topic.h"
 #include "broker/metadata/schedule_rules.h"
 #include "broker/metadata/tiering_rules.h"
 #include "broker/metadata/view_rules.h"
@@ -139,6 +140,8 @@ std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (auto error = tiering_config_error(*image, wanted.name, wanted.configs))
     return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
+  if (auto error = wanted.restored != nullptr ? restored_topic_error(*image, *wanted.restored) : std::nullopt)
+    return topic_error(ErrorCode::kInvalidRequest, *std::move(error));
   if (wanted.mirror != nullptr && wanted.configs.contains("schedule.target"))
     return topic_error(ErrorCode::kInvalidConfig,
                        "A schedule topic cannot be mirrored, because the copy would deliver its records again. "
@@ -176,7 +179,7 @@ TopicImage Topics::planned(const NewTopic& wanted) const {
 TopicOutcome Topics::preview(const NewTopic& wanted) const {
   if (auto no = objection(wanted)) return *std::move(no);
   TopicImage topic = planned(wanted);
-  topic.id = random_uuid();
+  topic.id = wanted.restored != nullptr ? wanted.restored->id : random_uuid();
   const std::int64_t factor = requested_replication_factor(wanted, *metadata_.state().image());
   return {{}, std::make_shared<const TopicImage>(std::move(topic)), static_cast<std::int16_t>(factor)};
 }
@@ -193,6 +196,7 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
     const TopicImage& topic = *outcome.topic;
     MetadataDecision records = records_of_topic(topic.id, topic.name, topic.partition_count, topic.configs);
     if (wanted.mirror != nullptr) append_mirror_records(topic.id, *wanted.mirror, records);
+    if (wanted.restored != nullptr) append_restored_records(metadata_.state(), *wanted.restored, records);
     append_new_partitions(*metadata_.state().image(), topic,
                           {0, topic.partition_count, outcome.replication_factor, wanted.assignments}, records);
     return records;

@@ -8,6 +8,7 @@
 
 #include "broker/partition/store_set.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/admin/remote_admin.h"
 #include "broker/tiering/read/remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/store/object_store.h"
@@ -110,6 +111,7 @@ void TestNode::stop() {
   parts_.directories.stop_cleaning();
   parts_.tiering->stop();
   parts_.remote_reader->stop();
+  if (parts_.remote_admin != nullptr) parts_.remote_admin->stop();
   parts_.workers.stop();
   parts_.stores.stop();
 }

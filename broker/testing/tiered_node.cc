@@ -6,6 +6,7 @@
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/catalog/catalog.h"
 #include "broker/tiering/manifest/manifest_tree.h"
 
 namespace braid::broker {
@@ -116,6 +117,23 @@ bool TieredNode::eventually(const std::function<bool()>& condition) {
 
 bool TieredNode::uploads_all(const std::string& topic, std::int32_t index) {
   return eventually([&] { return remote(topic, index).end == partition(topic, index).view().end; });
+}
+
+bool TieredNode::saves_topics() {
+  return eventually([&] {
+    const auto image = node().node().metadata.image();
+    const std::vector<std::string> keys =
+        bucket_->keys(store_folder(node().node().metadata.state().cluster_id(), image->tiering->store.id) + "topics/");
+    if (keys.size() != 1) return false;
+    const auto saved = decode_saved_topics(bucket_->find(keys.front()).value_or(protocol::Bytes()));
+    const auto is_current = [&](const SavedTopic& each) {
+      const TopicImage* const topic = image->find(each.id);
+      return topic != nullptr && topic->configs == each.configs && topic->partition_count == each.partition_count &&
+             (topic->settings->remote == nullptr || topic->settings->remote->generation == each.generation);
+    };
+    return saved && saved->topics.size() == image->tiered.size() + image->views.size() &&
+           std::ranges::all_of(saved->topics, is_current);
+  });
 }
 
 void TieredNode::idle() {

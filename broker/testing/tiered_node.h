@@ -44,6 +44,8 @@ class TieredNode {
   [[nodiscard]] bool eventually(const std::function<bool()>& condition);
   /// Runs it until the whole log is committed to the bucket.
   [[nodiscard]] bool uploads_all(const std::string& topic = "t", std::int32_t index = 0);
+  /// Runs it until the only catalog of topics in the bucket has all tiered topics and views as they are now.
+  [[nodiscard]] bool saves_topics();
   /// Runs it for two rounds of its first cleaner, and many of the tiering service.
   void idle();
 

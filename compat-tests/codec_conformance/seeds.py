@@ -61,6 +61,9 @@ def seeds():
     # These fuzzers add the checksum and the trailer.
     yield "manifest_fuzz", documented_bytes("remote_manifest.md")[:-4]
     yield "manifest_fuzz", f"{0:020}-{9:020}-{1:010}-0-5-{2:016}-{3:016}.1.page".encode()
+    yield "catalog_fuzz", documented_bytes("remote_catalog.md")[:-4]
+    yield "catalog_fuzz", b"BRCT\0\0\2c" + bytes(8) + b"\2\2k\2v\0\2" + bytes(16) + b"\2t" + bytes(19) + b"\1\0\1\1\0\0"
+    yield "catalog_fuzz", b"BRCR\0\0\2c" + bytes(32) + b"\2t" + b"\1" * 32 + b"\2" + bytes(42)
     yield "remote_object_fuzz", documented_bytes("remote_object.md")[:-16]
     for given, _ in corpus.read_batches():
         yield "remote_object_fuzz", b"\1" + bytes.fromhex(given)

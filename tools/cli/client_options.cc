@@ -18,6 +18,7 @@
 #include "tools/cli/client/mirror_check.h"
 #include "tools/cli/client/mirror_commands.h"
 #include "tools/cli/client/produce.h"
+#include "tools/cli/client/remote_commands.h"
 #include "tools/cli/client/reset_offsets.h"
 #include "tools/cli/client/topic_commands.h"
 #include "tools/cli/client_subcommands.h"
@@ -256,14 +257,16 @@ void describe_group_reset(CLI::App& command, ResetOffsetsOptions& options) {
   command.footer("Example:\n  braid group reset-offsets billing --topic orders --to-earliest --execute");
 }
 
-void describe_mirror_status(CLI::App& command, MirrorOptions& options) {
-  command.add_option("TOPIC", options.topics, "the names of the topics; default: all")
+CLI::Option* add_topic_names(CLI::App& command, std::vector<std::string>& topics) {
+  return command.add_option("TOPIC", topics, "the names of the topics; default: all")
       ->type_name("")
       ->check([](const std::string& text) {
         std::string valid;
         return take_string(valid)(text);
       });
 }
+
+void describe_mirror_status(CLI::App& command, MirrorOptions& options) { add_topic_names(command, options.topics); }
 
 void describe_mirror_check(CLI::App& command, MirrorCheckOptions& options) {
   command.add_flag("--all", options.all, "list every item, instead of the first few of each sort");
@@ -287,6 +290,47 @@ void describe_mirror_promote(CLI::App& command, MirrorOptions& options) {
   topics.get_option("TOPIC")->description("the names of the topics");
   topics.add_flag("--all")->description("all mirrored topics");
   command.footer("Example:\n  braid mirror promote --bootstrap-server braid:9092 orders payments");
+}
+
+CLI::Option* add_source_cluster(CLI::App& command, const std::string& help, RemoteRequest& request) {
+  return add_parsed(command, "--from", "CLUSTER_ID", help, take_string(request.source));
+}
+
+void describe_remote_list(CLI::App& command, RemoteRequest& request) {
+  CLI::Option* const source = add_source_cluster(command, "show only this cluster, with its partitions", request);
+  add_topic_names(command, request.topics)->needs(source);
+}
+
+void describe_remote_verify(CLI::App& command, RemoteRequest& request) {
+  request.action = RemoteRequest::Action::kVerify;
+  add_source_cluster(command, "check what a restore of this cluster would read; default: the own topics", request);
+  add_topic_names(command, request.topics);
+  command.footer("It reads every object, and changes nothing. It exits with 1 if one is missing or damaged.");
+}
+
+void describe_remote_adopt(CLI::App& command, RemoteRequest& request) {
+  request.action = RemoteRequest::Action::kAdopt;
+  command.add_flag("--dry-run", request.is_dry_run, "only show the writers that would be adopted");
+  command.footer("First stop the other cluster, or give it another remote.storage.url.");
+}
+
+void describe_remote_restore(CLI::App& command, RemoteRequest& request) {
+  request.action = RemoteRequest::Action::kRestore;
+  add_source_cluster(command, "the cluster that wrote the topics; see `braid remote list`", request)->required();
+  CLI::App& topics = *add_choice_group(command, "Topics").require_option(1);
+  add_topic_names(topics, request.topics)->description("the names of the topics");
+  topics.add_flag("--all")->description("all tiered topics of that cluster");
+  add_parsed(command, "--replication-factor", "N", "default: that of the source or this cluster's, if it is higher",
+             take_integer<std::int16_t>(request.replication_factor, 1));
+  add_pairs(command, "--config", "override a key of the topics",
+            [&request](const std::string& key, std::string value) { request.configs[key] = std::move(value); });
+  command.add_flag("--dry-run", request.is_dry_run, "only show what would be done");
+  command.add_flag_callback(
+      "--abandon", [&request] { request.action = RemoteRequest::Action::kAbandon; },
+      "delete what an unfinished restore has copied");
+  command.footer(
+      "Repeat the command to continue after an interruption. Start the consumers once it has succeeded.\n"
+      "Example:\n  braid remote restore --bootstrap-server braid:9092 --from 4L6g3nShT-eMCtK--X86sw --all");
 }
 
 }  // namespace
@@ -327,6 +371,20 @@ void add_mirror_command(CLI::App& app, ClientCommand& chosen) {
   mirror.footer(
       "Connect to the Braid that mirrors, not to its source. Options follow the subcommand.\n"
       "Exit codes: 0 success, 1 failure or refusal, 2 invalid usage, 130 interrupted.");
+}
+
+void add_remote_command(CLI::App& app, ClientCommand& chosen) {
+  CLI::App& remote = *app.add_subcommand("remote", "list, verify and restore tiered topics in the object store");
+  ClientSubcommands commands(remote, chosen, ClientSubcommands::Errors::kAlsoInJson);
+  commands.add("list", "list the clusters and topics in the object store", describe_remote_list, run_remote_command);
+  commands.add("verify", "check objects against their manifests", describe_remote_verify, run_remote_command);
+  commands.add("adopt", "resume uploads after another cluster has used this one's keys, or the store has changed",
+               describe_remote_adopt, run_remote_command);
+  commands.add("restore", "create topics and group offsets from another cluster's objects", describe_remote_restore,
+               run_remote_command);
+  remote.footer(
+      "A broker does the work, with its remote.storage.url. Options follow the subcommand.\n"
+      "Exit codes: 0 success, 1 failure, 2 invalid usage, 130 interrupted.");
 }
 
 }  // namespace braid::broker

@@ -15,5 +15,6 @@ using ClientCommand = std::function<int()>;
 void add_topic_command(CLI::App& app, ClientCommand& chosen);
 void add_group_command(CLI::App& app, ClientCommand& chosen);
 void add_mirror_command(CLI::App& app, ClientCommand& chosen);
+void add_remote_command(CLI::App& app, ClientCommand& chosen);
 
 }  // namespace braid::broker

@@ -148,6 +148,7 @@ CommandLine parse_command_line(int argument_count, const char* const* arguments)
   add_admin_commands(app, client);
   add_cluster_command(app, client);
   add_mirror_command(app, client);
+  add_remote_command(app, client);
   HealthOptions health_options;
   const CLI::App* const health_command = add_health_command(app, health_options);
   InspectOptions inspect_options;

@@ -13,6 +13,9 @@ inline constexpr std::int64_t kTieringCommitIntervalMsMax = 10'000;
 /// A decision must fit into a quarter of the smallest log file, and far below etcd's request limit.
 inline constexpr std::size_t kTieringCommitBytesMax = std::size_t{192} << 10;
 
+/// The offsets of groups are saved at the shortest remote.upload.ms, but at least this often if they change.
+inline constexpr std::int64_t kOffsetsSaveIntervalMsMax = 300'000;
+
 /// Bounds each of the two keys for the number of threads.
 inline constexpr std::int64_t kTieringThreadsMax = 256;
 

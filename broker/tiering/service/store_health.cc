@@ -9,7 +9,7 @@
 namespace braid::broker {
 namespace {
 
-constexpr std::array<std::string_view, 4> kStoreActivityNames = {"probe", "identity", "upload", "delete"};
+constexpr std::array<std::string_view, 5> kStoreActivityNames = {"probe", "identity", "upload", "delete", "catalog"};
 
 }  // namespace
 

@@ -13,7 +13,7 @@
 
 namespace braid::broker {
 
-enum class StoreActivity : std::uint8_t { kProbe, kIdentity, kUpload, kDelete };
+enum class StoreActivity : std::uint8_t { kProbe, kIdentity, kUpload, kDelete, kCatalog };
 
 /// Whether an error concerns the store as a whole, rather than one object or the local log.
 bool is_store_error(const ObjectError& error);
@@ -34,7 +34,7 @@ class StoreHealth {
   const protocol::Clock& clock_;
   mutable std::mutex mutex_;
   // Guarded by mutex_.
-  std::array<std::optional<ObjectError>, 4> errors_;
+  std::array<std::optional<ObjectError>, 5> errors_;
   LogRate log_rate_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/tiering/service/catalog_saver.h"
 #include "broker/tiering/service/generation_purger.h"
 #include "broker/tiering/service/limits.h"
 #include "broker/tiering/service/tiered_partitions.h"
@@ -30,10 +31,11 @@ Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config) 
 
 class Tiering::Service {
  public:
-  Service(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories,
+  Service(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
           std::shared_ptr<ObjectStore> store)
       : context(registry, metadata, directories, std::move(store)) {
     if (context.store != nullptr) purger.emplace(context, check.emplace(context));
+    if (check) saver.emplace(context, *check, groups);
     partitions.emplace(context, check ? &*check : nullptr);
   }
 
@@ -43,18 +45,20 @@ class Tiering::Service {
       log(LogLevel::kError, "tiering", kNoObjectStoreMessage);
     if (check) check->metadata_changed(change);
     if (purger) purger->metadata_changed(change);
+    if (saver) saver->metadata_changed(change);
     partitions->metadata_changed(change);
   }
 
   TieringContext context;
   std::optional<StoreCheck> check;
   std::optional<GenerationPurger> purger;
+  std::optional<CatalogSaver> saver;
   std::optional<TieredPartitions> partitions;
 };
 
 Tiering::Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories,
-                 std::shared_ptr<ObjectStore> store)
-    : service_(std::make_unique<Service>(registry, metadata, directories, std::move(store))) {}
+                 GroupCoordinator& groups, std::shared_ptr<ObjectStore> store)
+    : service_(std::make_unique<Service>(registry, metadata, directories, groups, std::move(store))) {}
 
 Tiering::~Tiering() { stop(); }
 
@@ -66,6 +70,7 @@ void Tiering::start() {
   if (!service.check && image->tiered.size() > 0) log(LogLevel::kError, "tiering", kNoObjectStoreMessage);
   if (service.check) service.check->start();
   if (service.purger) service.purger->start();
+  if (service.saver) service.saver->start();
   service.partitions->start();
 }
 

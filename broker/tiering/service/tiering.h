@@ -12,6 +12,7 @@ namespace braid::broker {
 
 class Config;
 class DirectorySet;
+class GroupCoordinator;
 class MetadataLog;
 class ObjectStore;
 class PartitionRegistry;
@@ -33,7 +34,7 @@ struct LogStartChange {
 class Tiering {
  public:
   /// The references must outlive this object. `store` may be null.
-  Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories,
+  Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
           std::shared_ptr<ObjectStore> store);
   ~Tiering();
 

@@ -235,6 +235,7 @@ TEST(Tiering, AnIdleBrokerMakesNoRequestAndAnUploadTakesAtMostThree) {
   tiered.append(1);
   ASSERT_TRUE(tiered.uploads_all());
   ASSERT_TRUE(tiered.eventually([&] { return tiered.bucket().counts().removes > 0; }));  // the probe is over
+  ASSERT_TRUE(tiered.saves_topics());
   const std::uint64_t before = tiered.bucket().counts().requests();
   tiered.idle();
   EXPECT_EQ(tiered.bucket().counts().requests(), before);

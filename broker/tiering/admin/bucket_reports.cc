@@ -1,0 +1,147 @@
+#include "broker/tiering/admin/bucket_reports.h"
+
+#include <fmt/format.h>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/metadata/tiering_records.h"
+#include "broker/tiering/admin/limits.h"
+#include "broker/tiering/admin/restore_journal.h"
+#include "broker/tiering/admin/stored_partition.h"
+
+namespace braid::broker {
+namespace {
+
+void add_stored_partitions(const RemoteJob& job, const std::vector<SourceTopic>& topics, RemoteReport& report) {
+  std::vector<std::vector<SavedRange>> ranges;
+  std::vector<std::pair<std::size_t, std::int32_t>> partitions;
+  for (const SourceTopic& source : topics) {
+    for (std::int32_t index = 0; !source.topic->generation.unset() && index < source.topic->partition_count; ++index)
+      partitions.emplace_back(ranges.size(), index);
+    ranges.emplace_back(static_cast<std::size_t>(source.topic->partition_count));
+  }
+  job.progress.partitions = std::ssize(partitions);
+  std::vector<std::atomic<bool>> has_failed(topics.size());
+  std::vector<std::string> errors(topics.size());
+  for_each_on_threads(partitions.size(), job.threads, [&](std::size_t next) {
+    const auto [number, index] = partitions[next];
+    const ObjectResult<RemotePartition> state = load_partition_state(job.store, topics[number].folder(index), index);
+    if (state.has_value()) ranges[number][static_cast<std::size_t>(index)] = saved_range_of(*state);
+    if (state.has_error() && !has_failed[number].exchange(true)) errors[number] = state.error().message;
+    ++job.progress.partitions_done;
+  });
+  boost::json::array& rows = report.table("partitions");
+  for (std::size_t number = 0; number < topics.size(); ++number) {
+    const std::string& name = topics[number].topic->name;
+    if (has_failed[number]) report.problems.push_back(fmt::format("topic '{}': {}", name, errors[number]));
+    if (!has_failed[number]) add_partition_rows(name, ranges[number], rows);
+  }
+}
+
+Outcome<> add_listed_cluster(const RemoteJob& job, const std::vector<Catalog>& catalogs, RemoteReport& report) {
+  if (catalogs.empty()) return {};
+  TRY(const std::vector<SourceTopic> topics, select_source_topics(catalogs, job.request.topics));
+  const std::string& id = catalogs.front().saved.cluster_id;
+  report.table("clusters")
+      .push_back(boost::json::object{{"cluster", id},
+                                     {"this_cluster", id == job.cluster_id},
+                                     {"topics", topics.size()},
+                                     {"changed_at", catalogs.front().saved_ms}});
+  for (const SourceTopic& source : topics) report.table("topics").push_back(source_topic_row(source));
+  if (!job.request.source.empty()) add_stored_partitions(job, topics, report);
+  return {};
+}
+
+}  // namespace
+
+Outcome<std::vector<Catalog>> load_source_catalogs(const RemoteJob& job, const std::string& cluster_id,
+                                                   CatalogParts parts) {
+  const std::string folder = cluster_folder(cluster_id);
+  std::vector<Catalog> catalogs;
+  if (is_object_key(folder + "any")) {
+    TRY(catalogs, to_outcome(load_catalogs(job.store, folder, parts)));
+  }
+  if (catalogs.empty())
+    return Failure{fmt::format("{} has no tiered topics of a cluster with the id '{}'; see `braid remote list`",
+                               job.store.url(), excerpt(cluster_id))};
+  return catalogs;
+}
+
+ObjectResult<bool> has_any_object(ObjectStore& store, const std::string& folder) {
+  TRY(const ObjectPage page, store.list({.prefix = folder}));
+  return !page.objects.empty();
+}
+
+boost::json::object source_topic_row(const SourceTopic& source) {
+  boost::json::array views;
+  for (const SavedTopic* const view : source.views) views.emplace_back(view->name);
+  boost::json::object configs;
+  for (const auto& [key, value] : source.topic->configs) configs[key] = value;
+  return {{"cluster", source.catalog->saved.cluster_id},
+          {"topic", source.topic->name},
+          {"topic_id", protocol::to_text(source.topic->id)},
+          {"partitions", source.topic->partition_count},
+          {"views", std::move(views)},
+          {"configs", std::move(configs)}};
+}
+
+void add_partition_rows(const std::string& topic, const std::vector<SavedRange>& partitions, boost::json::array& rows) {
+  for (std::size_t index = 0; index < partitions.size(); ++index) {
+    const SavedRange& range = partitions[index];
+    boost::json::object row{
+        {"topic", topic},           {"partition", index},   {"start_offset", range.start}, {"end_offset", range.end},
+        {"objects", range.objects}, {"bytes", range.bytes}, {"newest_record_at", nullptr}};
+    if (range.timestamp_max >= 0) row["newest_record_at"] = range.timestamp_max;
+    rows.push_back(std::move(row));
+  }
+}
+
+Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
+  RemoteReport report;
+  for (const char* const name : {"clusters", "topics", "unfinished_restores"}) report.table(name);
+  if (!job.request.source.empty()) {
+    TRY(const std::vector<Catalog> catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopics));
+    TRY_DO(add_listed_cluster(job, catalogs, report));
+  } else {
+    TRY(const ObjectPage top, to_outcome(list_objects(job.store, {.recursive = false}, kRemoteJobListedKeysMax)));
+    for (const std::string& folder : top.folders) {
+      if (!is_object_key(folder + "any")) continue;
+      const ObjectResult<std::vector<Catalog>> catalogs = load_catalogs(job.store, folder, CatalogParts::kTopics);
+      if (catalogs.has_error()) report.problems.push_back(catalogs.error().message);
+      if (catalogs.has_value()) TRY_DO(add_listed_cluster(job, *catalogs, report));
+    }
+  }
+  const RestoreJournal journal(job.store, job.cluster_id);
+  TRY(const std::vector<SavedRestore> entries, to_outcome(journal.load_entries()));
+  for (const SavedRestore& entry : entries)
+    report.table("unfinished_restores")
+        .push_back(boost::json::object{
+            {"cluster", entry.source_cluster}, {"topic", entry.name}, {"folder", journal.folder_of(entry)}});
+  return report;
+}
+
+Outcome<RemoteReport> adopt_store(const RemoteJob& job) {
+  RemoteReport report;
+  bool uses_store = false;
+  const JobCluster::Decide adopt = [&](const MetadataImage& image) {
+    uses_store = !image.tiering->store.id.unset();
+    boost::json::array& rows = report.table("adopted_writers");
+    rows.clear();
+    for (const auto& writer : image.tiering->writers) {
+      if (writer->trust == RemoteWriter::Trust::kForeign)
+        rows.push_back(boost::json::object{{"writer", fmt::format("{:016x}", writer->id)}});
+    }
+    return job.request.is_dry_run ? MetadataDecision() : records_of_adoption(image);
+  };
+  TRY_DO(job.cluster.commit(adopt));
+  report.tables["url"] = job.store.url();
+  if (!uses_store) return Failure{"this cluster has no tiered topics, so there is nothing to adopt"};
+  if (!report.table("adopted_writers").empty())
+    report.warnings.emplace_back(
+        "this cluster may overwrite or delete what these writers have stored. If their cluster still runs with this "
+        "remote.storage.url, both can lose records");
+  report.warnings.emplace_back("adopting copies no objects. Run `braid remote verify` to find missing ones");
+  return report;
+}
+
+}  // namespace braid::broker

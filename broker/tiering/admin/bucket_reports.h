@@ -1,0 +1,27 @@
+#pragma once
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+#include <string>
+#include <vector>
+
+#include "broker/tiering/admin/remote_job.h"
+#include "broker/tiering/admin/restore_plan.h"
+
+namespace braid::broker {
+
+/// The clusters and topics in the bucket, and this cluster's unfinished restores. For one source, also its partitions.
+Outcome<RemoteReport> list_bucket(const RemoteJob& job);
+
+/// Trusts the writers that have stopped the cluster's uploads, and has the brokers mark the store again.
+Outcome<RemoteReport> adopt_store(const RemoteJob& job);
+
+/// Fails if the bucket has no catalog of that cluster.
+Outcome<std::vector<Catalog>> load_source_catalogs(const RemoteJob& job, const std::string& cluster_id,
+                                                   CatalogParts parts);
+ObjectResult<bool> has_any_object(ObjectStore& store, const std::string& folder);
+
+boost::json::object source_topic_row(const SourceTopic& source);
+void add_partition_rows(const std::string& topic, const std::vector<SavedRange>& partitions, boost::json::array& rows);
+
+}  // namespace braid::broker

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace braid::broker {
+
+/// The commands that one broker runs at once, and the threads of each.
+inline constexpr std::size_t kRemoteJobsMax = 4;
+inline constexpr std::size_t kRemoteJobThreads = 12;
+/// An object is copied through memory. Few of a job's threads hold a large one, so it needs about 300 MiB at most.
+inline constexpr std::uint64_t kSmallObjectBytesMax = std::uint64_t{4} << 20;
+inline constexpr std::ptrdiff_t kLargeCopiesMax = 4;
+
+/// A request waits this long for its job. A job ends if the command has not asked for it during the lease.
+inline constexpr std::int64_t kRemoteJobWaitMs = 1000;
+inline constexpr std::int64_t kRemoteJobLeaseMs = 15'000;
+/// Bounds how long a job repeats a request to the store.
+inline constexpr std::int64_t kRemoteJobRetryMsMax = std::int64_t{7} * 24 * 60 * 60 * 1000;
+
+/// How often a partition is read again, because a running cluster has replaced its manifest and deleted objects.
+inline constexpr int kPartitionReadAttemptsMax = 20;
+/// Bounds a listing of clusters, of manifests, or of the copied objects of one partition.
+inline constexpr std::size_t kRemoteJobListedKeysMax = std::size_t{4} << 20;
+/// A report has this many warnings, and as many problems. Further ones are counted.
+inline constexpr std::size_t kRemoteReportLinesMax = 1000;
+
+}  // namespace braid::broker

@@ -1,0 +1,132 @@
+#include "broker/tiering/admin/partition_copy.h"
+
+#include <algorithm>
+#include <atomic>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/format/object_reader.h"
+#include "broker/tiering/manifest/manifest_builder.h"
+
+namespace braid::broker {
+namespace {
+
+/// Lets the readers of objects verify one that is already in memory.
+class LoadedObject final : public ObjectStore {
+ public:
+  explicit LoadedObject(const ObjectPart& whole) : whole_(whole) {}
+
+  ObjectResult<ObjectPart> get(const std::string& /*key*/, ObjectRange range) override {
+    const auto rest = std::span(whole_.bytes).subspan(std::min<std::size_t>(range.at, whole_.bytes.size()));
+    const auto part = rest.first(std::min<std::size_t>(range.bytes, rest.size()));
+    return ObjectPart{protocol::Bytes(part.begin(), part.end()), whole_.object_bytes};
+  }
+  ObjectResult<> put(const std::string& /*key*/, ObjectSource& /*source*/) override { return refusal(); }
+  ObjectResult<> remove(std::span<const std::string> /*keys*/) override { return refusal(); }
+  ObjectResult<ObjectPage> list(const ObjectQuery& /*query*/) override { return refusal(); }
+  void cancel() override {}
+  std::string url() const override { return {}; }
+
+ private:
+  static ObjectError refusal() { return {ObjectErrorCause::kRejected}; }
+
+  const ObjectPart& whole_;
+};
+
+/// The first upload of the new partition, in an epoch that no later one is below.
+UploadId restored_upload(const UploadId& source) {
+  return {1, storage::LeaderEpoch{0}, kRestoreWriter, source.random ^ source.writer, source.time_ms};
+}
+
+ManifestEntry restored_entry(ManifestEntry object) {
+  object.upload = restored_upload(object.upload);
+  return object;
+}
+
+ObjectResult<> copy_verified_object(ObjectStore& store, const std::string& from, const std::string& to,
+                                    const ObjectSummary& summary) {
+  TRY(const ObjectPart whole, store.get(from, {0, summary.size_bytes()}));
+  LoadedObject loaded(whole);
+  TRY_DO(verify_object(loaded, from, summary));
+  return put_object(store, to, whole.bytes);
+}
+
+class PartitionCopier {
+ public:
+  PartitionCopier(ObjectStore& store, const PartitionCopy& copy, LargeCopies& large, JobProgress& progress)
+      : store_(store), copy_(copy), large_(large), progress_(progress) {}
+
+  ObjectResult<RemotePartition> run() {
+    RemotePartition state{.index = copy_.index};
+    const auto copy_tree = [&](const ManifestTree& tree) -> ObjectResult<> {
+      TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
+      TRY_DO(copy_objects(tree, objects));
+      TRY(state, store_manifest(*tree.root, objects));
+      return {};
+    };
+    TRY_DO(use_manifest(store_, copy_.from, newest_manifest(store_, copy_.from), copy_tree));
+    return state;
+  }
+
+ private:
+  ObjectResult<> copy_objects(const ManifestTree& tree, const std::vector<ManifestEntry>& objects) {
+    TRY(const ObjectPage present, list_objects(store_, {copy_.to, false}, kRemoteJobListedKeysMax));
+    progress_.bytes_done -= counted_bytes_.exchange(0);
+    std::vector<ObjectResult<>> results(objects.size());
+    std::atomic<bool> has_failed{false};
+    for_each_on_threads(objects.size(), copy_.threads, [&](std::size_t number) {
+      if (has_failed) return;
+      const ManifestEntry& object = objects[number];
+      const ListedObject wanted{key_in_folder(copy_.to, restored_entry(object).name()), object.summary().size_bytes()};
+      const auto found = std::ranges::lower_bound(present.objects, wanted.key, {}, &ListedObject::key);
+      if (found == present.objects.end() || *found != wanted) results[number] = copy_one(tree, object, wanted.key);
+      if (results[number].has_error()) {
+        has_failed = true;
+        return;
+      }
+      counted_bytes_ += object.bytes;
+      progress_.bytes_done += object.bytes;
+    });
+    for (const ObjectResult<>& result : results)
+      if (result.has_error()) return result;
+    return {};
+  }
+
+  ObjectResult<> copy_one(const ManifestTree& tree, const ManifestEntry& object, const std::string& to) {
+    const bool is_large = object.summary().size_bytes() > kSmallObjectBytesMax;
+    if (is_large) large_.acquire();
+    ObjectResult<> copied = copy_verified_object(store_, tree.key_of(object), to, object.summary());
+    if (is_large) large_.release();
+    return copied;
+  }
+
+  ObjectResult<RemotePartition> store_manifest(const Manifest& source, const std::vector<ManifestEntry>& objects) {
+    Manifest empty{.start = source.start,
+                   .end = objects.empty() ? source.end : objects.front().begin,
+                   .last_epoch = source.last_epoch};
+    ManifestBuilder builder(store_, copy_.to, std::move(empty), restored_upload(source.upload));
+    for (const ManifestEntry& object : objects)
+      builder.add(restored_entry(object), &object == &objects.back() ? source.spanning : decltype(source.spanning)());
+    TRY_DO(builder.store());
+    RemotePartition state = state_of_manifest(copy_.index, builder.manifest());
+    state.gap_end = last_gap_end(source.start, objects);
+    return state;
+  }
+
+  ObjectStore& store_;
+  const PartitionCopy& copy_;
+  LargeCopies& large_;
+  JobProgress& progress_;
+  std::atomic<std::int64_t> counted_bytes_{0};
+};
+
+}  // namespace
+
+ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const PartitionCopy& copy, LargeCopies& large,
+                                             JobProgress& progress) {
+  return PartitionCopier(store, copy, large, progress).run();
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,213 @@
+#include "broker/tiering/admin/remote_admin.h"
+
+#include <chrono>
+#include <mutex>
+#include <utility>
+
+#include "broker/logging/log.h"
+#include "broker/metadata/topics.h"
+#include "broker/runtime/random_uuid.h"
+#include "broker/runtime/spawn.h"
+#include "broker/runtime/timer.h"
+#include "broker/tiering/admin/bucket_reports.h"
+#include "broker/tiering/admin/limits.h"
+#include "broker/tiering/admin/patient_store.h"
+#include "broker/tiering/admin/restore.h"
+#include "broker/tiering/admin/verification.h"
+
+namespace braid::broker {
+namespace {
+
+constexpr std::chrono::milliseconds kRemoteJobTick{10};
+
+Outcome<> outcome_of_commit(const protocol::Result<void>& committed) {
+  if (committed.has_error()) return Failure{commit_error_message(committed.error())};
+  return {};
+}
+
+Outcome<> outcome_of_creation(const TopicOutcome& outcome) {
+  if (!outcome.ok()) return Failure{outcome.message, false, outcome.error};
+  return {};
+}
+
+/// Has the lane carry out a job's calls, one at a time.
+class LaneCluster final : public JobCluster {
+ public:
+  LaneCluster(boost::asio::io_context& loop, MetadataLog& metadata, Topics& topics)
+      : loop_(loop), metadata_(metadata), topics_(topics) {}
+
+  Outcome<std::shared_ptr<const MetadataImage>> image() override {
+    TRY_DO(call([this] { return catch_up(); }));
+    return metadata_.image();
+  }
+  Outcome<> check_topic(const NewTopic& topic) override {
+    return call([this, &topic] { return check_on_lane(topic); });
+  }
+  Outcome<> create_topic(const NewTopic& topic) override {
+    return call([this, &topic] { return create_on_lane(topic); });
+  }
+  Outcome<> commit(const Decide& decide) override {
+    return call([this, &decide] { return commit_on_lane(decide); });
+  }
+
+  /// Only after the loops have ended, because the lane uses the arguments of the waiting thread.
+  void stop() { waiting_.cancel(); }
+
+ private:
+  using Step = boost::asio::awaitable<void>;
+
+  Outcome<> call(const std::function<Step()>& step) {
+    const std::lock_guard lock(mutex_);
+    if (!waiting_.is_cancelled())
+      post_to(loop_, [this, &step] { spawn(loop_, step(), [this] { waiting_.signal(); }); });
+    if (!waiting_.wait_for_signal()) return Failure{"the broker is shutting down"};
+    return outcome_;
+  }
+
+  Step catch_up() {
+    const protocol::Result<void> current = co_await metadata_.catch_up();
+    outcome_ = outcome_of_commit(current);
+  }
+  Step check_on_lane(const NewTopic& topic) {
+    outcome_ = outcome_of_creation(topics_.objection(topic).value_or(TopicOutcome{}));
+    co_return;
+  }
+  Step create_on_lane(const NewTopic& topic) {
+    auto creation = topics_.create(topic);
+    const TopicOutcome created = co_await std::move(creation);
+    outcome_ = outcome_of_creation(created);
+  }
+  Step commit_on_lane(const Decide& decide) {
+    const DecideMetadata on_latest = [this, &decide] { return decide(*metadata_.state().image()); };
+    const protocol::Result<void> committed = co_await metadata_.commit(on_latest);
+    outcome_ = outcome_of_commit(committed);
+  }
+
+  boost::asio::io_context& loop_;
+  MetadataLog& metadata_;
+  Topics& topics_;
+  std::mutex mutex_;
+  TaskControl waiting_;
+  Outcome<> outcome_;  // the lane's until it signals
+};
+
+Outcome<RemoteReport> run_remote_job(const RemoteJob& job) {
+  switch (job.request.action) {
+    case RemoteRequest::Action::kList:
+      return list_bucket(job);
+    case RemoteRequest::Action::kVerify:
+      return verify_topics(job);
+    case RemoteRequest::Action::kAdopt:
+      return adopt_store(job);
+    case RemoteRequest::Action::kRestore:
+      return restore_topics(job);
+    case RemoteRequest::Action::kAbandon:
+      return abandon_restores(job);
+  }
+  return Failure{"unknown action"};
+}
+
+void log_remote_job(const RemoteRequest& request) {
+  using Action = RemoteRequest::Action;
+  if (request.is_dry_run || request.action == Action::kList || request.action == Action::kVerify) return;
+  if (request.action == Action::kAdopt) return log(LogLevel::kWarning, "tiering", "adopting the object store");
+  log(LogLevel::kInfo, "tiering",
+      request.action == Action::kRestore ? "restoring topics from the object store" : "abandoning unfinished restores",
+      {{"source", request.source}});
+}
+
+}  // namespace
+
+class RemoteAdmin::RunningJob {
+ public:
+  RunningJob(RemoteRequest wanted, RemoteAdmin& admin)
+      : request(std::move(wanted)), cluster(admin.lane_.loop(), admin.metadata_, admin.topics_) {}
+
+  /// On a thread of its own.
+  void run(ObjectStore& shared, const protocol::Clock& clock, std::string cluster_id) {
+    PatientStore store(shared, control, clock, std::chrono::milliseconds(request.retry_ms));
+    const auto wall_ms = [&clock] { return clock.wall_now().milliseconds; };
+    result = run_remote_job(
+        {request, store, cluster, progress, std::move(cluster_id), random_uuid, wall_ms, kRemoteJobThreads});
+    is_done = true;
+  }
+
+  const RemoteRequest request;
+  LaneCluster cluster;
+  TaskControl control;
+  JobProgress progress;
+  std::atomic<bool> is_done{false};
+  // The lane's; the result only once the job is done.
+  Outcome<RemoteReport> result;
+  protocol::Instant asked_at;
+  bool has_expired = false;
+};
+
+RemoteAdmin::RemoteAdmin(LaneServices& lane, MetadataLog& metadata, Topics& topics, std::shared_ptr<ObjectStore> store)
+    : lane_(lane), metadata_(metadata), topics_(topics), store_(std::move(store)) {}
+
+RemoteAdmin::~RemoteAdmin() { stop(); }
+
+void RemoteAdmin::stop() {
+  for (const auto& entry : jobs_) {
+    entry.second->control.cancel();
+    entry.second->cluster.stop();
+  }
+  if (workers_ != nullptr) workers_->stop();
+}
+
+boost::asio::awaitable<RemoteResponse> RemoteAdmin::respond(RemoteRequest request) {
+  RemoteResponse response;
+  const protocol::Uuid id = request.job;
+  if (!jobs_.contains(id)) {
+    if (jobs_.size() >= kRemoteJobsMax) {
+      response.error_code = protocol::ErrorCode::kThrottlingQuotaExceeded;
+      response.error_message = "The broker is running too many commands of `braid remote`.";
+      co_return response;
+    }
+    if (workers_ == nullptr) workers_ = std::make_unique<Workers>(kRemoteJobsMax);
+    log_remote_job(request);
+    const auto started = std::make_shared<RunningJob>(std::move(request), *this);
+    started->asked_at = lane_.clock().now();
+    jobs_.emplace(id, started);
+    workers_->run([started, &store = *store_, &clock = lane_.clock(), cluster_id = metadata_.state().cluster_id()] {
+      started->run(store, clock, cluster_id);
+    });
+    spawn(lane_.loop(), supervise(started));
+  }
+  const std::shared_ptr<RunningJob> job = jobs_.at(id);
+  job->asked_at = lane_.clock().now();
+  const protocol::Instant deadline = job->asked_at + std::chrono::milliseconds(kRemoteJobWaitMs);
+  while (!job->is_done && lane_.clock().now() < deadline) co_await delay(kRemoteJobTick);
+  response.partitions = job->progress.partitions;
+  response.partitions_done = job->progress.partitions_done;
+  response.bytes = job->progress.bytes;
+  response.bytes_done = job->progress.bytes_done;
+  const auto listed = jobs_.find(id);
+  if (!job->is_done || listed == jobs_.end() || listed->second != job) co_return response;
+  jobs_.erase(listed);
+  // The command has come back after a pause, and its next request starts the job again.
+  if (job->has_expired) co_return response;
+  response.is_done = true;
+  if (job->result.has_value()) {
+    response.report = *std::move(job->result);
+  } else {
+    response.error_code = protocol::ErrorCode::kUnknownServerError;
+    response.error_message = job->result.error().message;
+  }
+  co_return response;
+}
+
+boost::asio::awaitable<void> RemoteAdmin::supervise(std::shared_ptr<RunningJob> job) {
+  while (true) {
+    co_await delay(std::chrono::milliseconds(kRemoteJobWaitMs));
+    const auto listed = jobs_.find(job->request.job);
+    if (listed == jobs_.end() || listed->second != job) break;
+    if (lane_.clock().now() - job->asked_at < std::chrono::milliseconds(kRemoteJobLeaseMs)) continue;
+    job->has_expired = true;
+    job->control.cancel();
+    if (job->is_done) jobs_.erase(listed);
+  }
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,237 @@
+// The jobs of `braid remote` on whole nodes that share a bucket.
+#include "broker/tiering/admin/remote_admin.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <boost/json/serialize.hpp>
+#include <string>
+#include <vector>
+
+#include "broker/metadata/tiering_records.h"
+#include "broker/runtime/random_uuid.h"
+#include "broker/testing/tiered_node.h"
+#include "broker/tiering/catalog/catalog.h"
+#include "broker/tiering/service/tiering.h"
+#include "broker/tiering/service/tiering_status.h"
+#include "protocol/messages/08_offset_commit.h"
+
+namespace braid::broker::remote_admin_test {
+namespace {
+
+using Action = RemoteRequest::Action;
+
+RemoteResponse run_job(TieredNode& tiered, RemoteRequest request) {
+  constexpr std::size_t kHeadBytes = 8;  // the size and the correlation id
+  request.job = random_uuid();
+  while (true) {
+    const Completion completion = tiered.node().exchange(frame_of(kRemoteApiKey, 0, encode_remote_request(request)));
+    const protocol::Bytes frame = joined(std::get<Reply>(completion));
+    RemoteResponse response = decode_remote_response(protocol::ByteView(frame).subspan(kHeadBytes)).value();
+    if (response.is_done || response.error_code != protocol::ErrorCode::kNone) return response;
+  }
+}
+
+/// Everything that the command would print.
+std::string text_of(const RemoteResponse& response) {
+  std::string text = response.error_message + boost::json::serialize(response.report.tables);
+  for (const std::string& each : response.report.warnings) text += "\nwarning: " + each;
+  for (const std::string& each : response.report.problems) text += "\nproblem: " + each;
+  return text;
+}
+
+testing::AssertionResult mentions(const RemoteResponse& response, const std::string& part) {
+  const std::string text = text_of(response);
+  if (text.find(part) != std::string::npos) return testing::AssertionSuccess();
+  return testing::AssertionFailure() << "no " << part << " in " << text;
+}
+
+void commit_offset(TieredNode& tiered, const std::string& group, const std::string& topic, std::int64_t offset) {
+  using Request = protocol::OffsetCommitRequest;
+  const std::vector<Request::Partition> partitions{{.committed_offset = offset, .committed_metadata = "note"}};
+  const std::vector<Request::Topic> topics{{.name = topic, .partitions = partitions}};
+  const auto is_committed = [&] {
+    const auto response =
+        tiered.node().ask<protocol::OffsetCommitResponse>(Request{.group_id = group, .topics = topics}, 8);
+    return response.topics[0].partitions[0].error_code == protocol::ErrorCode::kNone;
+  };
+  ASSERT_TRUE(tiered.eventually(is_committed));
+}
+
+class RemoteAdminTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    create_topic(source.node(), "__consumer_offsets", 2);
+    source.create({{"tag.header", "kind"}}, "t", 2);
+    source.append(40);
+    ASSERT_TRUE(source.uploads_all());
+    ASSERT_TRUE(source.saves_topics());
+  }
+
+  /// Gives the target a copy of the source's bucket.
+  void copy_bucket() {
+    for (const std::string& key : source.bucket().keys())
+      if (auto content = source.bucket().find(key)) target.bucket().set(key, *std::move(content));
+  }
+  RemoteResponse restore(RemoteRequest request = {}) {
+    request.action = Action::kRestore;
+    request.source = source_id();
+    return run_job(target, request);
+  }
+  std::string source_id() { return source.node().node().metadata.state().cluster_id(); }
+  std::string first_object() { return key_in_folder(source.folder(), source.objects().front().name()); }
+  bool has_topic(const std::string& name) { return target.node().node().metadata.image()->find(name) != nullptr; }
+  std::size_t saved_groups() {
+    std::size_t count = 0;
+    for (const std::string& key : source.bucket().keys())
+      if (const auto groups = decode_saved_groups(source.bucket().find(key).value_or(protocol::Bytes())))
+        count += groups->size();
+    return count;
+  }
+
+  TieredNode source{{{"log.message.timestamp.type", "LogAppendTime"}}};
+  TieredNode target;
+};
+
+TEST_F(RemoteAdminTest, ATopicComesBackWithItsRecordsConfigurationViewsAndOffsets) {
+  create_topic(source.node(), "v", -1, {{"view.source", "t"}, {"view.tags", "a"}});
+  create_topic(source.node(), "untiered");
+  commit_offset(source, "ahead", "v", 99);
+  commit_offset(source, "elsewhere", "untiered", 1);
+  commit_offset(source, "within", "t", 7);
+  ASSERT_TRUE(source.saves_topics());
+  ASSERT_TRUE(source.eventually([&] {
+    MemoryObjectStore store;
+    for (const std::string& key : source.bucket().keys(cluster_folder(source_id()) + "AAAA"))
+      if (auto content = source.bucket().find(key)) store.bucket().set(key, *std::move(content));
+    const auto catalogs = load_catalogs(store, cluster_folder(source_id()), CatalogParts::kTopicsAndOffsets);
+    return catalogs.value().at(0).groups.size() == 2;
+  }));
+  source.idle();
+  copy_bucket();
+  EXPECT_TRUE(mentions(restore({.is_dry_run = true}), R"("end_offset":40)"));
+  EXPECT_FALSE(has_topic("t"));
+  for (const char* const status : {R"("status":"restored")", R"("status":"restored before")"}) {
+    const RemoteResponse response = restore();
+    EXPECT_TRUE(mentions(response, status));
+    EXPECT_EQ(response.report.problems, std::vector<std::string>());
+    std::vector<std::string> offsets;
+    for (const RestoredGroup& group : response.report.groups)
+      for (const RestoredOffset& each : group.offsets)
+        offsets.push_back(group.id + " " + each.topic + " " + std::to_string(each.offset) + " " + each.metadata);
+    EXPECT_EQ(offsets, (std::vector<std::string>{"ahead v 40 note", "within t 7 note"}));
+    target.append(1);
+    ASSERT_TRUE(target.uploads_all());
+  }
+  OwnConfigs configs = topic_of(source.node(), "t")->configs;
+  configs["message.timestamp.type"] = "LogAppendTime";
+  EXPECT_EQ(topic_of(target.node(), "t")->configs, configs);
+  EXPECT_EQ(topic_of(target.node(), "v")->partition_count, 2);
+  EXPECT_GT(target.node().node().metadata.state().next_producer_id(), INT32_MAX);
+
+  for (const std::string& key : target.bucket().keys(cluster_folder(source_id()))) target.bucket().erase(key);
+  target.restart();
+  EXPECT_EQ(target.partition().view().end.value, 42);
+  const protocol::Bytes copied = stored(target.node());
+  const protocol::Bytes original = stored(source.node());
+  ASSERT_FALSE(copied.empty());
+  const std::size_t common = std::min(copied.size(), original.size());
+  EXPECT_TRUE(std::ranges::equal(std::span(copied).first(common), std::span(original).first(common)));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify}), R"("problems":0)"));
+}
+
+TEST_F(RemoteAdminTest, ADamagedObjectIsNamedAndItsRestoreCanBeResumedOrAbandoned) {
+  source.create({}, "u");
+  ASSERT_TRUE(source.saves_topics());
+  copy_bucket();
+  target.bucket().damage(first_object(), 100);
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify, source_id()}), first_object()));
+  const RemoteResponse failed = restore();
+  EXPECT_TRUE(mentions(failed, "problem: topic 't': cannot read object '" + first_object()));
+  EXPECT_TRUE(mentions(failed, "--abandon"));
+  EXPECT_FALSE(has_topic("t"));
+  EXPECT_TRUE(has_topic("u"));
+  EXPECT_TRUE(mentions(run_job(target, {}), R"("unfinished_restores":[{)"));
+
+  EXPECT_TRUE(mentions(run_job(target, {Action::kAbandon, source_id()}), R"("abandoned":[{"topic":"t")"));
+  EXPECT_TRUE(target.eventually([&] {
+    return std::ranges::count_if(target.bucket().keys(), [](const auto& key) { return key.ends_with(".restore"); }) ==
+           2;
+  })) << "only the claim and the result of u are left";
+  copy_bucket();
+  EXPECT_EQ(restore().report.problems, std::vector<std::string>());
+  EXPECT_EQ(target.remote().end.value, 40);
+}
+
+TEST_F(RemoteAdminTest, RefusalsAndLossesAreExplained) {
+  create_topic(source.node(), "v", -1, {{"view.source", "t"}, {"view.tags", "a"}});
+  ASSERT_TRUE(source.saves_topics());
+  copy_bucket();
+  EXPECT_TRUE(mentions(run_job(source, {Action::kRestore, source_id()}), "cannot restore its own topics"));
+  for (const std::string& id : {std::string("other"), std::string("../x"), std::string(1000, 'x'), std::string()})
+    EXPECT_TRUE(mentions(run_job(target, {Action::kRestore, id}), "has no tiered topics of a cluster"));
+  EXPECT_TRUE(mentions(restore({.topics = {"missing"}}), "no topic 'missing'"));
+  EXPECT_TRUE(mentions(restore({.topics = {"v"}}), "comes with its source 't'"));
+  EXPECT_TRUE(mentions(restore({.configs = {{"cleanup.policy", "compact"}}}), "cannot be compacted"));
+  EXPECT_TRUE(mentions(restore({.configs = {{"remote.storage.enable", "false"}}}), "always tiered"));
+  EXPECT_TRUE(mentions(restore({.replication_factor = 3}), "problem: topic 't'"));
+  EXPECT_TRUE(mentions(restore({.is_dry_run = true, .configs = {{"retention.ms", "0"}}}), "--config retention.ms=-1"));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kAdopt}), "nothing to adopt"));
+  for (const std::string& key : target.bucket().keys(manifests_folder(source.folder()))) target.bucket().erase(key);
+  EXPECT_TRUE(mentions(restore({.is_dry_run = true}), "objects but no manifest"));
+  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify, source_id()}), "objects but no manifest"));
+  create_topic(target.node(), "t");
+  EXPECT_TRUE(mentions(restore(), "another topic with that name"));
+  target.bucket().begin_outage(ObjectErrorCause::kCredentials);
+  EXPECT_NE(restore().error_code, protocol::ErrorCode::kNone);
+}
+
+TEST_F(RemoteAdminTest, VerifyNamesAMissingObjectOfTheOwnCluster) {
+  EXPECT_EQ(run_job(source, {Action::kVerify}).report.problems, std::vector<std::string>());
+  const std::string key = first_object();
+  source.bucket().erase(key);
+  const RemoteResponse response = run_job(source, {Action::kVerify, "", {"t"}});
+  EXPECT_EQ(response.report.problems.size(), 1U);
+  EXPECT_TRUE(mentions(response, key));
+}
+
+TEST_F(RemoteAdminTest, ADeletedTopicLeavesTheCatalogAndTheLastOneEmptiesTheBucket) {
+  source.create({}, "u");
+  commit_offset(source, "g", "t", 1);
+  ASSERT_TRUE(source.eventually([&] { return saved_groups() == 1; }));
+  ASSERT_EQ(delete_topic(source.node(), "t"), protocol::ErrorCode::kNone);
+  ASSERT_TRUE(source.saves_topics());
+  EXPECT_TRUE(source.eventually([&] { return saved_groups() == 0; }));
+  EXPECT_TRUE(mentions(run_job(source, {}), R"("this_cluster":true,"topics":1)"));
+  ASSERT_EQ(delete_topic(source.node(), "u"), protocol::ErrorCode::kNone);
+  EXPECT_TRUE(source.eventually([&] { return source.bucket().keys().empty(); }));
+}
+
+TEST_F(RemoteAdminTest, AnotherWritersCatalogIsKeptAndStopsUploadsUntilAdoption) {
+  const auto image = source.node().node().metadata.image();
+  const std::string foreign = store_folder(source_id(), image->tiering->store.id) +
+                              "topics/0000000099-0-9000000000000-000000000000004d-0000000000000001.catalog";
+  source.bucket().set(foreign, {});
+  source.create({}, "u");
+  ASSERT_TRUE(source.eventually([&] { return source.node().node().tiering.status().foreign_writers == 1; }));
+  EXPECT_TRUE(mentions(run_job(source, {.action = Action::kAdopt, .is_dry_run = true}), "000000000000004d"));
+  source.idle();
+  EXPECT_TRUE(source.bucket().find(foreign));
+  EXPECT_TRUE(mentions(run_job(source, {Action::kAdopt}), "both can lose records"));
+  EXPECT_TRUE(source.saves_topics());
+}
+
+TEST_F(RemoteAdminTest, AStalledJobReportsProgressAndDoesNotDelayShutdown) {
+  copy_bucket();
+  target.bucket().set_stalled(true);
+  const RemoteRequest request{Action::kRestore, source_id()};
+  const Completion completion = target.node().exchange(frame_of(kRemoteApiKey, 0, encode_remote_request(request)));
+  const protocol::Bytes frame = joined(std::get<Reply>(completion));
+  EXPECT_FALSE(decode_remote_response(protocol::ByteView(frame).subspan(8)).value().is_done);
+  target.restart();
+  target.bucket().set_stalled(false);
+  EXPECT_TRUE(mentions(restore(), R"("status":"restored")"));
+}
+
+}  // namespace
+}  // namespace braid::broker::remote_admin_test

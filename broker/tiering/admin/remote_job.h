@@ -1,0 +1,63 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "broker/metadata/metadata_change.h"
+#include "broker/tiering/admin/remote_messages.h"
+#include "broker/tiering/store/object_store.h"
+
+namespace braid::broker {
+
+struct NewTopic;
+
+/// The cluster in which a job runs. The calls block. After a failure, a change may still have been made.
+class JobCluster {
+ public:
+  using Decide = std::function<MetadataDecision(const MetadataImage&)>;
+
+  virtual ~JobCluster() = default;
+
+  /// It includes everything that was committed before the call.
+  virtual Outcome<std::shared_ptr<const MetadataImage>> image() = 0;
+  /// Fails if the topic could not be created now.
+  virtual Outcome<> check_topic(const NewTopic& topic) = 0;
+  virtual Outcome<> create_topic(const NewTopic& topic) = 0;
+  virtual Outcome<> commit(const Decide& decide) = 0;
+};
+
+/// Any thread.
+struct JobProgress {
+  std::atomic<std::int64_t> partitions{0};
+  std::atomic<std::int64_t> partitions_done{0};
+  std::atomic<std::int64_t> bytes{0};
+  std::atomic<std::int64_t> bytes_done{0};
+};
+
+/// All that one command of `braid remote` works with. It keeps no state outside the bucket and the metadata, so it may
+/// be abandoned at any point and repeated. With one thread, it is deterministic.
+struct RemoteJob {
+  const RemoteRequest& request;
+  ObjectStore& store;
+  JobCluster& cluster;
+  JobProgress& progress;
+  std::string cluster_id;
+  std::function<protocol::Uuid()> new_id;
+  std::function<std::int64_t()> wall_ms;
+  std::size_t threads = 1;
+};
+
+/// Calls `work` for the indexes below `count`, on up to `threads` threads. One of them is the caller's.
+void for_each_on_threads(std::size_t count, std::size_t threads, const std::function<void(std::size_t)>& work);
+
+template <class Value>
+Outcome<Value> to_outcome(ObjectResult<Value> result) {
+  if (result.has_error()) return result.error().failure();
+  return *std::move(result);
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,143 @@
+#include "broker/tiering/admin/restore_plan.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "broker/config/excerpt.h"
+#include "broker/config/value.h"
+#include "broker/metadata/mirror_records.h"
+#include "broker/metadata/replica_assignment.h"
+#include "broker/mirror/topics/topic_configs.h"
+#include "broker/tiering/manifest/limits.h"
+#include "broker/tiering/manifest/object_keys.h"
+
+namespace braid::broker {
+namespace {
+
+std::string restored_value(const NewTopic& topic, std::string_view key, const MetadataImage& image) {
+  return value_in_force(*find_resource_key(ConfigResource::kTopic, key), topic.configs, *image.broker).value_or("");
+}
+
+/// That of the source or the local default, whichever is higher, as far as there are brokers.
+std::int16_t restored_replication_factor(const SavedTopic& source, const MetadataImage& image) {
+  const BrokerIds excluded = excluded_brokers(image, source.name);
+  std::int64_t factor =
+      std::clamp<std::int64_t>(default_replication_factor(image, source.name), source.replication_factor, INT16_MAX);
+  while (factor > 1 && replication_factor_error(image, factor, excluded)) --factor;
+  return static_cast<std::int16_t>(std::max<std::int64_t>(factor, 1));
+}
+
+OwnConfigs restored_configs(const SourceTopic& source, const MetadataImage& image, std::int16_t replication_factor,
+                            std::vector<std::string>& warnings) {
+  client::TopicConfigs in_force;
+  LocalTopicConfigs local{topic_config_defaults(*image.broker), {}, replication_factor};
+  for (const auto& [key, value] : source.catalog->saved.defaults)
+    if (follows_source(key)) in_force[key] = {value};
+  for (const auto& [key, value] : source.topic->configs) {
+    if (key.starts_with("remote.") || key.starts_with("local.retention.")) {
+      local.own[key] = value;
+    } else {
+      in_force[key] = {value, true};
+    }
+  }
+  TopicConfigPlan plan = plan_topic_configs(in_force, local);
+  for (const TopicConfigDifference& each : plan.differences)
+    warnings.push_back(fmt::format("topic '{}' had {}={}: {}", source.topic->name, excerpt(each.key),
+                                   excerpt(each.source_value), each.reason));
+  return std::move(plan.configs);
+}
+
+}  // namespace
+
+std::string SourceTopic::folder(std::int32_t partition) const {
+  if (topic->generation.unset()) return {};
+  return partition_folder(generation_folder(catalog->saved.cluster_id, topic->id, topic->generation), partition);
+}
+
+Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog>& catalogs,
+                                                       const std::vector<std::string>& names) {
+  std::map<std::string_view, SourceTopic> by_name;
+  for (const Catalog& catalog : catalogs) {
+    for (const SavedTopic& topic : catalog.saved.topics) by_name.try_emplace(topic.name, SourceTopic{&catalog, &topic});
+    for (const SavedTopic& view : catalog.saved.topics) {
+      const auto source = by_name.find(view.view_source());
+      if (source != by_name.end() && source->second.catalog == &catalog) source->second.views.push_back(&view);
+    }
+  }
+  for (const std::string& name : names) {
+    const auto found = by_name.find(name);
+    if (found == by_name.end())
+      return Failure{
+          fmt::format("the bucket has no topic '{}' of that cluster; see `braid remote list`", excerpt(name))};
+    if (const std::string source = found->second.topic->view_source(); !source.empty())
+      return Failure{fmt::format("'{}' is a view, which comes with its source '{}'", name, source)};
+  }
+  const std::set<std::string_view> wanted(names.begin(), names.end());
+  std::vector<SourceTopic> selected;
+  for (const auto& [name, source] : by_name)
+    if (source.topic->view_source().empty() && (wanted.empty() || wanted.contains(name))) selected.push_back(source);
+  return selected;
+}
+
+NewTopic plan_restored_topic(const SourceTopic& source, const RemoteRequest& request, const MetadataImage& image,
+                             std::vector<std::string>& warnings) {
+  const SavedTopic& saved = *source.topic;
+  NewTopic topic{saved.name, saved.partition_count, request.replication_factor, {}};
+  if (topic.replication_factor < 0) {
+    topic.replication_factor = restored_replication_factor(saved, image);
+    if (topic.replication_factor < saved.replication_factor)
+      warnings.push_back(fmt::format("topic '{}' gets a replication factor of {} instead of {}, for lack of brokers",
+                                     saved.name, topic.replication_factor, saved.replication_factor));
+  }
+  topic.configs = restored_configs(source, image, topic.replication_factor, warnings);
+  for (const auto& [key, value] : request.configs) topic.configs[key] = trimmed(value);
+  topic.configs["remote.storage.enable"] = "true";
+  return topic;
+}
+
+void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePartition>& states,
+                              const MetadataImage& image, std::int64_t now_ms, std::vector<std::string>& warnings) {
+  const std::int64_t retention_ms = parse_integer(restored_value(topic, "retention.ms", image)).value_or(-1);
+  const auto has_expired = [&](const RemotePartition& state) {
+    return retention_ms >= 0 && state.totals.objects > 0 && state.totals.oldest_age_from_ms < now_ms - retention_ms;
+  };
+  if (std::ranges::any_of(states, has_expired))
+    warnings.push_back(fmt::format(
+        "topic '{}' has records older than its retention.ms of {}, which this cluster deletes from the copy. To keep "
+        "them, restore the topic with --config retention.ms=-1",
+        topic.name, retention_ms));
+  for (const RemotePartition& state : states) {
+    if (state.gap_end > state.start)
+      warnings.push_back(fmt::format("{}-{} lacks records below offset {}, which the source had lost", topic.name,
+                                     state.index, state.gap_end.value));
+    if (state.spanning.size() >= kSpanningInMetadataMax)
+      warnings.push_back(fmt::format("{}-{} ends inside many transactions, and only {} of them get their markers",
+                                     topic.name, state.index, kSpanningInMetadataMax));
+  }
+}
+
+std::vector<RestoredGroup> plan_restored_offsets(const std::vector<Catalog>& catalogs,
+                                                 const std::map<protocol::Uuid, OffsetTarget>& targets) {
+  std::map<std::string_view, std::vector<RestoredOffset>> by_group;
+  for (const Catalog& catalog : catalogs) {
+    for (const SavedGroup& group : catalog.groups) {
+      for (const SavedOffset& saved : group.offsets) {
+        const auto target = targets.find(saved.topic);
+        if (target == targets.end() || saved.offset < 0) continue;
+        const std::vector<SavedRange>& partitions = *target->second.partitions;
+        if (saved.partition < 0 || saved.partition >= std::ssize(partitions)) continue;
+        const std::int64_t end = partitions[static_cast<std::size_t>(saved.partition)].end;
+        by_group[group.id].push_back(
+            {target->second.name, saved.partition, std::min(saved.offset, end), saved.offset, saved.metadata});
+      }
+    }
+  }
+  std::vector<RestoredGroup> groups;
+  groups.reserve(by_group.size());
+  for (auto& [id, offsets] : by_group) groups.push_back({std::string(id), std::move(offsets)});
+  return groups;
+}
+
+}  // namespace braid::broker

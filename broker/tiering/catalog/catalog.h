@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/tiering/catalog/catalog_format.h"
+#include "broker/tiering/rules/writers.h"
+#include "broker/tiering/store/object_store.h"
+
+/// Writes and reads a cluster's catalog in the bucket. It has one section for the topics, and one for each partition of
+/// __consumer_offsets. One broker owns each section, and replaces it as a whole under a new key. These functions block.
+namespace braid::broker {
+
+/// The section of the topics. The others have the index of their partition.
+inline constexpr std::int32_t kTopicsSection = -1;
+
+/// One version of a section. The one with the highest sequence, leader epoch and time counts.
+struct CatalogFile {
+  std::string key = {};
+  std::string store_folder = {};
+  std::int32_t section = kTopicsSection;
+  UploadId upload = {};
+};
+
+/// The folder of the store's marker. It also holds the catalog, which is thus deleted after the last tiered topic.
+std::string store_folder(std::string_view cluster_id, const protocol::Uuid& store_id);
+
+/// The files below a folder, newest first.
+ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const std::string& folder);
+/// The files that this cluster cannot have written: see find_suspects().
+std::vector<UploadId> find_catalog_suspects(const std::vector<CatalogFile>& listed, const RemoteWriters& writers);
+
+struct CatalogSection {
+  std::int32_t section = kTopicsSection;
+  UploadId upload = {};  // its sequence is chosen by the save
+  protocol::Bytes content = {};
+  bool is_empty = false;  // such a section is stored only to replace an earlier version
+};
+
+/// Stores each section above its versions in `listed`, and then deletes those. The caller must have checked after the
+/// listing that it still owns the sections, so that their next owner cannot choose a lower sequence.
+ObjectResult<> save_catalog_sections(ObjectStore& store, const std::string& folder,
+                                     const std::vector<CatalogFile>& listed,
+                                     const std::vector<CatalogSection>& sections);
+
+struct Catalog {
+  std::string store_folder = {};
+  std::int64_t saved_ms = 0;  // when the topics were saved
+  SavedTopics saved = {};
+  std::vector<SavedGroup> groups = {};
+  std::vector<std::string> unreadable_offsets = {};  // a message for each section that is damaged
+};
+
+enum class CatalogParts : std::uint8_t { kTopics, kTopicsAndOffsets };
+
+/// The catalogs in a cluster_folder(), newest first. There are several if the cluster id was used again.
+ObjectResult<std::vector<Catalog>> load_catalogs(ObjectStore& store, const std::string& cluster, CatalogParts parts);
+
+}  // namespace braid::broker

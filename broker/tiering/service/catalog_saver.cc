@@ -1,0 +1,204 @@
+#include "broker/tiering/service/catalog_saver.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "broker/cluster/model/cluster_image.h"
+#include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/metadata/producer_id_floor.h"
+#include "broker/metadata/replica_assignment.h"
+#include "broker/mirror/topics/topic_configs.h"
+#include "broker/runtime/spawn.h"
+#include "broker/tiering/service/limits.h"
+
+namespace braid::broker {
+namespace {
+
+bool saves_topics(const MetadataImage& image) {
+  return !image.clustered() || image.cluster->controller == image.node_id;
+}
+
+bool is_in_catalog(const MetadataImage& image, const TopicImage& topic) {
+  return image.stored_topic(topic).settings->tiering != nullptr;
+}
+
+SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& state) {
+  SavedTopics saved{state.cluster_id(), producer_id_floor(state.next_producer_id()),
+                    topic_config_defaults(*image.broker)};
+  for (const auto* const index : {&image.tiered, &image.views}) {
+    for (const auto& topic : *index) {
+      if (!is_in_catalog(image, *topic)) continue;
+      const RemoteTopic* const remote = topic->settings->remote.get();
+      saved.topics.push_back(
+          {topic->id, topic->name, remote != nullptr ? remote->generation : protocol::Uuid{}, topic->partition_count,
+           static_cast<std::int16_t>(replication_factor_of(image, image.stored_topic(*topic))), topic->configs});
+    }
+  }
+  return saved;
+}
+
+std::vector<SavedGroup> groups_to_save(const MetadataImage& image, const DurableGroups& durable) {
+  std::vector<SavedGroup> groups;
+  for (const auto& [id, group] : durable.groups()) {
+    std::vector<SavedOffset> offsets;
+    for (const auto& [name, partitions] : group.offsets) {
+      const TopicImage* const topic = image.find(name);
+      if (topic == nullptr || !is_in_catalog(image, *topic)) continue;
+      for (const auto& [index, committed] : partitions) {
+        if (committed.topic_id.unset() || committed.topic_id == topic->id)
+          offsets.push_back({topic->id, index, committed.offset, committed.metadata});
+      }
+    }
+    if (!offsets.empty()) groups.push_back({id, std::move(offsets)});
+  }
+  return groups;
+}
+
+std::int64_t offsets_save_interval_ms(const MetadataImage& image) {
+  std::int64_t interval_ms = kOffsetsSaveIntervalMsMax;
+  for (const auto& topic : image.tiered) interval_ms = std::min(interval_ms, topic->settings->tiering->upload_ms);
+  return interval_ms;
+}
+
+std::size_t hash_of_section(protocol::ByteView content) {
+  return std::hash<std::string_view>()(protocol::as_text(content));
+}
+
+}  // namespace
+
+void CatalogSaver::start() { spawn(context_.lane.loop(), run()); }
+
+void CatalogSaver::metadata_changed(const MetadataChange& change) {
+  const bool has_other_store = change.before.tiering->store != change.after.tiering->store;
+  const bool has_other_duty = saves_topics(change.before) != saves_topics(change.after);
+  if (has_other_store || has_other_duty) saved_.clear();
+  if (has_other_store || has_other_duty || !change.topics.empty() || change.before.broker != change.after.broker)
+    topics_may_differ_ = true;
+  if (has_other_store) work_.fire();
+}
+
+boost::asio::awaitable<void> CatalogSaver::run() {
+  for (Backoff backoff = context_.config().backoff();;) {
+    const auto image = context_.metadata.image();
+    if (image->tiering->store.id.unset()) {
+      context_.health.forget(StoreActivity::kCatalog);
+      static_cast<void>(co_await work_.wait());
+      continue;
+    }
+    bool is_saved = true;
+    if (check_.allows_changes(*image)) is_saved = co_await save_changes();
+    if (is_saved) backoff.reset();
+    const std::chrono::milliseconds tick{std::min(context_.config().task_interval_ms, kTieringTickMs)};
+    const std::chrono::milliseconds pause = is_saved ? tick : backoff.next();
+    co_await delay(pause);
+  }
+}
+
+boost::asio::awaitable<bool> CatalogSaver::save_changes() {
+  const protocol::Instant now = context_.lane.clock().now();
+  if (topics_may_differ_) offsets_interval_ms_ = offsets_save_interval_ms(*context_.metadata.image());
+  const std::chrono::milliseconds interval{std::max(offsets_interval_ms_, context_.config().task_interval_ms)};
+  const bool are_offsets_due = now - interval >= offsets_saved_at_;
+  const bool are_topics_due = std::exchange(topics_may_differ_, false) && saves_topics(*context_.metadata.image());
+  if (!are_offsets_due && !are_topics_due) co_return true;
+  const auto image = co_await context_.durable_image();
+  if (image == nullptr) co_return false;
+  Round round;
+  if (are_topics_due)
+    add_section(kTopicsSection, 0, encode_saved_topics(topics_to_save(*image, context_.metadata.state())), round);
+  if (are_offsets_due) co_await add_offsets(*image, round);
+  bool is_stored = true;
+  if (!round.sections.empty()) is_stored = co_await store_round(*image, round);
+  if (!is_stored) {
+    // A failed request may have taken effect, so the content that was saved before is no longer certain to be there.
+    for (const CatalogSection& each : round.sections) saved_.erase(each.section);
+    topics_may_differ_ = true;
+    co_return false;
+  }
+  if (are_offsets_due && round.is_complete) offsets_saved_at_ = now;
+  co_return round.is_complete;
+}
+
+boost::asio::awaitable<void> CatalogSaver::add_offsets(const MetadataImage& image, Round& round) {
+  const std::vector<std::shared_ptr<GroupLog>> logs = groups_.logs();
+  for (const std::shared_ptr<GroupLog>& led : logs) {
+    co_await yield_to(context_.lane.loop());
+    if (led->has_resigned() || !led->is_loaded()) {
+      round.is_complete = false;
+      continue;
+    }
+    const std::vector<SavedGroup> groups = groups_to_save(image, led->machine().durable());
+    if (!add_section(led->index(), led->epoch(), encode_saved_groups(groups), round)) continue;
+    round.sections.back().is_empty = groups.empty();
+    const protocol::ErrorCode committed = co_await led->committed_by(groups_.deadline());
+    if (committed == protocol::ErrorCode::kNone) {
+      round.logs.push_back(led);
+    } else {
+      round.sections.pop_back();
+      round.is_complete = false;
+    }
+  }
+}
+
+bool CatalogSaver::add_section(std::int32_t section, std::int32_t epoch, protocol::Bytes content, Round& round) const {
+  const auto known = saved_.find(section);
+  if (known != saved_.end() && known->second == Fingerprint(epoch, hash_of_section(content))) return false;
+  const UploadId upload{0, storage::LeaderEpoch{epoch}, context_.writer, random_tiering_number(), context_.wall_ms()};
+  round.sections.push_back({section, upload, std::move(content)});
+  return true;
+}
+
+boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& image, const Round& round) {
+  const std::string folder = store_folder(context_.cluster_id(), image.tiering->store.id);
+  const auto is_still_owned = [&] {
+    const auto latest = context_.metadata.image();
+    return latest->tiering->store == image.tiering->store && check_.allows_changes(*latest) &&
+           saves_topics(*latest) == saves_topics(image) && std::ranges::none_of(round.logs, &GroupLog::has_resigned);
+  };
+  TaskControl control;
+  ObjectResult<std::vector<CatalogFile>> listed;
+  const TieringContext::Work list = [&] { listed = list_catalog(*context_.store, folder); };
+  co_await context_.run(control, list);
+  ObjectResult<> stored;
+  if (listed.has_value()) {
+    std::vector<UploadId> suspects = find_catalog_suspects(*listed, context_.metadata.image()->tiering->writers);
+    if (!suspects.empty()) {
+      co_await report_suspects(std::move(suspects));
+      co_return false;
+    }
+    if (!is_still_owned()) co_return false;
+    const TieringContext::Work save = [&] {
+      stored = save_catalog_sections(*context_.store, folder, *listed, round.sections);
+    };
+    co_await context_.run(control, save);
+  } else {
+    stored = listed.error();
+  }
+  if (stored.has_error()) {
+    context_.health.failed(StoreActivity::kCatalog, stored.error());
+    co_return false;
+  }
+  context_.health.succeeded(StoreActivity::kCatalog);
+  for (const CatalogSection& each : round.sections)
+    saved_[each.section] = {each.upload.leader_epoch.value, hash_of_section(each.content)};
+  co_return is_still_owned();
+}
+
+/// Suspects are confirmed for a generation. Until a topic has one, the catalog is merely left as it is.
+boost::asio::awaitable<void> CatalogSaver::report_suspects(std::vector<UploadId> suspects) {
+  const auto image = context_.metadata.image();
+  for (const auto& topic : image->tiered) {
+    if (topic->settings->remote == nullptr) continue;
+    const EndedGeneration where{topic->id, topic->settings->remote->generation};
+    const std::function<void(TieringDecision&)> decide = [&](TieringDecision& decision) {
+      decision.confirm_suspects(where, kTopicsSection, suspects);
+    };
+    static_cast<void>(co_await context_.commit(decide));  // the next round finds them again
+    break;
+  }
+}
+
+}  // namespace braid::broker

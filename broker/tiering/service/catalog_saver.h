@@ -1,0 +1,59 @@
+#pragma once
+
+#include <boost/asio/awaitable.hpp>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/runtime/trigger.h"
+#include "broker/tiering/catalog/catalog.h"
+#include "broker/tiering/service/store_check.h"
+
+namespace braid::broker {
+
+class GroupCoordinator;
+class GroupLog;
+
+/// Keeps this broker's sections of the catalog current: the topics if it is the controller or a single broker, and the
+/// offsets of the groups that it coordinates. It makes no request while they do not change. Lane only.
+class CatalogSaver {
+ public:
+  /// The arguments must outlive this object.
+  CatalogSaver(TieringContext& context, const StoreCheck& check, GroupCoordinator& groups)
+      : context_(context), check_(check), groups_(groups), work_(context.lane.loop()) {}
+
+  void start();
+  void metadata_changed(const MetadataChange& change);
+
+ private:
+  /// The leader epoch in which a section is owned, and the hash of its content.
+  using Fingerprint = std::pair<std::int32_t, std::size_t>;
+  struct Round {
+    std::vector<CatalogSection> sections = {};
+    std::vector<std::shared_ptr<GroupLog>> logs = {};  // of those sections
+    bool is_complete = true;
+  };
+
+  boost::asio::awaitable<void> run();
+  /// Returns false after a failure.
+  boost::asio::awaitable<bool> save_changes();
+  boost::asio::awaitable<void> add_offsets(const MetadataImage& image, Round& round);
+  /// Returns whether the section differs from what was last saved.
+  bool add_section(std::int32_t section, std::int32_t epoch, protocol::Bytes content, Round& round) const;
+  boost::asio::awaitable<bool> store_round(const MetadataImage& image, const Round& round);
+  boost::asio::awaitable<void> report_suspects(std::vector<UploadId> suspects);
+
+  TieringContext& context_;
+  const StoreCheck& check_;
+  GroupCoordinator& groups_;
+  Trigger work_;
+  std::map<std::int32_t, Fingerprint> saved_;
+  bool topics_may_differ_ = true;
+  std::int64_t offsets_interval_ms_ = 0;
+  protocol::Instant offsets_saved_at_ = protocol::Instant::min();
+};
+
+}  // namespace braid::broker
