@@ -79,7 +79,7 @@ TestNode::TestNode(const Settings& settings, storage::LogStore* store, Volumes* 
       sink_(std::make_shared<Sink>()),
       address_{sink_, &loop_} {
   facts_.node_id = 1;
-  facts_.cluster_id = "test-cluster";
+  facts_.cluster_id = config_.value("cluster.id") ? config_.text("cluster.id") : "test-cluster";
   facts_.addresses = {{"PLAINTEXT", "host", 9092}};
   bool has_opened = false;
   spawn(loop_, parts_.directories.open(), [&] { has_opened = true; });

@@ -32,7 +32,7 @@ class Help(CliCase):
 
     def test_the_manual_names_every_subcommand_and_option(self):
         man_page, reference = (ROOT / "packaging/braid.1").read_text().replace("\\-", "-"), (ROOT / "docs/reference/command_line.md").read_text()
-        for parent in ("topic", "group", "user", "token", "acl", "quota", "config", "transaction", "cluster", "mirror"):
+        for parent in ("topic", "group", "user", "token", "acl", "quota", "config", "transaction", "cluster", "mirror", "remote"):
             for name in subcommands(self.braid(f"help {parent}")):
                 self.assertIn(name, man_page)
                 self.assertIn(f"`braid {parent} {name}", reference)

@@ -201,12 +201,18 @@ def before_extract(reader: Reader) -> None:
     (reader.folder / "data").mkdir()
 
 
+def before_remote_list(reader: Reader) -> None:
+    """Another cluster has left its topics in the bucket."""
+    reader.run("tar -xf compat-tests/tiering/fixtures/bucket_1.tar.xz --no-same-owner -C bucket")
+
+
 STEPS: dict[str, Callable[[Reader], None]] = {
     r"braid serve(?!.*(mirror\.bootstrap|--check-config|--print-config|--help))": Reader.stop_brokers,
     r"braid convert": Reader.stop_brokers,
     r"braid inspect verify": before_backup,
     r"tar --extract": before_extract,
     r"braid mirror status": before_mirror_status,
+    r"braid remote list": before_remote_list,
     r"braid restore-metadata": before_restore,
     r"braid cluster unregister": before_unregister,
     r"braid cluster elect(?!.*--unclean)": before_preferred_election,

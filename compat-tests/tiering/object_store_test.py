@@ -4,22 +4,28 @@ It uses versitygw behind the fault proxy. BRAID_FULL adds MinIO, Garage and list
 """
 
 import collections
+import contextlib
 import http.server
 import itertools
 import json
 import os
 import pathlib
+import random
 import subprocess
 import tempfile
 import threading
 import unittest
 
 from harness import fetched, s3_servers
-from harness.broker import PROGRAM
+from harness.broker import PROGRAM, Broker, eventually, run
 from harness.certificates import AUTHORITY, SERVER, file_with, properties_file
+from harness.cluster_admin import Admin
+from harness.http_pages import get, scrape
 from harness.s3_proxy import Fault, S3Proxy
 from harness.s3_servers import ACCESS_KEY, SECRET_KEY, broker_settings
 from harness.server_process import HOST, clean_environment
+from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
+from harness.transaction_calls import Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
 UNIT_TESTS = os.environ.get("BRAID_UNIT_TESTS", str(pathlib.Path(PROGRAM).parent / "broker/broker_test"))
@@ -93,6 +99,32 @@ class OnServer:
             self.assertEqual(self.contract("*ObjectStoreContract*-*Threads*", settings, {"GTEST_REPEAT": "3" if FULL else "1"}), "")
         self.assertGreaterEqual(min(proxy.faults[fault] for fault in faults), 5 if FULL else 3)
 
+    def broker(self, changes):
+        settings = tiering_settings(self.server.directory) | broker_settings(self.server.url, "brokers") | {"http.listener": f"{HOST}:0"}
+        return Broker(settings | changes)
+
+    def test_a_topic_is_uploaded_restored_read_and_deleted_through_faults_and_tls(self):
+        chance = random.Random(47)
+        with S3Proxy(self.server.port, SERVER.store) as proxy:
+            faults = [fault for fault in Fault if fault not in (Fault.NONE, Fault.HANG)]
+            proxy.plan = lambda _method, _target: chance.choice(faults) if chance.random() < 0.1 else Fault.NONE
+            settings = {S3 + "endpoint": proxy.url, S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
+            with self.broker(settings | {"cluster.id": "a b+c"}) as source, self.broker(settings) as target:
+                def remote(*arguments):
+                    return json.loads(run("remote", *arguments, "-b", f"{HOST}:{target.port}", "-o", "json").stdout)
+                self.assertEqual(Admin(source.port).create("t", configs=TIERED), 0)
+                for _ in range(2):
+                    self.assertEqual(Admin(source.port).produce("t"), {0})
+                    await_remote_only(source.port, "t")
+                eventually(lambda: [each["end_offset"] for each in remote("list", "--from", "a b+c").get("partitions", ())] == [2], "the catalog")
+                self.assertEqual(remote("restore", "--from", "a b+c", "t")["problems"], [])
+                with contextlib.closing(Session(source.port)) as original, contextlib.closing(Session(target.port)) as copy:
+                    self.assertEqual(len(batches := original.batches("t")), 2)
+                    self.assertEqual(Admin(source.port).delete("t"), 0)
+                    eventually(lambda: [each["this_cluster"] for each in remote("list")["clusters"]] == [True], "the source's objects to be deleted")
+                    self.assertEqual(copy.batches("t"), batches)
+        self.assertEqual(proxy.wrong_signatures, [])
+
     def test_a_wrong_bucket_key_or_region_is_named(self):
         for changes, expected in (({"remote.storage.url": "s3://missing"}, "bucket: .*the bucket in remote.storage.url does not exist"),
                                   ({S3 + "secret.access.key": "wrong"}, "credentials: .*the credentials are wrong"),
@@ -113,6 +145,21 @@ class OnVersitygw(OnServer, unittest.TestCase):
             self.assertEqual(self.probe(settings, {"AWS_CA_BUNDLE": str(AUTHORITY.certificate_file)}), "")
             trusting = settings | {S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
             self.assertEqual(self.contract("*ObjectStoreContract*" if FULL else "*ALargeObject*", trusting), "")
+
+    def test_a_broker_names_wrong_settings_serves_local_records_and_shows_no_secret(self):
+        for changes, cause in (({"remote.storage.url": "s3://missing"}, "bucket"), ({S3 + "secret.access.key": SECRET_KEY + "0"}, "credentials")):
+            with self.subTest(cause), self.broker(changes) as broker, contextlib.closing(Session(broker.port)) as session:
+                self.assertEqual((Admin(broker.port).create("t", configs=TIERED), Admin(broker.port).produce("t")), (0, {0}))
+                eventually(lambda wanted=cause: scrape(broker).sum("braid_remote_store_error", activity="probe", cause=wanted) == 1, "the metric")
+                eventually(lambda wanted=cause: f"cause={wanted}" in broker.log(), "the log")
+                self.assertEqual(len(session.batches("t")), 1)
+                listed = run("remote", "list", "-b", f"{HOST}:{broker.port}")
+                self.assertIn(cause, listed.stderr)
+                configs = Admin(broker.port).call("describe_configs", 4, include_synonyms=True,
+                                                  resources=[{"resource_type": 4, "resource_name": str(Admin(broker.port).controller()), "configuration_keys": None}])
+                self.assertIn("secret.access.key", str(configs))
+                for secret in (SECRET_KEY, ACCESS_KEY):
+                    self.assertNotIn(secret, f"{broker.log()} {get(broker, '/metrics')} {configs} {listed}")
 
     def test_credentials_come_from_each_source(self):
         mock = self.enterContext(http.server.ThreadingHTTPServer((HOST, 0), CredentialHandler))

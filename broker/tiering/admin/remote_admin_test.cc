@@ -89,7 +89,7 @@ class RemoteAdminTest : public testing::Test {
     return count;
   }
 
-  TieredNode source{{{"log.message.timestamp.type", "LogAppendTime"}}};
+  TieredNode source{TestNode::Settings{{"cluster.id", "the source"}, {"log.message.timestamp.type", "LogAppendTime"}}};
   TieredNode target;
 };
 
