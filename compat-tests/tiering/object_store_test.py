@@ -155,8 +155,8 @@ class OnVersitygw(OnServer, unittest.TestCase):
                 self.assertEqual(len(session.batches("t")), 1)
                 listed = run("remote", "list", "-b", f"{HOST}:{broker.port}")
                 self.assertIn(cause, listed.stderr)
-                configs = Admin(broker.port).call("describe_configs", 4, include_synonyms=True,
-                                                  resources=[{"resource_type": 4, "resource_name": str(Admin(broker.port).controller()), "configuration_keys": None}])
+                wanted = {"resource_type": 4, "resource_name": str(Admin(broker.port).controller()), "configuration_keys": None}
+                configs = Admin(broker.port).call("describe_configs", 4, include_synonyms=True, resources=[wanted])
                 self.assertIn("secret.access.key", str(configs))
                 for secret in (SECRET_KEY, ACCESS_KEY):
                     self.assertNotIn(secret, f"{broker.log()} {get(broker, '/metrics')} {configs} {listed}")

@@ -1,6 +1,7 @@
 """`braid remote`: clusters are destroyed and restored from their bucket.
 
-Each fixtures/NAME.tar.xz is the bucket of a broker that was killed. Every later release must restore it. It is written once, by the release that introduces its format:
+Each fixtures/NAME.tar.xz is the bucket of a broker that was killed. Every later release must restore it. It is written once, by the release
+that introduces its format:
 
     PYTHONPATH=compat-tests python3 compat-tests/tiering/restore_test.py write NAME
 """

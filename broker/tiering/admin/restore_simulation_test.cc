@@ -207,11 +207,12 @@ class World final : public ObjectStore, public JobCluster {
 
 TEST(RestoreSimulation, ATopicIsAbsentOrWholeAndOneUndisturbedAttemptCompletesIt) {
   const Source source = uploaded_source();
-  for (std::uint32_t seed = 1; seed <= 150 && !HasFailure(); ++seed) {
+  for (std::uint32_t seed = 1; seed <= 150; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     World world(source, seed);
     for (std::uint32_t attempt = 0; attempt <= seed % 6; ++attempt) world.disturbed_attempt();
     world.finish();
+    ASSERT_FALSE(HasFailure());
   }
 }
 
