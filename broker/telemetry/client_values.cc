@@ -91,6 +91,7 @@ std::size_t client_label_bytes(const ClientLabels& labels) {
 class ClientValuesBuilder final : public OtlpVisitor {
  public:
   explicit ClientValuesBuilder(const ClientPush& push) : push_(push) {
+    values_.subscription_id = push.subscription.id;
     values_.client = push.client;
     values_.client.client_id = exposed_label_value(push.client.client_id);
     values_.client.principal = exposed_label_value(push.client.principal);
@@ -121,9 +122,9 @@ class ClientValuesBuilder final : public OtlpVisitor {
   void unsupported_metric() override { drop(SeriesDrop::kUnsupported); }
 
   ClientValues finish() {
-    if (push_.previous != nullptr) {
+    if (push_.previous != nullptr && push_.previous->subscription_id == values_.subscription_id) {
       for (const auto& [key, sample] : push_.previous->series)
-        if (sample.is_accumulated && !values_.series.contains(key)) add(key, sample);
+        if ((sample.is_accumulated || key.is_counter()) && !values_.series.contains(key)) add(key, sample);
     }
     if (const std::size_t bytes = client_label_bytes(attributes_);
         values_.size_bytes + bytes <= push_.available_bytes) {

@@ -63,6 +63,7 @@ using SeriesDropCounts = std::array<std::uint64_t, kSeriesDropNames.size()>;
 
 /// What one client instance pushed last. It is immutable once shared, and any thread may then read it.
 struct ClientValues {
+  std::int32_t subscription_id = 0;
   TelemetryClient client = {};   // its texts are bounded, and valid as label values
   ClientLabels attributes = {};  // of the OTLP resource, such as group_id
   std::map<ClientSeriesKey, ClientSample> series = {};
@@ -81,8 +82,9 @@ struct ClientPush {
   std::size_t available_bytes = 0;         // of telemetry.memory.bytes
 };
 
-/// The values after a push: those of the payload, and the earlier sums of deltas that it omits. A point without a
-/// finite value is left out, because Java clients send NaN for a metric without samples. Fails with Errc::malformed.
+/// The values after a push. Counters and sums of deltas that the payload omits are kept while the subscription is the
+/// same, because franz-go sends only those that have changed. A point without a finite value is left out, because Java
+/// clients send NaN for a metric without samples. Fails with Errc::malformed.
 protocol::Result<ClientValues> read_client_values(const ClientPush& push);
 
 }  // namespace braid::broker

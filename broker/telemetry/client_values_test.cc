@@ -84,7 +84,7 @@ TEST(TelemetryValues, HaveIntegersDoublesAndTypedAttributes) {
   EXPECT_EQ(values.attributes, (ClientLabels{{"group_id", "billing"}}));
 }
 
-TEST(TelemetryValues, AddUpDeltasAndReplaceAllElse) {
+TEST(TelemetryValues, AddUpDeltasAndReplaceOtherValues) {
   const std::string both =
       sum("delta", point(3), true) + sum("cumulative", point(3)) + sum("level", point(-3), true, false);
   const ClientValues first = values_of(both + gauge("gone", point(1)) + sum("idle", point(4), true));
@@ -95,6 +95,13 @@ TEST(TelemetryValues, AddUpDeltasAndReplaceAllElse) {
   const ClientValues third = values_of(sum("delta", point(-1), true), &second);
   EXPECT_EQ(third.series.at({.name = "client_delta_total"}).value, 6) << "a counter does not decrease";
   EXPECT_EQ(dropped(third, SeriesDrop::kInvalid), 1U);
+}
+
+TEST(TelemetryValues, KeepOmittedCountersUntilTheSubscriptionChanges) {
+  ClientValues first = values_of(sum("cumulative", point(3)) + sum("delta", point(4), true) + gauge("gone", point(1)));
+  EXPECT_EQ(lines(values_of("", &first)), (Lines{"client_cumulative_total 3", "client_delta_total 4"}));
+  ++first.subscription_id;
+  EXPECT_EQ(lines(values_of("", &first)), Lines{});
 }
 
 TEST(TelemetryValues, HaveValidAndDistinctNames) {

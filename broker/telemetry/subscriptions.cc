@@ -1,7 +1,6 @@
 #include "broker/telemetry/subscriptions.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -16,7 +15,14 @@ namespace braid::broker {
 namespace {
 
 constexpr std::string_view kAllClientMetrics = "*";
+
+/// As in Kafka, this is also the longest interval that a client is given. librdkafka's timer overflows at half an hour.
 constexpr std::chrono::milliseconds kDefaultPushInterval{300'000};
+
+/// franz-go takes "*" as an ordinary prefix, and would push nothing.
+std::string_view all_metrics_prefix(const TelemetryClient& client) {
+  return client.software_name == "kgo" ? std::string_view() : kAllClientMetrics;
+}
 
 std::string selector_value(ClientSelector selector, const TelemetryClient& client) {
   switch (selector) {
@@ -91,15 +97,15 @@ void ClientSubscriptions::update(const MetadataImage& image) {
 
 ClientSubscription ClientSubscriptions::select(const TelemetryClient& client) const {
   std::set<std::string_view> prefixes;
-  std::optional<std::chrono::milliseconds> interval;
+  std::chrono::milliseconds interval = kDefaultPushInterval;
   for (const Compiled& each : compiled_) {
     if (!matches_client(each.match, client)) continue;
     prefixes.insert(each.prefixes.begin(), each.prefixes.end());
-    interval = std::min(interval.value_or(each.interval), each.interval);
+    interval = std::min(interval, each.interval);
   }
-  if (prefixes.contains(kAllClientMetrics)) prefixes = {kAllClientMetrics};
+  if (prefixes.contains(kAllClientMetrics)) prefixes = {all_metrics_prefix(client)};
 
-  ClientSubscription selected{.interval = interval.value_or(kDefaultPushInterval), .generation = generation_};
+  ClientSubscription selected{.interval = interval, .generation = generation_};
   for (const std::string_view prefix : prefixes) selected.prefixes.emplace_back(prefix);
   selected.id = subscription_id_of(selected, client.instance_id);
   return selected;

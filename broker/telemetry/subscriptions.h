@@ -28,7 +28,7 @@ struct TelemetryClient {
 struct ClientSubscription {
   std::int32_t id = 0;  // the same on every broker
   std::chrono::milliseconds interval{0};
-  std::vector<std::string> prefixes = {};  // sorted; only "*" for all metrics, and empty for none
+  std::vector<std::string> prefixes = {};  // sorted; only "*" or "" for all metrics, and empty for none
   std::uint64_t generation = 0;            // rises on this broker whenever any subscription changes
 
   bool requests(std::string_view metric) const;
@@ -44,7 +44,7 @@ class ClientSubscriptions {
   /// have stored, is logged and matches no client.
   void update(const MetadataImage& image);
 
-  /// The shortest interval and all prefixes of the matching subscriptions.
+  /// All prefixes of the matching subscriptions, and their shortest interval, which is at most five minutes.
   ClientSubscription select(const TelemetryClient& client) const;
 
  private:

@@ -44,9 +44,10 @@ TEST(TelemetrySubscriptions, AreMergedForEachClient) {
     EXPECT_EQ(selected.interval.count(), interval_ms) << client.client_id;
   };
   expect({.client_id = "my-app-1"}, {}, 300'000);
-  expect({.client_id = "app-\xff", .software_name = "java", .software_version = "3.9"}, {"a.", "b."}, 600'000);
+  expect({.client_id = "app-\xff", .software_name = "java", .software_version = "3.9"}, {"a.", "b."}, 300'000);
   expect({.client_id = "app-1", .software_name = "java", .software_version = "4.4"}, {"a.", "b.", "c."}, 1000);
   expect({.client_id = "app-7"}, {"*"}, 300'000);
+  expect({.client_id = "app-7", .software_name = "kgo"}, {""}, 300'000);
 
   const auto id_of = [&](const char* client_id) { return subscriptions.select({.client_id = client_id}).id; };
   const std::int32_t of_app = id_of("app-1");

@@ -19,12 +19,29 @@ class Telemetry(unittest.TestCase):
     def metrics(self):
         return scrape(self.broker, "/metrics?detail=clients")
 
-    def test_latency_errors_and_rebalances_appear(self):
+    def start(self):
         self.broker = self.enterContext(Broker(ON | {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "1"}))
         raw.create_topic(self.broker.port, "orders", 1)
         subscribe(self.broker.port, configs={"metrics": "*", "interval.ms": "200"})
         client = self.enterContext(ClientProgram(NAME, self.broker.port))
         client.subscribe("member", "billing", ["orders"])
+        return client
+
+    @unittest.skipUnless(NAME == "franz_go", "the other clients send every counter with each push")
+    def test_all_metrics_arrive_and_an_unchanged_counter_stays(self):
+        self.start()
+
+        def pushes():
+            return self.metrics().sum("kafka_network_requestmetrics_requests_total", request="PushTelemetry")
+
+        eventually(lambda: self.metrics().sum(PREFIX + "consumer_node_request_latency_max"), "the consumer's latency")
+        first = pushes()
+        eventually(lambda: pushes() >= first + 2, "further pushes")
+        self.assertGreaterEqual(self.metrics().sum(PREFIX + "consumer_connection_creation_total"), 1)
+
+    @unittest.skipIf(NAME == "franz_go", "it reports no rebalances")
+    def test_latency_errors_and_rebalances_appear(self):
+        client = self.start()
         sent, shown = [], {}
 
         def has_values():

@@ -17,7 +17,7 @@ DELTA, CUMULATIVE = 1, 2
 
 def subscribe(port: int, name: str = "all", configs: dict[str, str] | None = None) -> None:
     """Replaces a subscription, by default with one for all metrics of all clients. Empty `configs` delete it."""
-    values = {"metrics": "*", "interval.ms": "3600000"} if configs is None else configs
+    values = {"metrics": "*", "interval.ms": "300000"} if configs is None else configs
     resource = {"resource_type": CLIENT_METRICS, "resource_name": name, "configs": [{"name": key, "value": value} for key, value in values.items()]}
     (response,) = call(port, "alter_configs", 2, {"resources": [resource]})["responses"]
     assert response["error_code"] == 0, response

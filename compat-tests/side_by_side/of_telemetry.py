@@ -39,4 +39,5 @@ SCENARIOS = {
         push(5), get(5),
     ],
     "client telemetry with a long interval": [subscription("all", metrics="*", interval_ms="600000"), get()],
+    "client telemetry by port": [subscription("all", metrics="*", match="client_source_port=[0-9]+"), get()],
 }

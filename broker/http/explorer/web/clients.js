@@ -47,7 +47,7 @@ export const clientsForm = (query) => form("clients", query, "Filter", [["filter
 /** @param {Query} query */
 export async function clientsPage(query) {
   const page = await get("clients", { filter: query.filter, skip: query.skip });
-  const none = page.has_subscription ? "No client has pushed metrics yet. Java clients that started before the first subscription need a restart." : NO_SUBSCRIPTION;
+  const none = page.has_subscription ? "No client has pushed metrics yet. A client that started before the first subscription may need a restart." : NO_SUBSCRIPTION;
   /** @type {[string, (client: Client) => Node | string, string][]} */
   const indicators = INDICATORS.map(([title, cell]) => [title, cell, "number"]);
   return [card("Clients", "Clients report these values themselves. Counts are totals since the client started, and a consumer's latency includes the wait for records.",
