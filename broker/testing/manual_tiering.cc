@@ -7,9 +7,9 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/read/visibility.h"
+#include "broker/testing/test_fetches.h"
 #include "broker/tiering/format/object_writer.h"
 #include "broker/tiering/manifest/manifest_builder.h"
-#include "protocol/messages/01_fetch.h"
 #include "protocol/records/control_batch.h"
 #include "protocol/records/record_batch_iterator.h"
 #include "protocol/records/record_scanner.h"
@@ -41,13 +41,10 @@ protocol::Result<storage::ReadBatches> read_uncompacted(Partition& partition, st
 }
 
 /// Applies the list of aborted transactions as librdkafka does: each abort marker ends one entry of its producer.
-void take_fetched_records(const protocol::FetchResponsePartitionData& data, std::int64_t from,
-                          ManualTiering::Fetched& fetched) {
-  std::multiset<std::pair<std::int64_t, std::int64_t>> aborted;
-  if (data.aborted_transactions)
-    for (const auto& each : *data.aborted_transactions) aborted.emplace(each.producer_id.value, each.first_offset);
+void take_fetched_records(const Told& data, std::int64_t from, ManualTiering::Fetched& fetched) {
+  std::multiset<std::pair<std::int64_t, std::int64_t>> aborted(data.aborted.begin(), data.aborted.end());
   protocol::RecordScanner scanner;
-  protocol::RecordBatchIterator batches(data.records.value_or(protocol::ByteView()));
+  protocol::RecordBatchIterator batches(data.records);
   while (const auto batch = *batches.next()) {
     protocol::check(batch->crc_matches() && batch->next_offset() > std::max(from, fetched.next),
                     "batches are intact, and each has a new offset");
@@ -196,42 +193,25 @@ std::vector<std::string> ManualTiering::object_keys(std::int32_t index) {
 }
 
 void ManualTiering::send(const Fetch& fetch) {
-  std::vector<protocol::FetchRequest::FetchPartition> partitions;
-  for (const Position& position : fetch.positions) {
-    auto& asked = partitions.emplace_back();
-    asked.partition = position.partition;
-    asked.fetch_offset = position.offset;
-    asked.partition_max_bytes = position.bytes_max;
-    asked.last_fetched_epoch = position.last_fetched_epoch;
-  }
-  protocol::FetchRequest::FetchTopic topic;
-  topic.topic = fetch.topic;
-  topic.partitions = partitions;
-  protocol::FetchRequest request;
-  request.max_wait_ms = fetch.wait_ms;
-  request.min_bytes = 1;
-  request.max_bytes = fetch.bytes_max;
-  request.isolation_level = fetch.read_committed ? 1 : 0;
-  request.topics = {&topic, 1};
-  node().send(frame_of(request, kManualFetchVersion));
+  Asking asking{.version = kManualFetchVersion,
+                .wait_ms = fetch.wait_ms,
+                .bytes_max = fetch.bytes_max,
+                .read_committed = fetch.read_committed};
+  for (const Position& each : fetch.positions)
+    asking.partitions.push_back({each.partition, each.offset, each.bytes_max, fetch.topic, each.last_fetched_epoch});
+  send_fetch(node(), asking);
   sent_.push_back(fetch);
 }
 
 ManualTiering::Response ManualTiering::receive() {
   const Fetch fetch = sent_.front();
   sent_.erase(sent_.begin());
-  const protocol::Bytes frame = joined(std::get<Reply>(node().answer()));
-  protocol::Reader in(protocol::ByteView(frame).subspan(
-      reply_header_bytes({protocol::find_api(protocol::FetchRequest::kApiKey), kManualFetchVersion, 0})));
-  protocol::Arena arena;
-  protocol::FetchResponse decoded;
-  protocol::check(protocol::decode(in, kManualFetchVersion, arena, decoded).has_value(), "the response is well-formed");
+  const Answered answered = decoded(node().answer(), kManualFetchVersion);
   Response response;
-  for (const protocol::FetchResponsePartitionData& data : decoded.responses[0].partitions) {
-    Fetched& fetched = response[data.partition_index];
-    fetched = {data.error_code, data.log_start_offset, data.diverging_epoch.end_offset};
-    take_fetched_records(data, std::ranges::find(fetch.positions, data.partition_index, &Position::partition)->offset,
-                         fetched);
+  for (const auto& [index, data] : answered.partitions) {
+    Fetched& fetched = response[index];
+    fetched = {data.error, data.start, data.diverges_at};
+    take_fetched_records(data, std::ranges::find(fetch.positions, index, &Position::partition)->offset, fetched);
   }
   return response;
 }

@@ -36,6 +36,7 @@ auto with_request(const Asking& asking, Use use) {
     partitions[i].partition = asked.partition;
     partitions[i].fetch_offset = asked.offset;
     partitions[i].partition_max_bytes = asked.bytes_max;
+    partitions[i].last_fetched_epoch = asked.last_fetched_epoch;
     auto& topic = topics.emplace_back();
     if (asking.version >= 13) {
       topic.topic_id = asking.id;
@@ -51,6 +52,7 @@ auto with_request(const Asking& asking, Use use) {
   request.max_wait_ms = asking.wait_ms;
   request.min_bytes = asking.bytes_min;
   request.max_bytes = asking.bytes_max;
+  request.isolation_level = asking.read_committed ? 1 : 0;
   request.session_id = asking.session_id;
   request.session_epoch = asking.session_epoch;
   request.topics = topics;
@@ -63,9 +65,14 @@ Answered read_answer(const FetchResponse& response) {
   for (const auto& topic : response.responses) {
     for (const auto& told : topic.partitions) {
       const auto records = told.records.value_or(protocol::ByteView{});
-      answered.partitions[told.partition_index] =
+      Told& kept = answered.partitions[told.partition_index] =
           Told{told.error_code,       told.high_watermark,       told.last_stable_offset,
                told.log_start_offset, !told.records.has_value(), values_in(records)};
+      kept.records.assign(records.begin(), records.end());
+      kept.diverges_at = told.diverging_epoch.end_offset;
+      if (!told.aborted_transactions) continue;
+      for (const auto& each : *told.aborted_transactions)
+        kept.aborted.emplace(each.producer_id.value, each.first_offset);
     }
   }
   return answered;

@@ -17,6 +17,7 @@ struct Asked {
   std::int64_t offset = 0;
   std::int32_t bytes_max = 1 << 20;
   std::string topic = "t";
+  std::int32_t last_fetched_epoch = -1;
 };
 
 struct Asking {
@@ -29,6 +30,7 @@ struct Asking {
   std::int32_t bytes_min = 1;
   std::int32_t bytes_max = 1 << 24;
   protocol::Uuid id{};  // from version 13 on
+  bool read_committed = false;
 };
 
 struct Told {
@@ -38,6 +40,9 @@ struct Told {
   std::int64_t start = -1;
   bool null_records = false;
   std::vector<std::string> values{};
+  protocol::Bytes records{};
+  std::multimap<std::int64_t, std::int64_t> aborted{};  // first offsets, by producer id
+  std::int64_t diverges_at = -1;
 };
 
 struct Answered {

@@ -166,7 +166,7 @@ class TieredReadModel {
     });
   }
 
-  void run() {
+  TopicCounters run() {
     for (int step = 0; step < 250 && !testing::Test::HasFailure(); ++step) {
       change();
       Consumer& consumer = consumers_[draw(consumers_.size())];
@@ -179,8 +179,7 @@ class TieredReadModel {
       while (consumer.position < log_.partition().last_stable_offset().value && !testing::Test::HasFailure())
         fetch(consumer, false);
     }
-    EXPECT_GT(log_.partition().counters().remote_fetch_bytes, 0U);
-    EXPECT_GT(log_.partition().counters().remote_fetch_errors, 0U);
+    return log_.partition().counters();
   }
 
  private:
@@ -280,7 +279,9 @@ TEST(RemoteLookup, ReadsOfBothTiersMatchAModelUnderFaults) {
   const unsigned seeds = std::getenv("BRAID_FULL") != nullptr ? 100 : 4;
   for (unsigned seed = 1; seed <= seeds && !HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
-    TieredReadModel(seed).run();
+    const TopicCounters counters = TieredReadModel(seed).run();
+    EXPECT_GT(counters.remote_fetch_bytes, 0U);
+    EXPECT_GT(counters.remote_fetch_errors, 0U);
   }
 }
 
