@@ -55,7 +55,7 @@ boost::asio::awaitable<Result<void>> PartitionScan::scan_local_round() {
 boost::asio::awaitable<Result<void>> PartitionScan::scan_remote_round(Partition& scanned) {
   HostedStore& store = scanned.store();
   const Offset end = options_.span.end;
-  const RemoteRequest request{{next_, end, kScanReadBytes, options_.timestamp_min}, end};
+  const RemoteReadRequest request{{next_, end, kScanReadBytes, options_.timestamp_min}, end};
   const protocol::Instant now = indexer_.lane().clock().now();
   const protocol::Instant deadline = options_.awaits_remote ? now + kScanRemoteWait : now;
   RemoteBatches step = co_await indexer_.registry().remote_reader()->await_read(scanned, request, deadline);

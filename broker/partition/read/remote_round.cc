@@ -15,7 +15,7 @@ RemoteRound RemoteRound::collect(RemoteReader& reader, const Partition& partitio
   const std::size_t bytes_max = std::min(request.bytes_max, kRemoteCopyBytesMax);
   budget.first_batch_bytes_max = std::max(budget.first_batch_bytes_max, request.bytes_max);
   while (round.next < request.end && !round.is_limited && is_remote(partition, round.next)) {
-    const RemoteRequest rest{{round.next, request.end, bytes_max}, storage::Offset{INT64_MAX}, round.bytes};
+    const RemoteReadRequest rest{{round.next, request.end, bytes_max}, storage::Offset{INT64_MAX}, round.bytes};
     RemoteBatches step = reader.read(partition, rest, budget);
     if (step.error) {
       if (round.steps.empty()) round.error = step.error;  // otherwise the next request meets it

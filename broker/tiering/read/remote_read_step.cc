@@ -67,7 +67,7 @@ RemoteLoader::Request RemoteReadStep::blocks_request(const Object& object, std::
           [object, blocks](ObjectStore& store) { return load_object_blocks(store, object, blocks); }};
 }
 
-RemoteBatches RemoteReadStep::read(const RemoteRequest& request, storage::ReadBudget& budget) {
+RemoteBatches RemoteReadStep::read(const RemoteReadRequest& request, storage::ReadBudget& budget) {
   const storage::ReadRequest& wanted = request.read;
   if (wanted.timestamp_min && *wanted.timestamp_min > state_.totals.timestamp_max) return {.next = log_.end};
   CachedRange* const cached = find(Kind::kBlocks, log_.folder, wanted.from);
@@ -96,7 +96,7 @@ protocol::Result<CachedRange*> RemoteReadStep::find_object(const storage::ReadRe
 }
 
 /// Passes over the offsets that need no blocks, and requests the first blocks that are needed.
-RemoteBatches RemoteReadStep::seek(const RemoteRequest& request) {
+RemoteBatches RemoteReadStep::seek(const RemoteReadRequest& request) {
   const storage::ReadRequest& wanted = request.read;
   const protocol::Result<CachedRange*> found = find_object(wanted);
   if (found.has_error()) return {found.error(), wanted.from};
@@ -115,7 +115,7 @@ RemoteBatches RemoteReadStep::seek(const RemoteRequest& request) {
   return {make_error_code(PartitionErrc::remote_pending), wanted.from};
 }
 
-RemoteBatches RemoteReadStep::take(CachedRange& entry, const RemoteRequest& request, storage::ReadBudget& budget) {
+RemoteBatches RemoteReadStep::take(CachedRange& entry, const RemoteReadRequest& request, storage::ReadBudget& budget) {
   const storage::ReadRequest& wanted = request.read;
   const RemoteContent content = entry.content;
   const std::vector<ObjectBatches::Start>& starts = content.batches->starts;

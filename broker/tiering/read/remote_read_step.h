@@ -19,7 +19,7 @@ class RemoteReadStep {
   /// The partition must have a committed remote state.
   RemoteReadStep(RemoteLoader& loader, const Partition& partition, protocol::Instant now);
 
-  RemoteBatches read(const RemoteRequest& request, storage::ReadBudget& budget);
+  RemoteBatches read(const RemoteReadRequest& request, storage::ReadBudget& budget);
   protocol::Result<EpochEnd> find_epoch_end(std::int32_t epoch);
 
  private:
@@ -35,8 +35,8 @@ class RemoteReadStep {
                                        storage::Offset end);
 
   protocol::Result<CachedRange*> find_object(const storage::ReadRequest& request);
-  RemoteBatches seek(const RemoteRequest& request);
-  RemoteBatches take(CachedRange& entry, const RemoteRequest& request, storage::ReadBudget& budget);
+  RemoteBatches seek(const RemoteReadRequest& request);
+  RemoteBatches take(CachedRange& entry, const RemoteReadRequest& request, storage::ReadBudget& budget);
 
   void read_ahead(Object object, storage::Offset from, storage::Offset end, std::size_t window_bytes);
   /// The object after `object`, or null if it is not open yet.

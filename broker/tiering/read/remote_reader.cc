@@ -61,7 +61,7 @@ RemoteReader::RemoteReader(PartitionRegistry& registry, std::shared_ptr<ObjectSt
 
 RemoteReader::~RemoteReader() = default;
 
-RemoteBatches RemoteReader::read(const Partition& partition, const RemoteRequest& request,
+RemoteBatches RemoteReader::read(const Partition& partition, const RemoteReadRequest& request,
                                  storage::ReadBudget& budget) {
   const storage::Offset from = request.read.from;
   if (from >= partition.remote()->end) {
@@ -78,7 +78,7 @@ RemoteBatches RemoteReader::read(const Partition& partition, const RemoteRequest
   return step;
 }
 
-boost::asio::awaitable<RemoteBatches> RemoteReader::await_read(Partition& partition, RemoteRequest request,
+boost::asio::awaitable<RemoteBatches> RemoteReader::await_read(Partition& partition, RemoteReadRequest request,
                                                                protocol::Instant deadline) {
   PartitionNewsWait wait(registry_.lane(), partition);
   RemoteBatches step{.next = request.read.from};

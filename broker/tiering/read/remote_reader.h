@@ -29,7 +29,7 @@ inline bool is_remote(const Partition& partition, storage::Offset offset) {
   return partition.settings().remote != nullptr && has_left_local_log(partition, offset);
 }
 
-struct RemoteRequest {
+struct RemoteReadRequest {
   storage::ReadRequest read;
   storage::Offset ahead_end = {};  // the reader is expected to continue up to here
   std::size_t earlier_bytes = 0;   // of `read.bytes_max`, which earlier steps have returned
@@ -58,10 +58,10 @@ class RemoteReader {
   ~RemoteReader();
 
   /// Takes the next step of a read whose range is not empty and begins at a remote offset, and charges the budget.
-  RemoteBatches read(const Partition& partition, const RemoteRequest& request, storage::ReadBudget& budget);
+  RemoteBatches read(const Partition& partition, const RemoteReadRequest& request, storage::ReadBudget& budget);
   /// Like read(), but waits until the deadline while the result is pending. Fails with unknown_partition if the
   /// partition is closed meanwhile, and with stale_read if the offset is no longer remote.
-  boost::asio::awaitable<RemoteBatches> await_read(Partition& partition, RemoteRequest request,
+  boost::asio::awaitable<RemoteBatches> await_read(Partition& partition, RemoteReadRequest request,
                                                    protocol::Instant deadline);
 
   /// find_epoch_end() over both tiers. It reads nothing unless the epoch has ended below the local start.

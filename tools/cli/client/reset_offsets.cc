@@ -99,8 +99,8 @@ Outcome<> run_group_reset_offsets(ClientSession& session, const ResetOffsetsOpti
                        {"new_offset", offset}});
   }
   if (options.execute) {
-    const auto store = is_share_group ? client::alter_share_offsets : client::commit_offsets;
-    TRY_DO(store(session.cluster, options.group, planned, session.deadline()));
+    TRY_DO(is_share_group ? client::alter_share_offsets(session.cluster, options.group, planned, session.deadline())
+                          : client::commit_offsets(session.cluster, options.group, planned, session.deadline()));
   }
   result["group"] = options.group;
   result["executed"] = options.execute;
