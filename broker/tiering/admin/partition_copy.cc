@@ -55,7 +55,7 @@ ObjectResult<> copy_verified_object(ObjectStore& store, const std::string& from,
 
 class PartitionCopier {
  public:
-  PartitionCopier(ObjectStore& store, const PartitionCopy& copy, LargeCopies& large, JobProgress& progress)
+  PartitionCopier(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large, JobProgress& progress)
       : store_(store), copy_(copy), large_(large), progress_(progress) {}
 
   ObjectResult<RemotePartition> run() {
@@ -116,7 +116,7 @@ class PartitionCopier {
   }
 
   ObjectStore& store_;
-  const PartitionCopy& copy_;
+  const RemotePartitionCopy& copy_;
   LargeCopies& large_;
   JobProgress& progress_;
   std::atomic<std::int64_t> counted_bytes_{0};
@@ -124,7 +124,7 @@ class PartitionCopier {
 
 }  // namespace
 
-ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const PartitionCopy& copy, LargeCopies& large,
+ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large,
                                              JobProgress& progress) {
   return PartitionCopier(store, copy, large, progress).run();
 }

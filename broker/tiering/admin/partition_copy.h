@@ -11,7 +11,7 @@
 
 namespace braid::broker {
 
-struct PartitionCopy {
+struct RemotePartitionCopy {
   std::string from = {};  // both are folders of a partition
   std::string to = {};
   std::int32_t index = 0;
@@ -26,7 +26,7 @@ using LargeCopies = std::counting_semaphore<kLargeCopiesMax>;
 ///
 /// The keys of the copies follow from those of the source, so a repetition skips what is there and writes no key with
 /// other content.
-ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const PartitionCopy& copy, LargeCopies& large,
+ObjectResult<RemotePartition> copy_partition(ObjectStore& store, const RemotePartitionCopy& copy, LargeCopies& large,
                                              JobProgress& progress);
 
 }  // namespace braid::broker

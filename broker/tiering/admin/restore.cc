@@ -173,9 +173,9 @@ class Restore {
   ObjectResult<> copy(TopicRestore& topic, std::int32_t index) {
     RemotePartition& state = topic.states[static_cast<std::size_t>(index)];
     if (state.manifest.empty()) return {};
-    const PartitionCopy wanted{topic.source.folder(index), partition_folder(journal_.folder_of(topic.record), index),
-                               index,
-                               job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads)};
+    const RemotePartitionCopy wanted{topic.source.folder(index),
+                                     partition_folder(journal_.folder_of(topic.record), index), index,
+                                     job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads)};
     TRY(state, copy_partition(job_.store, wanted, large_copies_, job_.progress));
     if (state.manifest.empty())
       return object_error(ObjectErrorCause::kNotFound, "list", wanted.from, "the source has deleted the partition");
