@@ -26,13 +26,13 @@ struct ScriptedHttp final : HttpCaller {
   void reply(unsigned status, std::string_view body = {},
              std::vector<std::pair<std::string, std::string>> headers = {}) {
     const protocol::ByteView bytes = protocol::as_bytes(body);
-    replies.emplace_back(HttpReply{status, std::move(headers), {bytes.begin(), bytes.end()}});
+    replies.emplace_back(HttpCallReply{status, std::move(headers), {bytes.begin(), bytes.end()}});
   }
   void refuse(unsigned status, const std::string& code, const std::string& more = {}) {
     reply(status, "<?xml version=\"1.0\"?>\n<Error><Code>" + code + "</Code>" + more + "</Error>");
   }
 
-  protocol::Result<HttpReply> call(const HttpCall& made) override {
+  protocol::Result<HttpCallReply> call(const HttpCall& made) override {
     SeenHttpCall& last = seen.emplace_back();
     last.line.append(made.request.method).append(" ").append(made.server.authority).append(made.request.target);
     for (const auto& [name, value] : made.request.headers) last.headers.emplace(name, value);
@@ -43,9 +43,9 @@ struct ScriptedHttp final : HttpCaller {
     }
     if (replies.empty()) {
       ADD_FAILURE() << "no reply is scripted for " << last.line;
-      return HttpReply{.status = 400};
+      return HttpCallReply{.status = 400};
     }
-    protocol::Result<HttpReply> next = std::move(replies.front());
+    protocol::Result<HttpCallReply> next = std::move(replies.front());
     replies.pop_front();
     return next;
   }
@@ -55,7 +55,7 @@ struct ScriptedHttp final : HttpCaller {
   }
   void cancel() override {}
 
-  std::deque<protocol::Result<HttpReply>> replies;
+  std::deque<protocol::Result<HttpCallReply>> replies;
   std::vector<SeenHttpCall> seen;
   std::vector<std::chrono::milliseconds> pauses;
 };

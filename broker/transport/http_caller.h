@@ -32,7 +32,7 @@ struct HttpCall {
   const HttpUpload* upload = nullptr;  // replaces the body of the request
 };
 
-struct HttpReply {
+struct HttpCallReply {
   unsigned status = 0;
   std::vector<std::pair<std::string, std::string>> headers = {};
   protocol::Bytes body = {};
@@ -47,7 +47,7 @@ class HttpCaller {
  public:
   virtual ~HttpCaller() = default;
 
-  virtual protocol::Result<HttpReply> call(const HttpCall& call) = 0;
+  virtual protocol::Result<HttpCallReply> call(const HttpCall& call) = 0;
   /// Waits before a retry. Returns false, at once, after cancel().
   virtual bool pause(std::chrono::milliseconds duration) = 0;
   /// Makes the calls in progress, and all later ones, fail with operation_aborted. Does not block.

@@ -44,13 +44,13 @@ class BlockingHttpConnection {
     return opened;
   }
 
-  Result<HttpReply> exchange(const HttpCall& call) {
+  Result<HttpCallReply> exchange(const HttpCall& call) {
     reusable_ = false;
     const Result<void> sent =
         call.upload != nullptr ? upload(call) : run(connection_->send(call.request, call.timeout));
     if (sent.has_error() && (upload_failed_ || loop_.stopped())) return sent.error();
     if (sent.has_error()) return early_reply(sent.error());
-    TRY(HttpReply reply, receive(call.timeout));
+    TRY(HttpCallReply reply, receive(call.timeout));
     reusable_ = connection_->reusable();
     used_at_ = SystemClock().now();
     return reply;
@@ -121,14 +121,14 @@ class BlockingHttpConnection {
   }
 
   /// A server may refuse a request after its header, and close the connection. Its response then says why.
-  Result<HttpReply> early_reply(boost::system::error_code send_error) {
+  Result<HttpCallReply> early_reply(boost::system::error_code send_error) {
     constexpr unsigned kFirstUnsuccessfulStatus = 300;
-    Result<HttpReply> reply = receive(kHttpEarlyResponseWait);
+    Result<HttpCallReply> reply = receive(kHttpEarlyResponseWait);
     if (reply.has_error() || reply->status < kFirstUnsuccessfulStatus) return send_error;
     return reply;
   }
 
-  Result<HttpReply> receive(Stream::Timeout timeout) {
+  Result<HttpCallReply> receive(Stream::Timeout timeout) {
     const SystemClock clock;
     const protocol::Instant start = clock.now();
     while (!connection_->missing_body_bytes()) {
@@ -138,8 +138,8 @@ class BlockingHttpConnection {
       TRY_DO(run(connection_->receive(time_left)));
     }
     const std::string received = std::move(connection_->received());
-    HttpReply reply{connection_->status(), connection_->headers(),
-                    protocol::Bytes(received.size() + *connection_->missing_body_bytes())};
+    HttpCallReply reply{connection_->status(), connection_->headers(),
+                        protocol::Bytes(received.size() + *connection_->missing_body_bytes())};
     std::ranges::copy(protocol::as_bytes(received), reply.body.begin());
     for (auto unread = protocol::MutableBytes(reply.body).subspan(received.size()); !unread.empty();) {
       const protocol::MutableBytes slice = unread.first(std::min(unread.size(), kHttpSliceBytes));
@@ -164,7 +164,7 @@ class HttpPool final : public HttpCaller {
  public:
   explicit HttpPool(std::shared_ptr<TlsContext> tls) : tls_(std::move(tls)) {}
 
-  Result<HttpReply> call(const HttpCall& call) override {
+  Result<HttpCallReply> call(const HttpCall& call) override {
     protocol::check(tls_ || !call.server.secure, "a pool for https:// URLs has a TLS context");
     try {  // Asio throws if the process has no descriptor or thread left
       Lease lease(*this, take_connection(call.server));
@@ -263,7 +263,7 @@ class HttpPool final : public HttpCaller {
 
 }  // namespace
 
-std::string_view HttpReply::header(std::string_view name) const {
+std::string_view HttpCallReply::header(std::string_view name) const {
   for (const auto& [each, value] : headers)
     if (equal_ignoring_case(each, name)) return value;
   return {};

@@ -87,7 +87,7 @@ class AwsCredentialLookup {
 
   /// Returns the body of a successful response. `secret` is the token that the request carries.
   Outcome<std::string> fetch(const HttpUrl& server, HttpClientRequest request, std::string_view secret) {
-    const protocol::Result<HttpReply> reply = http_.call({server, std::move(request), timeout_});
+    const protocol::Result<HttpCallReply> reply = http_.call({server, std::move(request), timeout_});
     if (reply.has_error()) return Failure{server.authority + ": " + reply.error().message(), true};
     if (reply->status == 200) return std::string(reply->text());
     return Failure{without_secrets(describe_aws_refusal(*reply), {secret}),

@@ -68,7 +68,7 @@ ObjectErrorCause cause_of_http_status(unsigned status) {
 }
 
 /// How far `now` is ahead of the Date header.
-std::optional<std::int64_t> clock_lead_ms(const HttpReply& reply, protocol::WallTime now) {
+std::optional<std::int64_t> clock_lead_ms(const HttpCallReply& reply, protocol::WallTime now) {
   const std::string date(reply.header("date"));
   std::tm parts{};
   if (::strptime(date.c_str(), "%a, %d %b %Y %H:%M:%S GMT", &parts) == nullptr) return std::nullopt;
@@ -132,7 +132,7 @@ bool is_s3_error_document(std::string_view body) {
   return is_xml_element(load_aws_xml(document, body), "Error");
 }
 
-S3Problem s3_problem(const HttpReply& reply, protocol::WallTime now) {
+S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now) {
   pugi::xml_document document;
   pugi::xml_node error = load_aws_xml(document, reply.text());
   if (!is_xml_element(error, "Error")) error = {};
@@ -188,7 +188,7 @@ std::string s3_removal_document(std::string_view prefix, std::span<const std::st
   return std::move(output.text);
 }
 
-Outcome<ObjectPart> s3_object_part(HttpReply reply, ObjectRange range) {
+Outcome<ObjectPart> s3_object_part(HttpCallReply reply, ObjectRange range) {
   if (reply.status == 200) {  // the server ignored the range, as S3 may for an empty object
     protocol::ByteView bytes = reply.body;
     bytes = bytes.subspan(std::min<std::uint64_t>(range.at, bytes.size()));
@@ -249,7 +249,7 @@ Outcome<AwsCredentials> parse_json_credentials(std::string_view body) {
   return with_expiry({text("AccessKeyId"), text("SecretAccessKey"), text("Token")}, text("Expiration"));
 }
 
-std::string describe_aws_refusal(const HttpReply& reply) {
+std::string describe_aws_refusal(const HttpCallReply& reply) {
   pugi::xml_document document;
   const pugi::xml_node root = load_aws_xml(document, reply.text());
   return describe_aws_error(reply.status, is_xml_element(root, "ErrorResponse") ? root.child("Error") : root);

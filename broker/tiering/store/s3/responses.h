@@ -24,14 +24,14 @@ struct S3Problem {
 /// Whether the body is an error document, which S3 may also send with status 200.
 bool is_s3_error_document(std::string_view body);
 /// Explains a response that is not a success. `now` is this host's time.
-S3Problem s3_problem(const HttpReply& reply, protocol::WallTime now);
+S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now);
 /// The first key that the body of a DeleteObjects response reports as not removed, or a problem with the body itself.
 std::optional<S3Problem> s3_removal_problem(std::string_view body);
 /// The body of a DeleteObjects request.
 std::string s3_removal_document(std::string_view prefix, std::span<const std::string> keys);
 
 /// Takes the requested range from a response with status 200 or 206. It fails if the server sent another one.
-Outcome<ObjectPart> s3_object_part(HttpReply reply, ObjectRange range);
+Outcome<ObjectPart> s3_object_part(HttpCallReply reply, ObjectRange range);
 /// Parses a ListObjectsV2 response, and removes `store_prefix` from its keys. It omits entries that are outside of the
 /// query or not valid keys, such as the folder markers of other programs.
 Outcome<ObjectPage> s3_object_page(std::string_view body, std::string_view store_prefix, const ObjectQuery& query);
@@ -40,7 +40,7 @@ Outcome<ObjectPage> s3_object_page(std::string_view body, std::string_view store
 Outcome<AwsCredentials> parse_sts_credentials(std::string_view body);
 Outcome<AwsCredentials> parse_json_credentials(std::string_view body);
 /// The status, and the code and message of an XML error if there is one.
-std::string describe_aws_refusal(const HttpReply& reply);
+std::string describe_aws_refusal(const HttpCallReply& reply);
 
 /// Replaces each secret in text from a server, and then shortens the text.
 std::string without_secrets(std::string text, std::initializer_list<std::string_view> secrets);

@@ -77,7 +77,7 @@ std::optional<S3Problem> S3Client::attempt(const S3Call& call, const AwsCredenti
       settings_.timeout};
   const HttpUpload upload = call.upload ? call.upload() : HttpUpload{};
   if (call.upload) sent.upload = &upload;
-  protocol::Result<HttpReply> reply = http_->call(sent);
+  protocol::Result<HttpCallReply> reply = http_->call(sent);
   if (reply.has_error()) return s3_transport_problem(settings_.server, reply.error());
   // The body of an object may be anything, but any other body may report an error in spite of the status.
   const bool is_object = call.request.headers.contains("range");

@@ -24,7 +24,7 @@ struct S3Call {
   /// Returns the streamed body for one attempt, if the request has one.
   std::function<HttpUpload()> upload = {};
   /// Takes a response with a status from 200 to 299. It is called again if the problem that it returns is transient.
-  std::function<std::optional<S3Problem>(HttpReply&)> accept = {};
+  std::function<std::optional<S3Problem>(HttpCallReply&)> accept = {};
 };
 
 /// Signs and sends requests, and retries them. Any thread.

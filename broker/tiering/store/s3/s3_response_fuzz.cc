@@ -29,7 +29,7 @@ void check_s3_problem(const S3Problem& problem) {
 }
 
 void parse_as_every_response(std::string_view input) {
-  HttpReply reply;
+  HttpCallReply reply;
   reply.status = static_cast<unsigned>(parse_integer(take_fuzzed_field(input, '|')).value_or(200));
   reply.headers.emplace_back("Content-Range", take_fuzzed_field(input, '|'));
   reply.headers.emplace_back("Date", take_fuzzed_field(input, '\n'));

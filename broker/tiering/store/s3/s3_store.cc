@@ -107,7 +107,7 @@ class S3ObjectStore final : public ObjectStore {
     call.request.headers["content-type"] = "application/octet-stream";
     RepeatedObjectSource repeated(source, crc);
     call.upload = [&] { return repeated.begin(); };
-    call.accept = [](const HttpReply& reply) -> std::optional<S3Problem> {
+    call.accept = [](const HttpCallReply& reply) -> std::optional<S3Problem> {
       if (!reply.header("etag").empty()) return std::nullopt;
       return S3Problem{ObjectErrorCause::kRejected, "the response has no ETag; check remote.storage.s3.endpoint"};
     };
@@ -125,7 +125,7 @@ class S3ObjectStore final : public ObjectStore {
     ObjectPart part;
     S3Call call{{.method = "GET", .path = path_of(key)}, range.bytes + kS3ShortResponseBytesMax};
     call.request.headers["range"] = fmt::format("bytes={}-{}", range.at, range.at + range.bytes - 1);
-    call.accept = [&](HttpReply& reply) { return keep_s3_result(s3_object_part(std::move(reply), range), part); };
+    call.accept = [&](HttpCallReply& reply) { return keep_s3_result(s3_object_part(std::move(reply), range), part); };
     const std::optional<S3Problem> problem = client_.send(call);
     if (!problem) return part;
     if (problem->code != "InvalidRange") return s3_object_error(*problem, "read", key);
@@ -154,7 +154,7 @@ class S3ObjectStore final : public ObjectStore {
     call.request.query = {{"list-type", "2"}, {"prefix", settings().prefix + query.prefix}};
     if (!query.recursive) call.request.query["delimiter"] = "/";
     if (!query.continuation.empty()) call.request.query["continuation-token"] = query.continuation;
-    call.accept = [&](const HttpReply& reply) {
+    call.accept = [&](const HttpCallReply& reply) {
       return keep_s3_result(s3_object_page(reply.text(), settings().prefix, query), page);
     };
     if (const std::optional<S3Problem> problem = client_.send(call))
@@ -172,7 +172,7 @@ class S3ObjectStore final : public ObjectStore {
 
   ObjectResult<bool> remove_one(const std::string& key) {
     S3Call call{{.method = "DELETE", .path = path_of(key)}};
-    call.accept = [](const HttpReply& /*reply*/) { return std::optional<S3Problem>(); };
+    call.accept = [](const HttpCallReply& /*reply*/) { return std::optional<S3Problem>(); };
     const std::optional<S3Problem> problem = client_.send(call);
     if (problem && problem->cause != ObjectErrorCause::kNotFound) return s3_object_error(*problem, "remove", key);
     return true;
@@ -187,7 +187,7 @@ class S3ObjectStore final : public ObjectStore {
     md5.add(protocol::as_bytes(call.request.body));
     TRY(call.request.headers["content-md5"], md5.finish("remove", keys.front()));
     call.request.headers["content-type"] = "application/xml";
-    call.accept = [](const HttpReply& reply) { return s3_removal_problem(reply.text()); };
+    call.accept = [](const HttpCallReply& reply) { return s3_removal_problem(reply.text()); };
     const std::optional<S3Problem> problem = client_.send(call);
     if (!problem) return true;
     if (problem->code == "NotImplemented" || problem->code == "MethodNotAllowed") return removes_many_ = false;
