@@ -79,6 +79,13 @@ class Style(PlantedTree):
         self.assertEqual(self.rules(style.check, "protocol/base/a.h", "#pragma once\nnamespace braid::protocol {\n}\n"), [])
         self.assertEqual(self.rules(style.check, "protocol/base/a_test.cc", "TEST(A, Holds) {\n  EXPECT_EQ(1, one());\n}\n"), [])
 
+    def test_two_headers_may_not_define_one_type(self):
+        header = "#pragma once\nnamespace braid::broker {\nstruct Reply {\n};\n}\n"
+        pathlib.Path(self.folder.name, "broker").mkdir()
+        pathlib.Path(self.folder.name, "broker/a.h").write_text(header, encoding="utf-8")
+        self.assertEqual(self.rules(style.check, "broker/b.h", header), ["broker/a.h also defines Reply in this namespace"])
+        self.assertEqual(self.rules(style.check, "broker/client/b.h", header.replace("broker", "client")), [])
+
     def test_each_planted_fault_is_found(self):
         for path, text in [
             ("protocol/base/long.cc", "\n" * 501),

@@ -19,6 +19,7 @@ NAMESPACES = {"protocol/": "protocol", "storage/": "storage", "broker/client/": 
 SHAPELESS = re.compile(r"(^|[_/])(util|utils|common|manager|helper|helpers|misc|impl)(_|/|\.|$)", re.IGNORECASE)
 SHAPELESS_TYPE = re.compile(r"^\s*(?:class|struct)\s+\w*(Manager|Helper|Util|Utils|HandlerBase|Impl)\b")
 NAMESPACE = re.compile(r"^namespace\s+(braid\S*)\s*\{")
+TYPE_DEFINITION = re.compile(r"(?:class|struct) (?:\[\[nodiscard]] )?(\w+)(?: final)?(?: : | \{)")
 CODE = (".h", ".cc")
 
 # (what it is, pattern, the files that may use it): the outside world has one door each.
@@ -100,6 +101,17 @@ def tests_assert(path, numbered):
     return findings
 
 
+def repeated_types(path: pathlib.Path, numbered: list[tuple[int, str]], known: dict[tuple[str, str], pathlib.Path]) -> list[Finding]:
+    """The linker silently merges the inline functions of two types with one name. The simulations are separate programs."""
+    findings, namespace = [], ""
+    for number, text in numbered if path.suffix == ".h" and "testing" not in path.parts else []:
+        if text.startswith("namespace "):
+            namespace = text
+        if (found := TYPE_DEFINITION.match(text)) and (first := known.setdefault((namespace, found[1]), path)) != path:
+            findings.append(Finding(path, number, f"{first} also defines {found[1]} in this namespace"))
+    return findings
+
+
 def programs_run(root, path):
     with (root / path).open("rb") as file:
         is_program = file.read(2) == b"#!"
@@ -109,14 +121,14 @@ def programs_run(root, path):
 
 
 def check(root):
-    findings = []
+    findings, types = [], {}
     sources = [path for path in files(root, ".h", ".cc", ".py", ".md", ".txt", ".cmake", ".java", ".sh", "dev", "run")
                if not str(path).startswith("compat-tests/tidy/")]
     for path in sources:
         numbered = lines(root, path)
         for rule in (size_and_name, header_guard, namespaces, line_rules, tests_assert):
             findings += rule(path, numbered)
-        findings += programs_run(pathlib.Path(root), path)
+        findings += programs_run(pathlib.Path(root), path) + repeated_types(path, numbered, types)
     return findings, len(sources)
 
 
