@@ -4,12 +4,13 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import tempfile
 import unittest
 
 import confluent_kafka
 
-from harness import partition_calls
+from harness import log_dirs, partition_calls
 from harness.broker import Broker, eventually, run
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
@@ -172,6 +173,42 @@ class RemoteReads(unittest.TestCase):
         (self.bucket / stored).write_bytes(content)
         eventually(lambda: fetch()[1], "the records")
         self.assertEqual(self.consume("t", 3), list("012"))
+
+    def test_the_remote_records_outlast_a_move_and_the_loss_of_a_directory(self):
+        first, second = self.settings["log.dirs"], self.bucket.with_name("second")
+        self.settings["log.dirs"] = f"{first},{second}"
+        self.restart()
+        self.session.create("t", configs=TIERED)
+        for number, directory in enumerate((second, first, second)):
+            self.write(number, number + 1)
+            log_dirs.move(self.broker.port, ("t", 0), directory)
+        await_remote_only(self.broker.port, "t")
+        self.broker.kill()
+        shutil.rmtree(second)
+        self.start()
+        self.restart({"log.dirs.lost": log_dirs.missing_id(self.broker)})
+        eventually(lambda: self.special_offsets()[:2] == (0, 3), "the log to continue the remote records")
+        self.write(3, 4)
+        await_remote_only(self.broker.port, "t")
+        self.assertEqual(self.consume("t", 4), list("0123"))
+
+    def test_a_backup_of_the_directory_does_not_change_the_later_uploads(self):
+        def partition_files():
+            return {path for path in bucket_files(self.bucket) if path.suffix in (".records", ".manifest")}
+
+        self.session.create("t", configs=TIERED)
+        self.write(0, 1)
+        await_remote_only(self.broker.port, "t")
+        self.broker.kill()
+        backup = shutil.copytree(self.settings["log.dirs"], self.bucket.with_name("backup"), ignore=shutil.ignore_patterns("reserve"))
+        self.start()
+        self.write(1, 2)
+        await_remote_only(self.broker.port, "t")
+        uploaded = partition_files()
+        self.restart({"log.dirs": backup})
+        self.write(1, 2)
+        eventually(lambda: scrape(self.broker).value("braid_remote_foreign_writers") > 0, "the conflict in the metrics")
+        self.assertEqual(partition_files(), uploaded)
 
 
 if __name__ == "__main__":

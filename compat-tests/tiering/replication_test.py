@@ -13,7 +13,7 @@ from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
 from harness.http_pages import Page
 from harness.records_on_the_wire import record_batch
-from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, special_offsets, tiering_settings
 from harness.transaction_calls import Producer, Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
@@ -79,8 +79,8 @@ class Replicas(TieringCase):
             committed.send("t", "b")
             unfinished.send("t", "lost")
             committed.end(True)
-            eventually(lambda: any(f"-{2:020}-" in path.name for path in bucket_files(self.bucket)), "the upload up to the open transaction")
-            eventually(lambda: Page(leader.http_get("/metrics")).value("braid_remote_upload_lag_seconds", topic="t") == 0, "its commit")
+            session = self.session(leader)
+            eventually(lambda: special_offsets(session, "t")[3] == 1, "the upload up to the open transaction")
 
             leader.kill()
             follower.start()
