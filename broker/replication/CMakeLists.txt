@@ -9,7 +9,7 @@ if(BRAID_TESTS)
   list(FILTER tiering EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   braid_program(replication_simulation
     SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc
-      ${tiering} ../tiering/format/object_index.cc ../tiering/store/object_store.cc ../testing/memory_object_store.cc
+      ${tiering} ../tiering/format/object_index.cc ../tiering/store/object_checks.cc ../tiering/store/object_store.cc ../testing/memory_object_store.cc
     DEPS braid_replication fmt::fmt)
   # The linker sends the calls of each safety rule through testing/broken_rules.cc.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS testing/broken_rules.cc)

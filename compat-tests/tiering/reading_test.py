@@ -22,7 +22,7 @@ from harness.transaction_calls import Producer, Session
 
 SETTINGS = {"storage.layout": os.environ.get("BRAID_LAYOUT", "commitlog"), "http.listener": "127.0.0.1:0", "offsets.topic.num.partitions": 1,
             "share.coordinator.state.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
-HOLD_UPLOADS = {"remote.upload.ms": 3_600_000, "local.retention.bytes": -2}
+HOLD_UPLOADS = {"remote.upload.ms": 10 ** 15, "local.retention.bytes": -2}  # after a restart, the wait counts from the old timestamps
 ACCEPT, REJECT = 1, 3
 CORRUPT_MESSAGE, KAFKA_STORAGE_ERROR = 2, 56
 
