@@ -105,7 +105,7 @@ TEST_F(RemoteAdminTest, ATopicComesBackWithItsRecordsConfigurationViewsAndOffset
     for (const std::string& key : source.bucket().keys(cluster_folder(source_id()) + "AAAA"))
       if (auto content = source.bucket().find(key)) store.bucket().set(key, *std::move(content));
     const auto catalogs = load_catalogs(store, cluster_folder(source_id()), CatalogParts::kTopicsAndOffsets);
-    return catalogs.value().at(0).groups.size() == 2;
+    return catalogs->at(0).groups.size() == 2;
   }));
   source.idle();
   copy_bucket();

@@ -73,7 +73,7 @@ class World final : public ObjectStore, public JobCluster {
     ASSERT_EQ(report->problems, std::vector<std::string>());
     ASSERT_NE(state_.image()->find("t"), nullptr);
     check_topic_is_whole();
-    EXPECT_TRUE(RestoreJournal(store_, "target").load_entries().value().empty());
+    EXPECT_TRUE(RestoreJournal(store_, "target").load_entries()->empty());
     purge();
     const std::string& kept = state_.image()->find("t")->settings->remote->folder;
     for (const std::string& key : store_.bucket().keys("target/"))
@@ -158,9 +158,9 @@ class World final : public ObjectStore, public JobCluster {
 
   void expire_in_source() {
     const std::string folder = partition_folder(source_.folder, 0);
-    const UploadId last = newest_manifest(store_, folder)().value();
+    const UploadId last = *newest_manifest(store_, folder)();
     const UploadId next{last.sequence + 1, last.leader_epoch, kRestoreWriter, random_(), last.time_ms + 1};
-    ManifestBuilder builder(store_, folder, *load_manifest(store_, manifest_key(folder, last)).value(), next);
+    ManifestBuilder builder(store_, folder, **load_manifest(store_, manifest_key(folder, last)), next);
     source_start_ = std::min(source_start_ + 1 + static_cast<std::int64_t>(random_() % 9), kRecords);
     protocol::check(builder.raise_start(storage::Offset{source_start_}).has_value() && builder.store().has_value(),
                     "the source stores a manifest");
@@ -176,7 +176,7 @@ class World final : public ObjectStore, public JobCluster {
     TieringDecision decision(*before, 0);
     for (const auto& ended : before->tiering->ended) {
       const BucketPlace place{store_, generation_folder("target", ended->topic, ended->generation), {}};
-      ASSERT_TRUE(run_purge(place, ended->sequence_max).value().suspects.empty());
+      ASSERT_TRUE(run_purge(place, ended->sequence_max)->suspects.empty());
       decision.purged(*ended);
     }
     apply(decision.records());
@@ -190,7 +190,7 @@ class World final : public ObjectStore, public JobCluster {
     EXPECT_EQ(remote_state_of(*topic, 0).end.value, kRecords);
     EXPECT_EQ(remote_state_of(*topic, 1).end.value, 2);
     EXPECT_EQ(remote_state_of(*topic, 2).end.value, 0);
-    EXPECT_EQ(run(verify_topics, "").value().problems, std::vector<std::string>());
+    EXPECT_EQ(run(verify_topics, "")->problems, std::vector<std::string>());
   }
 
   const Source& source_;

@@ -41,7 +41,7 @@ class CatalogTest : public testing::Test {
   ObjectResult<std::vector<Catalog>> load() {
     return load_catalogs(store, cluster_folder("c/1"), CatalogParts::kTopicsAndOffsets);
   }
-  std::int64_t loaded_offset() { return load().value().at(0).groups.at(0).offsets.at(0).offset; }
+  std::int64_t loaded_offset() { return load()->at(0).groups.at(0).offsets.at(0).offset; }
 
   MemoryObjectStore store;
 };
@@ -98,13 +98,13 @@ TEST_F(CatalogTest, AnEmptySectionIsStoredOnlyToReplaceAnother) {
   EXPECT_EQ(store.bucket().keys().size(), 1U);
   ASSERT_TRUE(save(offsets_section(5, 0)).has_value());
   ASSERT_TRUE(save(empty).has_value());
-  EXPECT_TRUE(load().value().at(0).groups.empty());
+  EXPECT_TRUE(load()->at(0).groups.empty());
 }
 
 TEST_F(CatalogTest, AClusterIdThatIsUsedAgainHasTwoCatalogs) {
   save_topics("old", 1);
   save_topics("new", 2, kSecond);
-  const std::vector<Catalog> catalogs = load().value();
+  const std::vector<Catalog> catalogs = *load();
   ASSERT_EQ(catalogs.size(), 2U);
   EXPECT_EQ(catalogs[0].saved, topics_named("new"));
   EXPECT_EQ(catalogs[1].saved, topics_named("old"));
@@ -115,7 +115,7 @@ TEST_F(CatalogTest, DamageNamesItsKeyAndDamagedOffsetsLeaveTheTopicsReadable) {
   ASSERT_TRUE(save(offsets_section(5, 0)).has_value());
   const std::vector<std::string> keys = store.bucket().keys();
   store.bucket().damage(keys.at(0), 8);
-  EXPECT_NE(load().value().at(0).unreadable_offsets.at(0).find(keys[0]), std::string::npos);
+  EXPECT_NE(load()->at(0).unreadable_offsets.at(0).find(keys[0]), std::string::npos);
   store.bucket().damage(keys.at(1), 8);
   EXPECT_EQ(load().error().key, keys[1]);
 }
