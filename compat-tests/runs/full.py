@@ -140,6 +140,7 @@ PARTS = {
     "tiering simulation": lambda: [step("simulated clusters with a bucket", str(RELEASE / "replication_simulation"), "run-tiered", "5000",
                                         summary=seed_and_counts)],
     "tiering beside Kafka": lambda: script("validation and special offsets of tiered topics, beside Apache Kafka", "tiering/kafka_test.py"),
+    "restores": lambda: script("restores from a bucket, also after an interruption", "tiering/restore_test.py"),
     "tiered replicas": lambda: script("tiered topics over elections and a restore of the metadata", "tiering/replication_test.py"),
     "directory simulation": lambda: random_test("simulated data directories", "broker/directory_simulation_test", "*"),
     "soak": lambda: script("every feature at once, under faults for 30 minutes", "history/soak_test.py"),

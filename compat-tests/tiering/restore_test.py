@@ -8,6 +8,7 @@ that introduces its format:
 
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import signal
@@ -24,9 +25,10 @@ from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.server_process import HOST, clean_environment
-from harness.tiered_topics import TIERED, bucket_files, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
 from harness.transaction_calls import GROUP, Producer, Session
 
+FULL = bool(os.environ.get("BRAID_FULL"))
 FIXTURES = pathlib.Path(__file__).with_name("fixtures")
 SOURCE = "old-cluster"
 SMALL = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
@@ -159,6 +161,7 @@ class Restore(unittest.TestCase):
                 self.expect_restore(broker.port)
                 self.expect_clients_to_continue(broker.port)
 
+    @unittest.skipUnless(FULL, "it waits for the first line of progress")
     def test_an_interrupted_restore_shows_progress_and_continues(self):
         self.extract()
         last = max(path for path in bucket_files(self.bucket) if path.suffix == ".records")
@@ -183,6 +186,32 @@ class Restore(unittest.TestCase):
             self.assertEqual({path: path.stat().st_ino for path in copies}, copies)
             self.assertEqual(remote(broker.port, "list")[1]["unfinished_restores"], [])
 
+    def test_a_broker_on_a_backup_keeps_the_later_topics_restorable_until_adoption(self):
+        data, backup = self.bucket.with_name("data"), self.bucket.with_name("backup")
+
+        def uploaded(port):
+            return {each["topic"] for each in remote(port, "list", "--from", SOURCE)[1].get("partitions", ()) if each["end_offset"]}
+
+        def add_topic(port, name):
+            self.assertEqual((Admin(port).create(name, configs=TIERED), Admin(port).produce(name)), (0, {0}))
+            eventually(lambda: name in uploaded(port), "the upload")
+
+        with Broker(self.settings | {"log.dirs": data, "cluster.id": SOURCE}) as broker:
+            add_topic(broker.port, "early")
+            await_remote_only(broker.port, "early")
+            broker.process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED)
+            subprocess.run(["cp", "-a", "--sparse=always", data, backup], check=True)
+            broker.process.send_signal(signal.SIGCONT)
+            add_topic(broker.port, "late")
+        with Broker(self.settings | {"log.dirs": backup}) as broker:
+            eventually(lambda: "braid remote adopt" in broker.log(), "the conflict")
+            self.assertEqual(uploaded(broker.port), {"early", "late"})
+            code, report = remote(broker.port, "adopt")
+            self.assertEqual((code, len(report["adopted_writers"])), (0, 1))
+            add_topic(broker.port, "new")
+            self.assertEqual(uploaded(broker.port), {"early", "new"})
+
     def test_failures_have_an_exit_code_and_name_their_cause(self):
         self.extract()
         damaged = max(path for path in bucket_files(self.bucket) if path.suffix == ".records")
@@ -195,6 +224,7 @@ class Restore(unittest.TestCase):
             code, report = remote(broker.port, "restore", "--from", SOURCE, "--all", "--abandon")
             self.assertEqual((code, [each["topic"] for each in report["abandoned"]]), (0, ["payments"]))
             eventually(lambda: bucket_files(self.bucket) == bucket_files(self.bucket / SOURCE), "the copies to be deleted")
+            self.assertIn("with the id '-random'", remote(broker.port, "list", "--from", "-random")[1]["error"])
             for arguments in (("restore", "--all"), ("restore", "--from", SOURCE), ("restore", "--from", SOURCE, "--all", "t"), ("list", "t")):
                 self.assertEqual(remote(broker.port, *arguments)[0], 2, arguments)
         with Broker({"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"} | self.settings) as broker:

@@ -12,6 +12,8 @@
 #include "broker/metadata/replica_assignment.h"
 #include "broker/mirror/topics/topic_configs.h"
 #include "broker/runtime/spawn.h"
+#include "broker/tiering/catalog/limits.h"
+#include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/service/limits.h"
 
 namespace braid::broker {
@@ -61,6 +63,45 @@ std::int64_t offsets_save_interval_ms(const MetadataImage& image) {
   std::int64_t interval_ms = kOffsetsSaveIntervalMsMax;
   for (const auto& topic : image.tiered) interval_ms = std::min(interval_ms, topic->settings->tiering->upload_ms);
   return interval_ms;
+}
+
+/// Whether a catalog has a topic that the metadata has never heard of, and that has objects. This happens if the broker
+/// runs on a backup of its data directory, and replacing the catalog would make that topic unreachable.
+ObjectResult<bool> has_unknown_topic(ObjectStore& store, const CatalogFile& file, const MetadataImage& image) {
+  TRY(const protocol::Bytes bytes, get_object(store, file.key, kCatalogSectionBytesMax));
+  const SavedTopics saved = decode_saved_topics(bytes).value_or(SavedTopics());
+  for (const SavedTopic& each : saved.topics) {
+    const TopicImage* const topic = image.find(each.id);
+    const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
+    if (each.generation.unset() || (remote != nullptr && remote->generation == each.generation) ||
+        image.tiering->ended.find(each.generation) != nullptr)
+      continue;
+    TRY(const ObjectPage page, store.list({.prefix = generation_folder(saved.cluster_id, each.id, each.generation)}));
+    if (!page.objects.empty()) return true;
+  }
+  return false;
+}
+
+/// The files that a round may replace, unless another writer's work would be lost.
+struct CatalogSurvey {
+  std::vector<CatalogFile> listed = {};
+  std::vector<UploadId> suspects = {};
+};
+
+ObjectResult<CatalogSurvey> survey_catalog(ObjectStore& store, const std::string& folder, const MetadataImage& image,
+                                           const CatalogSection& first) {
+  CatalogSurvey survey;
+  TRY(survey.listed, list_catalog(store, folder));
+  survey.suspects = find_catalog_suspects(survey.listed, image.tiering->writers);
+  const auto topics = std::ranges::find(survey.listed, kTopicsSection, &CatalogFile::section);
+  if (first.section != kTopicsSection || topics == survey.listed.end() || topics->upload.writer == first.upload.writer)
+    return survey;
+  TRY(const bool is_ahead, has_unknown_topic(store, *topics, image));
+  // No committed manifest explains this sequence, so the writer counts as foreign until it is adopted.
+  UploadId ahead = topics->upload;
+  ahead.sequence = INT64_MAX;
+  if (is_ahead && survey.suspects.empty()) survey.suspects = find_suspects({&ahead, 1}, {}, image.tiering->writers);
+  return survey;
 }
 
 std::size_t hash_of_section(protocol::ByteView content) {
@@ -159,23 +200,21 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
            saves_topics(*latest) == saves_topics(image) && std::ranges::none_of(round.logs, &GroupLog::has_resigned);
   };
   TaskControl control;
-  ObjectResult<std::vector<CatalogFile>> listed;
-  const TieringContext::Work list = [&] { listed = list_catalog(*context_.store, folder); };
-  co_await context_.run(control, list);
+  ObjectResult<CatalogSurvey> survey;
+  const TieringContext::Work look = [&] {
+    survey = survey_catalog(*context_.store, folder, image, round.sections.front());
+  };
+  co_await context_.run(control, look);
   ObjectResult<> stored;
-  if (listed.has_value()) {
-    std::vector<UploadId> suspects = find_catalog_suspects(*listed, context_.metadata.image()->tiering->writers);
-    if (!suspects.empty()) {
-      co_await report_suspects(std::move(suspects));
-      co_return false;
-    }
-    if (!is_still_owned()) co_return false;
+  if (survey.has_value()) {
+    if (!survey->suspects.empty()) co_await report_suspects(survey->suspects);
+    if (!survey->suspects.empty() || !is_still_owned()) co_return false;
     const TieringContext::Work save = [&] {
-      stored = save_catalog_sections(*context_.store, folder, *listed, round.sections);
+      stored = save_catalog_sections(*context_.store, folder, survey->listed, round.sections);
     };
     co_await context_.run(control, save);
   } else {
-    stored = listed.error();
+    stored = survey.error();
   }
   if (stored.has_error()) {
     context_.health.failed(StoreActivity::kCatalog, stored.error());
