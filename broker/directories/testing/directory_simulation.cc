@@ -21,6 +21,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/replication/service/side_files.h"
 #include "broker/testing/test_requests.h"
+#include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
 #include "storage/limits.h"
 
@@ -45,6 +46,22 @@ bool tree_contains(storage::FileSystem& files, const std::string& path, std::str
   std::string content(*(*file)->size(), '\0');
   return (*file)->read(0, std::as_writable_bytes(std::span(content))).has_value() &&
          content.find(text) != std::string::npos;
+}
+
+/// A read may return fewer batches than its limit allows, so this reads until the end of the log.
+bool stores_batch(storage::LogStore& store, storage::PartitionId stored, const NamedPartition& partition,
+                  std::uint64_t serial) {
+  const storage::PartitionView view = store.view(stored);
+  const auto is_wanted = [&](protocol::ByteView batch) { return serial_in(batch, partition) == serial; };
+  for (storage::Offset from = view.start; from < view.end;) {
+    const auto plan = store.plan_read(stored, {from, view.end, std::size_t{64} << 20});
+    if (plan.has_error()) return false;
+    const auto read = store.read(*plan);
+    if (read.has_error() || read->batches.empty()) return false;
+    if (std::ranges::any_of(read->batches, is_wanted)) return true;
+    from = storage::Offset{protocol::RecordBatch(read->batches.back()).last_offset() + 1};
+  }
+  return false;
 }
 
 /// One run: episodes of load with a fault in the middle, each followed by an audit of the idle broker.
@@ -175,11 +192,7 @@ class DirectorySimulation {
         const storage::PartitionView view = store.view(stored);
         const Partition* const served = node.registry.find(view.topic, view.queue.value);
         if (view.name != partition.topic || (served != nullptr && &served->store() == directory.store)) continue;
-        const auto plan = store.plan_read(stored, {view.start, view.end, std::size_t{64} << 20});
-        if (plan.has_error()) continue;
-        const auto read = store.read(*plan);
-        const auto is_wanted = [&](protocol::ByteView batch) { return serial_in(batch, partition) == serial; };
-        if (read.has_value() && std::ranges::any_of(read->batches, is_wanted)) return true;
+        if (stores_batch(store, stored, partition, serial)) return true;
       }
     }
     return false;
