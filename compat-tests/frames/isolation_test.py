@@ -1,6 +1,8 @@
 """One client cannot harm the others: not by multiplying a small request, by invalid text, or by abandoning a connection."""
 
+import contextlib
 import resource
+import signal
 import struct
 import unittest
 
@@ -44,8 +46,11 @@ class PartitionLimits(unittest.TestCase):
     def test_running_out_of_memory_is_reported(self):
         with Broker({"max.broker.partitions": "200000"}) as broker, Client(broker.port) as client:
             resource.prlimit(broker.process.pid, resource.RLIMIT_AS, (MIB, MIB))
-            client.send(create_topics({"a": 100_000, "b": 100_000}))
-            self.assertEqual(broker.wait(), 1)
+            with contextlib.suppress(ConnectionError):  # any allocation ends the broker, so it may be gone already
+                client.send(create_topics({"a": 100_000, "b": 100_000}))
+            status = broker.wait()
+            # glibc aborts by itself if it is the first to lack memory, which happens when a thread first uses a thread_local object.
+            self.assertEqual(status, -signal.SIGABRT if "Fatal glibc error" in broker.log() else 1, broker.log())
             self.assertIn("out of memory", broker.log())
 
 

@@ -146,6 +146,22 @@ bool colours_wanted() {
   std::_Exit(kExitFailure);
 }
 
+/// Asio and the compression libraries allocate without `new`, so their failures arrive as an uncaught std::bad_alloc.
+void install_out_of_memory_handlers() {
+  static const std::terminate_handler default_handler = std::get_terminate();
+  std::set_new_handler(exit_out_of_memory);
+  std::set_terminate([] {
+    try {
+      if (const std::exception_ptr uncaught = std::current_exception()) std::rethrow_exception(uncaught);
+    } catch (const std::bad_alloc&) {
+      exit_out_of_memory();
+    } catch (...) {
+      default_handler();  // prints the exception and aborts
+    }
+    default_handler();
+  });
+}
+
 int run_broker(BrokerSettings settings, const Config& config, Authentication& authentication,
                const protocol::Clock& clock) {
   std::string problem;
@@ -239,7 +255,7 @@ int prepare_and_act(const ServeOptions& options) {
 int serve(const ServeOptions& options) {
   LargeBlockPool::install();
   ::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytesMin);  // where it can't be had, more memory is kept
-  std::set_new_handler(exit_out_of_memory);
+  install_out_of_memory_handlers();
   start_logging(options.log_format, options.log_level, colours_wanted());
   const int exit_code = prepare_and_act(options);
   finish_logging();
