@@ -78,8 +78,10 @@ class Recipe(unittest.TestCase):
         self.assertEqual(done.stdout.splitlines(), re.findall(r"It prints `(.*?)`", PAGE), done.stderr[-3000:])
 
     def test_a_record_is_read_with_its_schema_also_after_a_crash(self) -> None:
-        broker = self.enterContext(Broker(SETTINGS))
-        registry = Registry(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "registry"), broker.port)
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+        settings = {**SETTINGS, "log.dirs": directory / "broker"}
+        broker = self.enterContext(Broker(settings))
+        registry = Registry(directory / "registry", broker.port)
         self.addCleanup(registry.close)
         registry.start()
         self.run_program(registry)
@@ -87,7 +89,7 @@ class Recipe(unittest.TestCase):
 
         registry.kill()
         broker.kill()
-        broker.start()
+        broker = self.enterContext(Broker(settings))
         registry.ports["9092"] = broker.port
         registry.start()
         self.assertEqual(registry.get("subjects/orders-value/versions/latest"), registered)
