@@ -79,16 +79,17 @@ def write_records(server):
     output("kcat", "-P", "-b", server, "-t", "orders", "-X", "acks=all", "-X", "enable.idempotence=true", text="record\n" * 10)
 
 
-class Files(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        with fetched.folder("schemas", HERE / "requirements.txt") as (place, stale):
-            cls.tools = place / "environment/bin"
-            if stale:
-                fetched.run([sys.executable, "-m", "venv", "--clear", place / "environment"])
-                fetched.run([cls.tools / "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile", "--only-binary", ":all:",
-                             "-r", HERE / "requirements.txt"])
+def setUpModule():
+    """Installs the validators first, because the cluster tests move this process into a network namespace without a route to a registry."""
+    with fetched.folder("schemas", HERE / "requirements.txt") as (place, stale):
+        Files.tools = place / "environment/bin"
+        if stale:
+            fetched.run([sys.executable, "-m", "venv", "--clear", place / "environment"])
+            fetched.run([Files.tools / "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile", "--only-binary", ":all:",
+                         "-r", HERE / "requirements.txt"])
 
+
+class Files(unittest.TestCase):
     def expect_valid(self, command, file, key):
         """The same file with a misspelt key must be refused."""
         output(*command, file)
