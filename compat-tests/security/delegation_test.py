@@ -87,7 +87,7 @@ class SingleBroker(unittest.TestCase):
             first, second = create(broker.port), create(broker.port)
             with TokenClient(broker.port, "ann") as ann:
                 self.assertEqual(ann.call("create_delegation_token", 3)["error_code"], POLICY_VIOLATION)
-            broker.logged("delegation.token.max.count is reached; User:ann has requested 2 of the 2 tokens")
+            broker.logged("delegation.token.max.count is reached; User:ann owns 2 of the 2 tokens")
             expire(broker.port, first, 0)
             eventually(lambda: listed(broker.port) == [second["token_id"]], "the removal of the expired token")
             create(broker.port)
@@ -112,6 +112,17 @@ class SingleBroker(unittest.TestCase):
             eventually(lambda: not brief.is_served(), "the end of the session")
             broker.logged("the SASL session of User:ann expired")
 
+    def test_an_acl_allows_tokens_for_another_owner(self):
+        as_admin = AS_ANN | {"sasl.jaas.config": f'{PLAIN_MODULE} username=admin password="{password_of("admin")}";'}
+        with Broker(SETTINGS) as broker:
+            for owner, is_effective in (("bob", False), ("User:bob", True)):
+                granted = braid(broker.port, as_admin, "acl", "create", "--user", "ann", "--operation", "CreateTokens", "--token-owner", owner)
+                self.assertEqual(granted.returncode, 0, granted.stderr)
+                self.assertEqual("write User:bob" in granted.stdout + granted.stderr, not is_effective)
+                created = braid(broker.port, AS_ANN, "token", "create", "--owner", "bob")
+                self.assertEqual(created.returncode == 0, is_effective, created.stderr)
+            self.assertEqual([json.loads(created.stdout)[role] for role in ("owner", "requester")], ["User:bob", "User:ann"])
+
     def test_only_authenticated_clients_get_tokens(self):
         with SecureBroker({KEY: SECRET, "ssl.client.auth": "requested"}) as broker:
             for listener, context, expected in (("PLAINTEXT", None, (NOT_ALLOWED, "ANONYMOUS")), ("SSL", client_context(), (NOT_ALLOWED, "ANONYMOUS")),
@@ -125,14 +136,16 @@ class SingleBroker(unittest.TestCase):
 
     @full
     def test_a_mirror_logs_in_with_a_token(self):
-        with Broker(SETTINGS) as source:
+        with Broker(SETTINGS | {"delegation.token.max.lifetime.ms": 2_592_000_000}) as source:
             ask(source.port, "create_topics", 7, "admin", topics=[new_topic("orders")])
             token = create(source.port, user="admin")
             login = {f"mirror.{key}": value for key, value in with_token(token["token_id"], token_password(token)).items()}
             with Broker(login | {"mirror.bootstrap.servers": f"127.0.0.1:{source.port}"}) as mirror:
                 address = f"127.0.0.1:{mirror.port}"
                 eventually(lambda: "orders" in run("topic", "list", "-b", address).stdout, "the mirrored topic")
-                self.assertIn("The source issues delegation tokens", run("mirror", "check", "-b", address).stdout)
+                findings = run("mirror", "check", "-b", address).stdout
+                self.assertIn("The source issues delegation tokens", findings)
+                self.assertIn("delegation.token.max.lifetime.ms", findings)
 
 
 class ThreeBrokers(unittest.TestCase):
@@ -192,8 +205,8 @@ class ThreeBrokers(unittest.TestCase):
         create(self.ports[0], max_lifetime_ms=1)
         token = create(self.ports[1])
         eventually(lambda: [listed(port) for port in self.ports] == [[token["token_id"]]] * 3, "the removal of the expired token")
-        case = {"topic": "t", "address": cluster.bootstrap, "protocol": "SASL_PLAINTEXT", "mechanism": SCRAM[0], "user": f'"{token["token_id"]}"',
-                "secret": f'"{token_password(token)}" tokenauth=true', "authority": str(AUTHORITY.certificate_file), "store": "", "seconds": 18}
+        case = {"topic": "t", "address": cluster.bootstrap, "protocol": "SASL_PLAINTEXT", "mechanism": SCRAM[0], "user": token["token_id"],
+                "secret": token_password(token), "is_token": True, "authority": str(AUTHORITY.certificate_file), "store": "", "seconds": 18}
         probe = kafka.java(pathlib.Path(__file__).with_name("probes") / "Probe.java")
         done = subprocess.run(probe, input=json.dumps([case]), capture_output=True, text=True, timeout=800, check=False)
         self.assertIn("result: t\n", done.stdout, done.stderr[-2000:])

@@ -108,11 +108,13 @@ void add_groups(const SourceInventory& source, const LocalInventory& local, std:
 
 /// Whether applications notice the key, unlike those for a broker's threads, files and addresses.
 bool concerns_clients(std::string_view key) {
-  constexpr std::array<std::string_view, 13> kKeys = {kOpenAccessKey,
+  constexpr std::array<std::string_view, 15> kKeys = {kOpenAccessKey,
                                                       "auto.create.topics.enable",
                                                       "connections.max.idle.ms",
                                                       "connections.max.reauth.ms",
                                                       "default.replication.factor",
+                                                      "delegation.token.expiry.time.ms",
+                                                      "delegation.token.max.lifetime.ms",
                                                       "delete.topic.enable",
                                                       "num.partitions",
                                                       "offset.metadata.max.bytes",

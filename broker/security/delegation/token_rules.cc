@@ -42,12 +42,27 @@ TokenChange with_expiry(DelegationToken token, std::int64_t expiry_ms) {
   return {.token = std::move(token)};
 }
 
+bool has_too_many_names(const DelegationToken& token) {
+  if (token.renewers.size() > kTokenRenewersMax) return true;
+  std::size_t name_bytes = 0;
+  for (const std::string_view principal : principals_of(token)) name_bytes += principal.size();
+  return name_bytes > kTokenPrincipalBytesMax;
+}
+
 std::string describe_limit(const DelegationTokens& tokens) {
   std::map<std::string_view, std::size_t> counts;
-  for (const auto& token : tokens) ++counts[token->requester];
+  for (const auto& token : tokens) ++counts[token->owner];
   const auto most = std::ranges::max_element(counts, {}, [](const auto& each) { return each.second; });
-  return fmt::format("delegation.token.max.count is reached; {} has requested {} of the {} tokens",
-                     excerpt(most->first), most->second, tokens.size());
+  return fmt::format("delegation.token.max.count is reached; {} owns {} of the {} tokens", excerpt(most->first),
+                     most->second, tokens.size());
+}
+
+std::size_t count_live_tokens(const DelegationTokens& tokens, std::string_view owner, protocol::WallTime now) {
+  std::size_t count = 0;
+  for (const auto& token : tokens) {
+    if (token->owner == owner && !token->has_expired(now)) ++count;
+  }
+  return count;
 }
 
 }  // namespace token_rules
@@ -64,17 +79,22 @@ TokenChange decide_token_creation(const DelegationTokens& tokens, const TokenSet
   using protocol::ErrorCode;
   // A login gives the principal User:NAME, so the right to create tokens for Group:NAME must not lead to one.
   if (!token.owner.starts_with(token_rules::kUserPrefix)) return token_rules::refuse(ErrorCode::kInvalidPrincipalType);
-  std::size_t name_bytes = 0;
-  for (const std::string_view principal : principals_of(token)) name_bytes += principal.size();
-  if (name_bytes > kTokenPrincipalBytesMax)
-    return token_rules::refuse(
-        ErrorCode::kPolicyViolation,
-        fmt::format("the names of the owner, requester and renewers exceed {} bytes", kTokenPrincipalBytesMax));
+  if (token_rules::has_too_many_names(token))
+    return token_rules::refuse(ErrorCode::kPolicyViolation,
+                               fmt::format("a token can have {} renewers, and {} bytes of principal names",
+                                           kTokenRenewersMax, kTokenPrincipalBytesMax));
 
+  const std::size_t unreserved = settings.count_max - settings.count_max / kTokenReserveDivisor;
   std::vector<std::string> expired;
-  if (tokens.size() >= settings.count_max) expired = find_expired_tokens(tokens, now);
-  if (tokens.size() - expired.size() >= settings.count_max)
+  if (tokens.size() >= unreserved) expired = find_expired_tokens(tokens, now);
+  const std::size_t kept = tokens.size() - expired.size();
+  if (kept >= settings.count_max)
     return token_rules::refuse(ErrorCode::kPolicyViolation, token_rules::describe_limit(tokens));
+  const std::size_t owned = kept >= unreserved ? token_rules::count_live_tokens(tokens, token.owner, now) : 0;
+  if (owned >= kTokensPerOwnerInReserveMax)
+    return token_rules::refuse(ErrorCode::kPolicyViolation,
+                               fmt::format("delegation.token.max.count is almost reached; {} owns {} of the {} tokens",
+                                           excerpt(token.owner), owned, kept));
 
   token.issue_ms = now.milliseconds;
   token.max_ms = token_rules::after(now, token_rules::within(lifetime_ms, settings.lifetime_ms_max));

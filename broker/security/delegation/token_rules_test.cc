@@ -137,9 +137,26 @@ TEST_F(DelegationTokenRules, TheOwnerMustBeAUserAndTheNamesAreBounded) {
   token.owner = "Group:admin";
   EXPECT_EQ(apply(decide_token_creation(tokens_, settings_, token, -1, {})), ErrorCode::kInvalidPrincipalType);
   token = draft("a");
-  token.renewers.assign(kTokenPrincipalBytesMax / 5, "User:");
+  token.renewers.assign(kTokenRenewersMax + 1, "User:");
+  EXPECT_EQ(apply(decide_token_creation(tokens_, settings_, token, -1, {})), ErrorCode::kPolicyViolation);
+  token.renewers.assign(1, std::string(kTokenPrincipalBytesMax, 'x'));
   EXPECT_EQ(apply(decide_token_creation(tokens_, settings_, token, -1, {})), ErrorCode::kPolicyViolation);
   EXPECT_EQ(tokens_.size(), 0U);
+}
+
+TEST_F(DelegationTokenRules, OneOwnerCannotTakeAllTokens) {
+  settings_.count_max = 200;
+  const auto create_all = [&](const std::string& owner) {
+    for (std::size_t count = 0;; ++count) {
+      DelegationToken token = draft(owner + std::to_string(count));
+      token.owner = owner;
+      if (apply(decide_token_creation(tokens_, settings_, token, -1, {})) != ErrorCode::kNone) return count;
+    }
+  };
+  EXPECT_EQ(create_all("User:looping"), 180U);
+  EXPECT_EQ(create_all("User:second"), 10U);
+  EXPECT_EQ(create_all("User:third"), 10U);
+  EXPECT_EQ(create_all("User:fourth"), 0U);
 }
 
 TEST_F(DelegationTokenRules, ExpiredTokensAreFoundInBoundedBatches) {

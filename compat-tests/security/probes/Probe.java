@@ -66,7 +66,8 @@ public final class Probe {
           .formatted(given.get("user"), given.get("secret")));
     } else {
       String module = SECURITY + (mechanism.equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule");
-      settings.put("sasl.jaas.config", "%s required username=%s password=%s;".formatted(module, given.get("user"), given.get("secret")));
+      String token = given.has("is_token") ? " tokenauth=true" : "";
+      settings.put("sasl.jaas.config", "%s required username=%s password=%s%s;".formatted(module, given.get("user"), given.get("secret"), token));
     }
     return settings;
   }

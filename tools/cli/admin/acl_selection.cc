@@ -120,6 +120,9 @@ std::string acl_doubt(const Acl& acl) {
         acl.resource_name);
   if (acl.resource_type == ResourceType::kTopic && acl.resource_name.find(',') != std::string_view::npos)
     return fmt::format("{} is one name, which no topic can have; repeat the option for each topic", acl.resource_name);
+  const bool names_owner = acl.resource_type == ResourceType::kUser && acl.pattern_type == PatternType::kLiteral;
+  if (names_owner && !is_wildcard && !acl.resource_name.starts_with("User:"))
+    return fmt::format("the token owner {0} never matches; write User:{0}", acl.resource_name);
   if (!acl.principal.starts_with("User:"))
     return fmt::format("{} matches only with a custom principal builder; other principals begin with User:",
                        acl.principal);
