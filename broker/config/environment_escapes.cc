@@ -61,10 +61,19 @@ bool is_escaped_rule_list(std::string_view value) {
   return proven;
 }
 
+/// No accepted Kerberos principal has a backslash, so a rule that could only match one was written for a properties
+/// file.
+bool has_only_doubled_backslashes(std::string_view value) {
+  for (std::size_t i = value.find('\\'); i < value.size(); i = value.find('\\', i + 2))
+    if (!is_one_of(value, i + 1, "\\")) return false;
+  return true;
+}
+
 bool needs_escapes(const ConfigKey& key, std::string_view value) {
   if (has_continued_line(value) || objection(key, value)) return true;
   if (key.name == "sasl.jaas.config") return is_escaped_jaas(value);
   if (key.name == "ssl.principal.mapping.rules") return is_escaped_rule_list(value);
+  if (key.name == "sasl.kerberos.principal.to.local.rules") return has_only_doubled_backslashes(value);
   if (key.name == "ssl.keystore.key" || key.name.ends_with(".certificate.chain") || key.name.ends_with(".certificates"))
     return value.find("-----\\") != std::string_view::npos;
   return key.name.ends_with("listeners") || key.name == "listener.security.protocol.map" ||

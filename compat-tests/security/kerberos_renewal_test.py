@@ -87,6 +87,16 @@ class Renewal(unittest.TestCase):
             eventually(lambda: source.metric("successful_reauthentication_total", "SASL_PLAINTEXT") > before, "a login without the KDC")
             self.assertEqual(mirror.stop(), 0)
 
+    def test_the_threads_of_the_mirror_share_one_ticket(self):
+        self.start_kdc()
+        source = self.enterContext(source_broker(self.keytab))
+        create_topic(source.port, "copied", 1)
+        self.assertEqual(run("topic", "produce", "copied", "-b", f"127.0.0.1:{source.port}", stdin="record\n").returncode, 0)
+        settings = client(keytab_login(self.users, "alice"), {"bootstrap.servers": f"localhost:{source.ports['SASL_PLAINTEXT']}"})
+        with Broker({f"mirror.{key}": value for key, value in settings.items()}) as mirror:
+            eventually(lambda: "record" in run("topic", "consume", "copied", "-b", f"127.0.0.1:{mirror.port}").stdout, "the record's copy")
+            self.assertEqual(mirror.log().count(OBTAINED), 1)
+
     def test_brokers_start_without_the_kdc_and_connect_when_it_returns(self):
         self.start_kdc()
         self.kdc.kill()
@@ -101,6 +111,23 @@ class Renewal(unittest.TestCase):
                        properties_file(client(keytab_login(self.users, "alice"))))
             self.assertEqual(done.returncode, 0, done.stderr)
             for broker in cluster.brokers.values():
+                broker.logged("stream established")
+
+    @unittest.skipUnless(FULL, "it takes over a minute")
+    def test_brokers_recover_from_an_outage_that_outlasts_their_tickets(self):
+        self.start_kdc(10)
+        with kerberos_cluster(self.keytab, 2, {}) as cluster:
+            self.kdc.kill()
+            for broker in cluster.brokers.values():
+                broker.logged("cannot replace a Kerberos ticket")
+                self.assertIn("Cannot contact any KDC", broker.logged("Kerberos logins fail until a retry succeeds")[0])
+            time.sleep(65)  # a client forgets the service tickets that it has not needed for a minute
+            self.kdc.start()
+            done = run("topic", "create", "both", "--replication-factor", "2", "-b", f"localhost:{cluster.brokers[1].port}", "--command-config",
+                       properties_file(client(keytab_login(self.users, "alice"))))
+            self.assertEqual(done.returncode, 0, done.stderr)
+            for broker in cluster.brokers.values():
+                wait_until(lambda own=broker: own.log().count(OBTAINED) >= 2, "a new ticket")
                 broker.logged("stream established")
 
     @unittest.skipUnless(FULL, "it takes four minutes")

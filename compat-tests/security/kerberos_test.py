@@ -20,7 +20,7 @@ from harness.broker import PATIENCE_SECONDS, Broker, eventually, run
 from harness.certificates import AUTHORITY, FOLDER, file_with, properties_file
 from harness.kdc import BROKER, KRB5_MODULE, REALM, Kdc, keytab_login
 from harness.records_on_the_wire import create_topic
-from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, SecureBroker
+from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, SCRAM_MODULE, SecureBroker
 from harness.server_process import reserve_port
 from harness.wire import frame
 from login_client import AUTHENTICATION_FAILED, METADATA
@@ -73,6 +73,20 @@ def tickets_of_an_hour_ago():
             struct.pack_into(">I", data, at + 8, now + HOUR)
     expired.write_bytes(data)
     return slow, expired
+
+
+def java_probe():
+    return kafka.java(f"-Djava.security.krb5.conf={KDC.profile}", PROBES / "Probe.java")
+
+
+def probe(ports, topic, command, protocol="SASL_PLAINTEXT", seconds=0):
+    """The output of a client that produces and consumes as alice."""
+    create_topic(ports["PLAINTEXT"], topic, 1)
+    case = {"topic": topic, "address": f"localhost:{ports[protocol]}", "protocol": protocol, "mechanism": "GSSAPI", "user": "alice",
+            "secret": str(USERS), "authority": str(AUTHORITY.certificate_file), "store": "", "seconds": seconds}
+    done = subprocess.run(command, input=json.dumps([case]), capture_output=True, text=True, timeout=300, check=False,
+                          env=os.environ | {"KRB5CCNAME": str(KDC.directory / f"{topic}.cache")})
+    return done.stdout + done.stderr[-2000:]
 
 
 class KafkaWithKdc(kafka.Kafka):
@@ -167,20 +181,12 @@ class Logins(unittest.TestCase):
         client.reach_last_message(Initiator(ALICE))
         self.assertFalse(client.is_served())
 
-    def assert_probe_produces_and_consumes(self, topic, command):
-        create_topic(self.ports["PLAINTEXT"], topic, 1)
-        case = {"topic": topic, "address": f"localhost:{self.ports['SASL_PLAINTEXT']}", "protocol": "SASL_PLAINTEXT", "mechanism": "GSSAPI", "user": "alice",
-                "secret": str(USERS), "authority": str(AUTHORITY.certificate_file), "store": "", "seconds": 0}
-        done = subprocess.run(command, input=json.dumps([case]), capture_output=True, text=True, timeout=300, check=False,
-                              env=os.environ | {"KRB5CCNAME": str(KDC.directory / f"{topic}.cache")})
-        self.assertIn(f"result: {topic}\n", done.stdout, done.stderr[-2000:])
-
     def test_librdkafka_logs_in(self):
-        self.assert_probe_produces_and_consumes("librdkafka", [sys.executable, PROBES / "librdkafka.py"])
+        self.assertIn("result: librdkafka\n", probe(self.ports, "librdkafka", [sys.executable, PROBES / "librdkafka.py"]))
 
     @unittest.skipUnless(FULL, "it starts a JVM")
     def test_the_java_client_logs_in(self):
-        self.assert_probe_produces_and_consumes("java", kafka.java(f"-Djava.security.krb5.conf={KDC.profile}", PROBES / "Probe.java"))
+        self.assertIn("result: java\n", probe(self.ports, "java", java_probe()))
 
     def test_the_command_line_logs_in_with_the_files_of_both_clients(self):
         create_topic(self.ports["PLAINTEXT"], "listed", 1)
@@ -258,6 +264,36 @@ class Keytabs(unittest.TestCase):
             os.close(writer)
             with GssapiClient(broker.ports["SASL_PLAINTEXT"]) as client:
                 self.assertEqual(client.log_in_with(Initiator(ALICE, service)), 0)
+
+
+@unittest.skipIf(ON_KAFKA, "the commands are Braid's")
+class Sessions(unittest.TestCase):
+    def test_a_kerberos_user_hands_a_delegation_token_to_a_worker_without_a_ticket(self):
+        jaas_file = file_with(f"KafkaServer {{ {keytab_login(KEYTAB, BROKER)} {SCRAM_MODULE}; }};")
+        tokens = {JAAS: None, "sasl.enabled.mechanisms": "GSSAPI,SCRAM-SHA-512", "delegation.token.secret.key": "hush-key"}
+        with kerberos_broker(tokens, environment={"KAFKA_OPTS": f"-Djava.security.auth.login.config={jaas_file}"}) as broker:
+            def command(login, *arguments):
+                return run(*arguments, "-b", f"localhost:{broker.ports['SASL_PLAINTEXT']}", "--format", "json", "--command-config",
+                           properties_file({"security.protocol": "SASL_PLAINTEXT"} | login))
+
+            for principal, owner, may_create_topics in (("ALICE/admin", "User:alice", True), ("bob", "User:bob", False)):
+                driver = {"sasl.jaas.config": keytab_login(USERS, principal)}
+                token = json.loads(command(driver, "token", "create").stdout)
+                self.assertEqual(token["owner"], owner)
+                worker = {"sasl.mechanism": "SCRAM-SHA-512",
+                          "sasl.jaas.config": f'{SCRAM_MODULE} username="{token["token_id"]}" password="{token["hmac"]}" tokenauth=true;'}
+                self.assertEqual(command(worker, "topic", "list").returncode, 0)
+                self.assertEqual(command(worker, "topic", "create", owner[5:]).returncode == 0, may_create_topics)
+                self.assertNotEqual(command(worker, "token", "create").returncode, 0)
+                self.assertEqual(command(driver, "token", "expire", token["token_id"]).returncode, 0)
+                self.assertIn("cannot log in", command(worker, "topic", "list").stderr)
+
+    @unittest.skipUnless(FULL, "it starts a JVM")
+    def test_the_java_client_renews_its_session_over_tls(self):
+        listeners = {"listeners": "PLAINTEXT://127.0.0.1:0,SASL_SSL://localhost:0", JAAS: None, "sasl.jaas.config": keytab_login(KEYTAB, BROKER)}
+        with kerberos_broker(listeners | {"connections.max.reauth.ms": 2000}) as broker:
+            self.assertIn("result: java\n", probe(broker.ports, "java", java_probe(), "SASL_SSL", seconds=6))
+            self.assertGreaterEqual(broker.metric("successful_reauthentication_total", "SASL_SSL"), 2)
 
 
 @unittest.skipIf(ON_KAFKA, "only Braid has one")

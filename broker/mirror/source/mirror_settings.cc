@@ -46,6 +46,7 @@ Outcome<std::optional<MirrorSettings>> load_mirror_settings(const Config& config
   warn_of_unused_mirror_keys(config, true, security);
   if (security.sasl != nullptr)
     for (const std::string& warning : security.sasl->warnings) warn_once("config", warning);
+  if (security.sasl != nullptr && security.sasl->kerberos) settings.kerberos_login = security.sasl;
   return std::optional(std::move(settings));
 }
 

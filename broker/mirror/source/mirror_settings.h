@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,6 +18,9 @@ struct MirrorSettings {
   NameFilter topics;
   NameFilter groups;
   std::chrono::milliseconds refresh_interval;
+  /// With GSSAPI, all threads share one login, which rereads its files itself and keeps its tickets between
+  /// connections.
+  std::shared_ptr<const SaslClientCredentials> kerberos_login = {};
 };
 
 /// None without mirror.bootstrap.servers. Also validates the security keys.

@@ -4,8 +4,6 @@
 
 #include <utility>
 
-#include "broker/security/sasl/sasl_client.h"
-
 namespace braid::broker {
 
 Outcome<> SourceLink::prepare() {
@@ -13,8 +11,7 @@ Outcome<> SourceLink::prepare() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-mirror"));  // only for profiling
   auto security = load_client_security(config_, "mirror.");
   if (security.has_error()) return security.error();
-  // A Kerberos login rereads its files itself, and its tickets stay valid while the KDC is unreachable.
-  if (security_.sasl && security_.sasl->kerberos) security->sasl = security_.sasl;
+  if (settings_.kerberos_login) security->sasl = settings_.kerberos_login;
   security_ = *std::move(security);
   cluster_.emplace(client::ClusterOptions{
       .client_id = "braid-mirror", .waits_for_restart = false, .security_option = "mirror.security.protocol"});

@@ -3,6 +3,8 @@
 #include <sys/mman.h>
 
 #include <array>
+#include <atomic>
+#include <cstdint>
 #include <cstdlib>
 #include <utility>
 
@@ -66,7 +68,7 @@ struct GssStatus {
 
 /// Imports a parsed principal, which must outlive the result. Importing SERVICE@HOST instead would query DNS.
 Outcome<Krb5Handle<gss_name_t>> import_principal(krb5_principal principal) {
-  gss_buffer_desc pointer{sizeof(krb5_principal), static_cast<void*>(&principal)};
+  gss_buffer_desc pointer{sizeof(void*), static_cast<void*>(&principal)};
   gss_OID_desc type = as_gss_oid(kPrincipalPointerOid);
   gss_name_t name = GSS_C_NO_NAME;
   GssStatus status;
@@ -85,14 +87,46 @@ const std::string& replay_cache_name() {
   return name;
 }
 
+/// Copies the service's keys from its keytab, which may also hold those of other services. The library could select
+/// them itself, but for HTTP it would look up this host's name in DNS.
+Outcome<> copy_service_keys(const Krb5Context& context, const ServiceKeys& keys, krb5_keytab target) {
+  std::string wanted;
+  if (!keys.principal.empty()) {
+    TRY(const auto principal, context.parse(keys.principal));
+    wanted = context.name_of(principal.get());
+  }
+  const std::string name = context.keytab_name(keys.keytab);
+  const std::string what = "cannot use the keytab " + excerpt(name);
+  TRY(const auto source, context.resolve_keytab(name));
+  krb5_kt_cursor cursor = nullptr;
+  TRY_DO(context.require(krb5().kt_start_seq_get(context.get(), source.get(), &cursor), what));
+  bool has_key = false;
+  krb5_error_code code = 0;
+  while (code == 0) {
+    krb5_keytab_entry entry{};
+    code = krb5().kt_next_entry(context.get(), source.get(), &entry, &cursor);
+    if (code != 0) break;
+    const std::string owner = context.name_of(entry.principal);
+    if (wanted.empty() ? owner.starts_with("HTTP/") : owner == wanted) {
+      has_key = true;
+      code = krb5().kt_add_entry(context.get(), target, &entry);
+    }
+    krb5().free_keytab_entry_contents(context.get(), &entry);
+  }
+  Outcome<> copied = context.require(code == KRB5_KT_END ? 0 : code, what);
+  krb5().kt_end_seq_get(context.get(), source.get(), &cursor);
+  if (copied.has_error() || has_key) return copied;
+  return Failure{what + ": it has no key for " + (wanted.empty() ? "HTTP/HOST" : excerpt(wanted))};
+}
+
 Outcome<Krb5Handle<gss_cred_id_t>> acquire_service_keys(const ServiceKeys& keys) {
+  static std::atomic<std::uint64_t> keytab_count = 0;
   const bool is_http = keys.principal.empty();
   TRY(const Krb5Context context, Krb5Context::open());
-  TRY(const auto principal, context.parse(is_http ? "HTTP/@" : keys.principal));
-  if (is_http) principal->type = KRB5_NT_SRV_HST;  // the empty host and realm then match any
-  TRY(const auto name, import_principal(principal.get()));
+  const std::string keytab = "MEMORY:service-" + std::to_string(++keytab_count);  // the credentials keep it alive
+  TRY(const auto copy, context.resolve_keytab(keytab));
+  TRY_DO(copy_service_keys(context, keys, copy.get()));
 
-  const std::string keytab = context.keytab_name(keys.keytab);
   std::array<gss_key_value_element_desc, 2> places{
       {{"keytab", keytab.c_str()}, {"rcache", replay_cache_name().c_str()}}};
   const gss_key_value_set_desc store{replay_cache_name().empty() ? 1U : 2U, places.data()};
@@ -102,13 +136,13 @@ Outcome<Krb5Handle<gss_cred_id_t>> acquire_service_keys(const ServiceKeys& keys)
   gss_cred_id_t acquired = GSS_C_NO_CREDENTIAL;
   GssStatus status;
   status.major =
-      krb5().acquire_cred_from(&status.minor, name.get(), GSS_C_INDEFINITE, is_http ? &with_spnego : &only_kerberos,
+      krb5().acquire_cred_from(&status.minor, GSS_C_NO_NAME, GSS_C_INDEFINITE, is_http ? &with_spnego : &only_kerberos,
                                GSS_C_ACCEPT, &store, &acquired, nullptr, nullptr);
   auto credentials = own_gss(acquired, krb5().release_cred);
   // SPNEGO must not settle on another installed mechanism, such as NTLM.
   if (is_http && status.major == GSS_S_COMPLETE)
     status.major = krb5().set_neg_mechs(&status.minor, acquired, &only_kerberos);
-  TRY_DO(status.require("cannot use the keytab " + excerpt(keytab)));
+  TRY_DO(status.require("cannot use the service's keys"));
   return credentials;
 }
 

@@ -89,4 +89,10 @@ std::string Krb5Context::keytab_name(const std::string& path) const {
   return krb5().kt_default_name(get(), name.data(), MAX_KEYTAB_NAME_LEN) == 0 ? name.data() : "";
 }
 
+Outcome<Krb5Handle<krb5_keytab>> Krb5Context::resolve_keytab(const std::string& name) const {
+  krb5_keytab resolved = nullptr;
+  TRY_DO(require(krb5().kt_resolve(get(), name.c_str(), &resolved), "cannot use the keytab " + excerpt(name)));
+  return own(resolved, krb5().kt_close);
+}
+
 }  // namespace braid::broker

@@ -82,10 +82,14 @@ class KerberosLibrary {
   decltype(&krb5_get_profile) get_profile = find("krb5_get_profile");
   decltype(&krb5_get_renewed_creds) get_renewed_creds = find("krb5_get_renewed_creds");
   decltype(&krb5_init_context) init_context = find("krb5_init_context");
+  decltype(&krb5_kt_add_entry) kt_add_entry = find("krb5_kt_add_entry");
   decltype(&krb5_kt_close) kt_close = find("krb5_kt_close");
   decltype(&krb5_kt_default_name) kt_default_name = find("krb5_kt_default_name");
+  decltype(&krb5_kt_end_seq_get) kt_end_seq_get = find("krb5_kt_end_seq_get");
   decltype(&krb5_kt_get_entry) kt_get_entry = find("krb5_kt_get_entry");
+  decltype(&krb5_kt_next_entry) kt_next_entry = find("krb5_kt_next_entry");
   decltype(&krb5_kt_resolve) kt_resolve = find("krb5_kt_resolve");
+  decltype(&krb5_kt_start_seq_get) kt_start_seq_get = find("krb5_kt_start_seq_get");
   decltype(&krb5_parse_name) parse_name = find("krb5_parse_name");
   decltype(&krb5_sname_to_principal) sname_to_principal = find("krb5_sname_to_principal");
   decltype(&krb5_timeofday) timeofday = find("krb5_timeofday");
@@ -110,9 +114,9 @@ class Krb5Context {
   static Outcome<Krb5Context> open();
 
   krb5_context get() const { return context_.get(); }
-  template <class Pointer, class Free>
-  Krb5Handle<Pointer> own(Pointer object, Free free) const {
-    return {object, [context = get(), free](Pointer owned) { free(context, owned); }};
+  template <class Pointer, class Release>
+  Krb5Handle<Pointer> own(Pointer object, Release release) const {
+    return {object, [context = get(), release](Pointer owned) { release(context, owned); }};
   }
   /// Turns the result of the latest call into "`what`: the library's explanation".
   Outcome<> require(krb5_error_code code, std::string_view what) const;
@@ -124,6 +128,8 @@ class Krb5Context {
   std::string default_realm() const;
   /// The library's name for a keytab file, or for the default keytab if `path` is empty.
   std::string keytab_name(const std::string& path) const;
+  /// It does not read the keytab yet.
+  Outcome<Krb5Handle<krb5_keytab>> resolve_keytab(const std::string& name) const;
 
  private:
   explicit Krb5Context(krb5_context context) : context_(context, krb5().free_context) {}

@@ -39,7 +39,7 @@ TicketOutcome obtain_granting_ticket(const KerberosLoginSettings& settings, cons
   if (!settings.ticket_cache) return KerberosTicket::from_keytab(*settings.keytab, settings.principal);
   TicketOutcome result = newest_cached_ticket(settings, current);
   if (result.has_value()) {
-    const KerberosTicket::Pointer ticket = *result;
+    KerberosTicket::Pointer ticket = *result;
     const auto age = ticket->lifetime() - remaining_life(*ticket);
     if (!current || age < settings.renewal.renewal_age(ticket->lifetime(), 0)) return ticket;
     if (ticket->is_renewable()) result = ticket->renew(*settings.ticket_cache);
@@ -93,6 +93,7 @@ class KerberosLogin::Renewer : public std::enable_shared_from_this<Renewer> {
   struct Slot {
     KerberosTicket::Pointer ticket = {};
     std::string problem = {};    // of the last attempt
+    std::string logged = {};     // the last line about a failed attempt
     std::string rejection = {};  // the last one that was logged for this ticket
     protocol::Instant due_at = {};
     protocol::Instant tried_at = {};
@@ -105,7 +106,7 @@ class KerberosLogin::Renewer : public std::enable_shared_from_this<Renewer> {
 
   std::optional<TicketOutcome> look_up(const std::string& host) {
     const auto [slot, is_new] = slots_.try_emplace(host);
-    slot->second.used_at = clock_.now();
+    slot->second.used_at = std::max(slot->second.used_at, clock_.now());  // keeps that of granting_
     if (is_new) changed_.notify_all();
     if (slots_.size() > kServiceTicketsMax)
       slots_.erase(std::ranges::min_element(slots_, {}, [](const auto& each) { return each.second.used_at; }));
@@ -160,6 +161,7 @@ class KerberosLogin::Renewer : public std::enable_shared_from_this<Renewer> {
            {"seconds_left", std::to_string(remaining / std::chrono::seconds(1))}});
     slot.ticket = *outcome;
     slot.problem.clear();
+    slot.logged.clear();
     slot.rejection.clear();
     slot.backoff.reset();
     slot.due_at = slot.tried_at + settings_.renewal.renewal_delay(ticket.lifetime(), remaining, random_);
@@ -167,11 +169,11 @@ class KerberosLogin::Renewer : public std::enable_shared_from_this<Renewer> {
 
   void record_failure(Slot& slot, const std::string& problem) const {
     slot.due_at = slot.tried_at + slot.backoff.next();
-    if (std::exchange(slot.problem, problem) == problem || !settings_.logs) return;
-    log(LogLevel::kError, "security",
-        (slot.valid() ? "cannot replace a Kerberos ticket; logins fail once it expires: "
-                      : "Kerberos logins fail until a retry succeeds: ") +
-            problem);
+    slot.problem = problem;
+    std::string line = slot.valid() ? "cannot replace a Kerberos ticket; logins fail once it expires: "
+                                    : "Kerberos logins fail until a retry succeeds: ";
+    line += problem;
+    if (settings_.logs && std::exchange(slot.logged, line) != line) log(LogLevel::kError, "security", line);
   }
 
   const KerberosLoginSettings settings_;

@@ -15,11 +15,9 @@ Outcome<Krb5Handle<krb5_keytab>> open_keytab(const Krb5Context& context, const s
                                              krb5_principal principal) {
   const std::string name = context.keytab_name(path);
   const std::string what = "cannot use the keytab " + excerpt(name);
-  krb5_keytab resolved = nullptr;
-  TRY_DO(context.require(krb5().kt_resolve(context.get(), name.c_str(), &resolved), what));
-  auto keytab = context.own(resolved, krb5().kt_close);
+  TRY(auto keytab, context.resolve_keytab(name));
   krb5_keytab_entry entry{};
-  TRY_DO(context.require(krb5().kt_get_entry(context.get(), resolved, principal, 0, 0, &entry), what));
+  TRY_DO(context.require(krb5().kt_get_entry(context.get(), keytab.get(), principal, 0, 0, &entry), what));
   krb5().free_keytab_entry_contents(context.get(), &entry);
   return keytab;
 }

@@ -217,6 +217,7 @@ VARIABLES = [jaas_variable(rest) for rest in (
     variable("ssl.keystore.key", r"-----BEGIN PRIVATE KEY-----\nAAAA\nBBBB\n-----END PRIVATE KEY-----\n"),
     variable("ssl.keystore.certificate.chain", "-----BEGIN CERTIFICATE----- \\\n AAAA \\\n -----END CERTIFICATE-----"),
     variable("ssl.truststore.certificates", r"-----BEGIN CERTIFICATE-----\r\nAAAA\r\n-----END CERTIFICATE-----"),
+    variable("sasl.kerberos.principal.to.local.rules", r"RULE:[1:$1@$0](.*@AD\\.COM)s/\\$?@.*//,DEFAULT"),
     variable("sasl.enabled.mechanisms", "PLAIN,\\\n  SCRAM-SHA-256"),
     variable("advertised.listeners", r"PLAINTEXT\://localhost\:9092"),
     variable("connections.max.reauth.ms", r"\u0031"),
@@ -226,7 +227,7 @@ VARIABLES = [jaas_variable(rest) for rest in (
     jaas_variable('\n  user_a="x";').differs({"user_a": "x"}),
     *(variable(key, value).differs(value) for key, value in (
         ("ssl.key.password", r"a\nb"), ("ssl.key.password", "a\\"), ("ssl.key.password", r"a\\b"), ("ssl.key.password", r"a\user"),
-        (_RULES, r"RULE:^CN=(\w+),.*$/$1/"),
+        (_RULES, r"RULE:^CN=(\w+),.*$/$1/"), ("sasl.kerberos.principal.to.local.rules", r"RULE:[1:$1](\w+)s/(.*)/AD\\$1/"),
         (_RULES, r"RULE:^CN=(.*)\\,(.*)$/$1/"), (_RULES, r"RULE:^CN=((?:\\.|[^,])+).*$/$1/"), (_RULES, r"RULE:^CN=(.*)$/corp\\svc/"))),
 ]
 
@@ -331,7 +332,7 @@ KERBEROS_RULES = [kerberos_rules(text) for text in (
     r"RULE:[1:$1](App\..*)s/App\.(.*)/$1/g,DEFAULT", r"RULE:[1:$1](.*\$)s/\$//L", "RULE:[2:$1]s/a/o/", "RULE:[2:$1]s/a/o/g/U", "RULE:[2:$1]s/x*/-/g",
     "RULE:[2:$1;$2](.*;master)s/;master$//", "RULE:[1:$1]s/(?<first>.).*/${first}/", "RULE:[1:$01$0]s/[.]//g", "RULE:[1:$1]()",
     "RULE:[3:$3],RULE:[0:x],DEFAULT", "RULE:[1:$1]((a|b).*)", "RULE:[1:$1](.{1,3})", "RULE:[:$1]", "RULE:[1:$1]s/a/b", "RULE:[1:$1] DEFAULT",
-    "RULE:[1:$1]([)", "RULE:[1:$1]/l",
+    "DEFAULT,RULE:[1:$1@$0](.*@AD[.]SHOP[.]TEST)s/@.*///L", "RULE:[1:$1]([)", "RULE:[1:$1]/l",
 )] + [
     kerberos_rules("RULE:[1:$2]").refused("must name the realm"),
     kerberos_rules("RULE:[1:$1]s/a/$1/").refused("must name a group"),
