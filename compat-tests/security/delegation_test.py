@@ -170,12 +170,14 @@ class ThreeBrokers(unittest.TestCase):
         cluster = self.cluster(broker_settings={3: {KEY: "hush-other"}})
         for broker in cluster.brokers.values():
             self.assertRegex(broker.logged("brokers 1,2 have the key")[-1], f"the brokers differ in {KEY}.*; broker 3 has the key")
-        token = create(self.ports[0])
+        revoked, token = create(self.ports[0]), create(self.ports[0])
         eventually(lambda: self.accepted_by(token) == [True, True, False], "the token on the brokers with its key")
         third = cluster.brokers[3]
         self.assertEqual(third.stop(), 0)
+        expire(self.ports[1], revoked, -1)
         third.settings[KEY] = SECRET
         third.start()
+        self.assertFalse(accepts(third.port, revoked), "a broker that was down must catch up before it accepts logins")
         eventually(lambda: self.accepted_by(token) == [True] * 3, "the token on all brokers")
         cluster.brokers[1].logged(f"the same {KEY} again")
         expire(self.ports[2], token, 0)

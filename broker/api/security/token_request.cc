@@ -15,6 +15,7 @@ namespace {
 
 MetadataDecision records_of_token_change(const TokenChange& change) {
   MetadataDecision records;
+  records.reserve(change.removed_ids.size() + 1);
   for (const std::string& id : change.removed_ids) records.push_back(record_of_token_removal(id));
   if (change.token && std::ranges::count(change.removed_ids, change.token->id) == 0)
     records.push_back(record_of_token(*change.token));
