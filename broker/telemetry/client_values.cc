@@ -24,14 +24,14 @@ struct IndicatorSource {
   ClientIndicator indicator;
 };
 
-/// The suffixes exclude the per-topic variants of the counters, which would count everything twice.
+/// The suffixes exclude the per-topic variants of the counters, which would count everything twice. Failed rebalances
+/// are not errors, because a Java consumer counts the regular MEMBER_ID_REQUIRED response to its first join as one.
 constexpr std::array kIndicatorSources = {
     IndicatorSource{"_request_latency_avg", ClientIndicator::kLatencyAverage},
     IndicatorSource{"_fetch_latency_avg", ClientIndicator::kLatencyAverage},
     IndicatorSource{"_request_latency_max", ClientIndicator::kLatencyMax},
     IndicatorSource{"_fetch_latency_max", ClientIndicator::kLatencyMax},
     IndicatorSource{"_producer_record_error_total", ClientIndicator::kErrors},
-    IndicatorSource{"_failed_rebalance_total", ClientIndicator::kErrors},
     IndicatorSource{"_failed_authentication_total", ClientIndicator::kErrors},
     IndicatorSource{"_failed_reauthentication_total", ClientIndicator::kErrors},
     IndicatorSource{"_producer_record_retry_total", ClientIndicator::kRetries},

@@ -285,6 +285,10 @@ class Configs(Case):
                 self.assertEqual(self.changes(f"config delete {resource} {key}", "old_value", "status"), [(value, "done")])
                 self.assertNotIn((key,), columns(self.json(f"config list {resource}"), "key"))
 
+    def test_a_metric_prefix_that_looks_like_a_pattern_gets_a_warning(self):
+        for value, warnings in (("*", 0), ("org.apache.kafka.producer.", 0), ("org.apache.kafka.producer.*,org_apache_kafka_consumer,my_own", 2)):
+            self.assertEqual(len(self.json("config set --client-metrics prefixes --dry-run", "metrics=" + value)["warnings"]), warnings, value)
+
     def test_another_spelling_of_the_present_value_is_not_awaited(self):
         self.braid("topic create respelled --config cleanup.policy=compact,delete --config min.cleanable.dirty.ratio=0.25")
         self.assertEqual(self.json("config set --topic respelled min.cleanable.dirty.ratio=.250", "cleanup.policy=compact, delete")["warnings"], [])

@@ -19,8 +19,12 @@ class Telemetry(unittest.TestCase):
     def metrics(self):
         return scrape(self.broker, "/metrics?detail=clients")
 
+    def listed(self, part=""):
+        return json.loads(get(self.broker, "/api/v1/clients?filter=" + part)[1])["items"]
+
     def start(self):
-        self.broker = self.enterContext(Broker(ON | {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "1"}))
+        settings = {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "1", "message.max.bytes": "10000"}
+        self.broker = self.enterContext(Broker(ON | settings))
         raw.create_topic(self.broker.port, "orders", 1)
         subscribe(self.broker.port, configs={"metrics": "*", "interval.ms": "200"})
         client = self.enterContext(ClientProgram(NAME, self.broker.port))
@@ -48,7 +52,7 @@ class Telemetry(unittest.TestCase):
             """librdkafka's latencies cover only the last interval, so the traffic goes on."""
             sent.extend(client.produce("orders", [Record(b"key", b"value")]))
             client.consume("member", 1)
-            for each in json.loads(get(self.broker, "/api/v1/clients")[1])["items"]:
+            for each in self.listed():
                 if each["latency_max_ms"]:
                     shown[each["attributes"].get("group_id", "producer")] = each
             return "producer" in shown and shown.get("billing", {}).get("rebalance_time_ms")
@@ -56,7 +60,7 @@ class Telemetry(unittest.TestCase):
         eventually(has_values, "the latencies and the rebalance")
         producer, consumer = shown["producer"], shown["billing"]
         self.assertRegex(producer["software_name"], "^apache-kafka-java$" if IS_JAVA else "^confluent-kafka")
-        self.assertEqual((producer["errors"], consumer["rebalances"] is not None), (0, True) if IS_JAVA else (None, False))
+        self.assertEqual((producer["errors"], consumer["errors"], consumer["rebalances"] is not None), (0, 0, True) if IS_JAVA else (None, None, False))
 
         page = self.metrics()
         self.assertEqual(page.sum("braid_client_info", group_id="billing", client_instance_id=consumer["instance_id"]), 1)
@@ -67,6 +71,9 @@ class Telemetry(unittest.TestCase):
         self.assertEqual(page.sum("kafka_network_requestmetrics_errors_total", request="PushTelemetry"), 0)
         if IS_JAVA:
             eventually(lambda: self.metrics().sum(PREFIX + "producer_record_send_total") == len(sent), "the counter to equal the records sent")
+            with self.assertRaisesRegex(AssertionError, "RecordTooLarge"):
+                client.produce("orders", [Record(b"key", bytes(20_000))])
+            eventually(lambda: [each["errors"] for each in self.listed(producer["instance_id"])] == [1], "the refused record")
 
         subscribe(self.broker.port, configs={"metrics": "org.apache.kafka.producer.connection.creation.total", "interval.ms": "200"})
 

@@ -161,6 +161,7 @@ class Pages(unittest.TestCase):
                        gauge(MARKUP, 1234.5, [(MARKUP, MARKUP)]))
             self.assertEqual(instance.push(payload(*metrics, resource=[("group_id", MARKUP)])), 0)
         self.expect("12.3 ms\t–\t7\t", "clients")
+        self.expect(f"{MARKUP}\t{MARKUP}\t")
         self.assertEqual(self.count("#parsed"), 0)
         self.click(MARKUP)
         self.expect(f"group_id={MARKUP}", "client")

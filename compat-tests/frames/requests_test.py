@@ -16,6 +16,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "codec_conform
 
 import corpus
 from harness.broker import SANITIZED, Broker
+from harness.telemetry_calls import subscribe
 from harness.wire import Client, api_versions, frame, header
 
 SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "protocol/schema"
@@ -41,6 +42,7 @@ class EveryRequest(unittest.TestCase):
     def setUpClass(cls):
         cls.broker = Broker({"delete.topic.enable": "true"})
         cls.addClassCleanup(cls.broker.kill)
+        subscribe(cls.broker.port)  # so that the telemetry APIs are listed
         cls.witness = Client(cls.broker.port)
         cls.addClassCleanup(cls.witness.close)
         served, flexible = served_versions(cls.witness), flexible_from()

@@ -122,6 +122,7 @@ PARTS = {
     "authorization matrix": lambda: script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),
     "token matrix": lambda: script("delegation tokens and Kafka's tool, beside Apache Kafka", "authorization/token_matrix_test.py"),
     "delegation tokens": lambda: script("delegation tokens with the Java client, a mirror and a restore", "security/delegation_test.py"),
+    "client metrics of franz-go": lambda: script("the metrics that franz-go pushes", "clients/telemetry_test.py", BRAID_CLIENT="franz_go"),
     "client metrics tool": lambda: script("kafka-client-metrics.sh beside Apache Kafka", "clients/client_metrics_tool_test.py"),
     "authorization cost": lambda: benchmark("throughput with 10,000 ACLs", "security", "--cases", "acls"),
     "admin scale": lambda: script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),

@@ -140,6 +140,14 @@ void warn_of_joined_settings(const std::string& key, std::string_view value, con
   }
 }
 
+/// A broker accepts any prefix, and a client for which none matches pushes nothing without an error.
+void warn_of_unmatched_metric_prefixes(std::string_view value, ChangePlan& plan) {
+  for (const std::string_view prefix : split_list(value)) {
+    if ((prefix != "*" && prefix.find('*') != std::string_view::npos) || prefix.starts_with("org_apache_kafka"))
+      plan.warn(fmt::format("{} matches no metric; use a plain prefix such as org.apache.kafka.producer.", prefix));
+  }
+}
+
 /// A broker's own value takes precedence, so a change of the cluster's default would seem to have no effect on it.
 void warn_of_broker_overrides(ClientSession& session, const client::ConfigEdits& edits, ChangePlan& plan) {
   const std::vector<std::int32_t> ids = session.cluster.live_brokers();
@@ -211,6 +219,8 @@ Outcome<> run_config_change(ClientSession& session, const ConfigCommandOptions& 
                                    config_key_suggestion(key, scope, before))});
     }
     if (value && !is_secret_config_key(key)) warn_of_joined_settings(key, *value, before, plan);
+    if (value && scope.type == client::ConfigResourceType::kClientMetrics && key == "metrics")
+      warn_of_unmatched_metric_prefixes(*value, plan);
     if (refuses_all_connections(key, value)) plan.warn_of_lockout(key + "=0 refuses new connections, also yours");
   }
   if (scope.own_origin == client::ConfigOrigin::kCluster) warn_of_broker_overrides(session, edits, plan);

@@ -54,8 +54,9 @@ export async function clientsPage(query) {
     coverageWarning(page),
     notice(page.matching > page.total && `Only the first ${count(page.total)} of ${count(page.matching)} clients are listed. Use the filter to find the others.`),
     stacked(table(page.items, [
-      ["Client", (client) => link("client", { instance: client.instance_id }, clientName(client))],
-      ["Software", software],
+      ["Client", (client) => link("client", { instance: client.instance_id }, clientName(client)), "wrapped"],
+      ["Group", (client) => client.attributes.group_id ?? "–", "wrapped"],
+      ["Software", software, "wrapped"],
       ["Host", (client) => client.address],
       ...indicators,
       ["Last push", lastPush, "number"],
