@@ -9,6 +9,7 @@ install(FILES server.properties DESTINATION share/braid)
 install(FILES ../LICENSE DESTINATION share/doc/braid RENAME copyright)
 install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION share/doc/braid RENAME copyright.chart.js OPTIONAL)  # embedded in the program
 install(FILES /usr/share/doc/libcli11-dev/copyright DESTINATION share/doc/braid RENAME copyright.cli11 OPTIONAL)  # compiled into the program
+install(FILES /usr/share/doc/libprotozero-dev/copyright DESTINATION share/doc/braid RENAME copyright.protozero OPTIONAL)  # compiled into the program
 install(FILES ../README.md ../CONTRIBUTING.md ../LICENSE DESTINATION share/doc/braid)
 install(DIRECTORY ../docs DESTINATION share/doc/braid)
 # Only the .deb writes to /etc: dpkg preserves an operator's edits, and `cmake --install` would overwrite them.
@@ -28,5 +29,6 @@ set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # For TLS to an identity provider or etcd without a trust store. The image installs no recommended packages.
 set(CPACK_DEBIAN_PACKAGE_DEPENDS ca-certificates)
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS libgssapi-krb5-2)  # loaded only if Kerberos is configured
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/conffiles)
 include(CPack)

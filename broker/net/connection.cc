@@ -66,14 +66,14 @@ Connection::Connection(asio::ip::tcp::socket socket, Peer peer, const Connection
 
 void Connection::identify(asio::io_context& loop) {
   loop_ = &loop;
-  session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address);
+  session_.identify({weak_from_this(), &loop}, peer_.listener, peer_.address, peer_.port);
 }
 
 void Connection::require_login(const ListenerSecurity& security, std::shared_ptr<ByteBudget> login_bytes,
                                Workers* handshake_workers) {
   pending_tls_ = security.tls.get();
   handshake_workers_ = handshake_workers;
-  session_.require_login(security, std::move(login_bytes), clock_.now());
+  session_.require_login(security, std::move(login_bytes), handshake_workers, clock_.now());
 }
 
 void Connection::complete(ReplySlot slot, Completion completion) {

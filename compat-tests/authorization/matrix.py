@@ -65,6 +65,8 @@ class Matrix:
     def __init__(self, port: int, admin: UserClient) -> None:
         self.port, self.admin = port, admin
         self.served = {api["api_key"]: range(api["min_version"], api["max_version"] + 1) for api in admin.call("api_versions", 0)["api_keys"]}
+        # Both brokers serve these, although Braid lists them only with a subscription and Kafka only with a plug-in.
+        self.served |= {api_named(api).key: range(1) for api in ("get_telemetry_subscriptions", "push_telemetry")}
 
     def versions(self, api: str) -> list[int]:
         return [version for version in self.served.get(api_named(api).key, ()) if version in api_named(api).messages[0].versions]
@@ -139,10 +141,11 @@ def transcript(port: int) -> list[str]:
 
 
 @contextlib.contextmanager
-def apache_kafka() -> Iterator[int]:
+def apache_kafka(given: dict[str, str] | None = None) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="braid-kafka-") as directory:
         control = [sys.executable, "-B", str(RECORDED.resolve().parents[1] / "control/kafka.py")]
-        address = subprocess.check_output([*control, "start", directory, "1", "0", *(f"{key}={value}" for key, value in settings().items())], text=True)
+        overrides = (f"{key}={value}" for key, value in (given or settings()).items())
+        address = subprocess.check_output([*control, "start", directory, "1", "0", *overrides], text=True)
         try:
             yield int(address.rpartition(":")[2])
         finally:

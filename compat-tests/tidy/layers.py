@@ -31,13 +31,13 @@ PROGRAMS = {
 # Tests are exempt: they assemble whole stores and brokers.
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
-               "transport", "security/sasl", "client", "security/acl", "security/quota",
+               "transport", "security/kerberos", "security/sasl", "client", "security/acl", "security/quota", "security/delegation",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
                "partition/limits", "partition/partition_errc", "partition/producers", "partition", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
-               "schedule",
+               "schedule", "telemetry",
                "mirror/limits", "mirror/status", "mirror/source", "mirror/runtime",
                "mirror/topics", "mirror/records", "mirror/groups", "mirror/transactions", "mirror/access", "mirror/check", "mirror",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",

@@ -108,11 +108,13 @@ void add_groups(const SourceInventory& source, const LocalInventory& local, std:
 
 /// Whether applications notice the key, unlike those for a broker's threads, files and addresses.
 bool concerns_clients(std::string_view key) {
-  constexpr std::array<std::string_view, 13> kKeys = {kOpenAccessKey,
+  constexpr std::array<std::string_view, 15> kKeys = {kOpenAccessKey,
                                                       "auto.create.topics.enable",
                                                       "connections.max.idle.ms",
                                                       "connections.max.reauth.ms",
                                                       "default.replication.factor",
+                                                      "delegation.token.expiry.time.ms",
+                                                      "delegation.token.max.lifetime.ms",
                                                       "delete.topic.enable",
                                                       "num.partitions",
                                                       "offset.metadata.max.bytes",
@@ -178,6 +180,9 @@ void add_broker(const SourceInventory& source, const LocalInventory& local, std:
     if (name == "super.users" || (name == kOpenAccessKey && !config.value)) {
       list.add(Status::kUnknown, name, "The source sets it. Compare it with Braid's in the configuration files.")
           .needs_action = false;  // Kafka never reveals the value
+    } else if (name == "delegation.token.secret.key") {
+      list.add(Status::kNotCopied, name, "The source issues delegation tokens. Their holders need new ones from Braid.")
+          .needs_action = false;
     } else if (concerns_clients(name) && config.value && !is_valid) {
       list.add(Status::kNotCopied, name, fmt::format("Braid does not accept the source's value {}.", *config.value));
     } else if (concerns_clients(name) && is_valid) {

@@ -11,6 +11,7 @@ Outcome<> SourceLink::prepare() {
   static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-mirror"));  // only for profiling
   auto security = load_client_security(config_, "mirror.");
   if (security.has_error()) return security.error();
+  if (settings_.kerberos_login) security->sasl = settings_.kerberos_login;
   security_ = *std::move(security);
   cluster_.emplace(client::ClusterOptions{
       .client_id = "braid-mirror", .waits_for_restart = false, .security_option = "mirror.security.protocol"});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/security/kerberos/limits.h"
 #include "broker/security/sasl/crypto.h"
 #include "protocol/messages/api.h"
 
@@ -19,6 +20,8 @@ constexpr std::string_view kInvalidTokenStatus = R"({"status":"invalid_token"})"
 /// It does not depend on the cause, so that it does not reveal which users exist.
 std::string_view message_for_client(SaslMechanism mechanism) {
   if (mechanism == SaslMechanism::kOAuthBearer) return kInvalidTokenStatus;
+  if (mechanism == SaslMechanism::kGssapi)
+    return "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI";
   return "Authentication failed: Invalid username or password";
 }
 
@@ -78,17 +81,39 @@ SaslResponse SaslSession::authenticate(std::string_view message) {
   return {.token = std::string(kInvalidTokenStatus)};
 }
 
+void SaslRound::run() {
+  if (exchange) step = exchange->respond(message, now);
+}
+
+std::weak_ptr<SaslRound> SaslSession::begin_round(std::string_view message) {
+  const bool fits = message.size() <= kGssTokenBytesMax;
+  round_ = std::make_shared<SaslRound>(
+      SaslRound{fits ? std::move(exchange_) : nullptr, std::string(fits ? message : ""), clock_.wall_now()});
+  return round_;
+}
+
+std::optional<SaslResponse> SaslSession::finish_round() {
+  const std::shared_ptr<SaslRound> round = std::move(round_);
+  exchange_ = std::move(round->exchange);
+  Outcome<SaslStep>& step = round->step;
+  if (step.has_value()) return step->user ? accept(*std::move(step)) : SaslResponse{.token = step->challenge};
+  SaslResponse rejection = reject(step.error().message);
+  return step.error().retriable ? std::nullopt : std::optional(std::move(rejection));
+}
+
 SaslResponse SaslSession::accept(SaslStep step) {
   std::string authenticated = "User:" + *step.user;
   if (!principal_.empty() && principal_ != authenticated)
     return reject(excerpt(principal_).append(" cannot become ").append(excerpt(authenticated)));
   ++(principal_.empty() ? counters_.successful : counters_.successful_reauthentications);
   principal_ = std::move(authenticated);
+  uses_delegation_token_ = step.uses_delegation_token;
   exchange_.reset();
   state_ = State::kAuthenticated;
   std::chrono::milliseconds lifetime = listener_.mechanisms.at(*mechanism_);
   if (step.credential_lifetime && (lifetime.count() == 0 || *step.credential_lifetime < lifetime))
     lifetime = *step.credential_lifetime;
+  expires_at_.reset();
   if (lifetime.count() > 0) expires_at_ = clock_.now() + lifetime;
   return {.token = std::move(step.challenge), .session_lifetime = lifetime};
 }
