@@ -34,7 +34,7 @@ if(BRAID_SANITIZE)
   target_compile_options(braid_flags INTERFACE -fsanitize=${BRAID_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   target_link_options(braid_flags INTERFACE -fsanitize=${BRAID_SANITIZE})
 endif()
-if(BRAID_SANITIZE STREQUAL "thread")
+if(BRAID_SANITIZE STREQUAL "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(braid_flags INTERFACE -Wno-tsan)  # Asio has fences, which it does not follow; mutexes are beside them
 endif()
 if(BRAID_FUZZ)

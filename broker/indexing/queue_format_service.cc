@@ -148,8 +148,10 @@ void QueueFormatService::check_sizes(protocol::Instant now) {
       if (setting == storage::QueueSetting::kCompact || setting == storage::QueueSetting::kAuto ||
           !oversized_.insert(id).second)
         continue;
-      log(LogLevel::kWarning, "storage",
-          "a topic's ConsumeQueues are larger than its data; set consumequeue.format=compact on the topic",
+      std::string advice =
+          "a topic's ConsumeQueues are larger than its data; set consumequeue.format=compact on the topic";
+      if (!topic->settings->tag_header.empty()) advice += " (views with view.index=scan then read all of its records)";
+      log(LogLevel::kWarning, "storage", advice,
           {{"topic", topic->name},
            {"queue_bytes", std::to_string(usage.queue_bytes)},
            {"data_bytes", std::to_string(usage.data_bytes)}});
