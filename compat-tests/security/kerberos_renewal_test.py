@@ -69,6 +69,7 @@ class Renewal(unittest.TestCase):
         self.kdc.kill()
         assert_fails(client(alice), "Cannot contact any KDC")
 
+    @unittest.skipUnless(FULL, "it waits for two renewals")
     def test_the_mirror_renews_a_cached_ticket_and_its_session_and_outlasts_the_kdc(self):
         self.start_kdc()
         cache = self.kdc.kinit(self.users, "alice", "-r", "1d")
@@ -92,7 +93,7 @@ class Renewal(unittest.TestCase):
         source = self.enterContext(source_broker(self.keytab))
         create_topic(source.port, "copied", 1)
         self.assertEqual(run("topic", "produce", "copied", "-b", f"127.0.0.1:{source.port}", stdin="record\n").returncode, 0)
-        settings = client(keytab_login(self.users, "alice"), {"bootstrap.servers": f"localhost:{source.ports['SASL_PLAINTEXT']}"})
+        settings = client(keytab_login(self.users, "alice"), {"bootstrap.servers": f"localhost:{source.ports['SASL_PLAINTEXT']}", "refresh.interval.ms": 50})
         with Broker({f"mirror.{key}": value for key, value in settings.items()}) as mirror:
             eventually(lambda: "record" in run("topic", "consume", "copied", "-b", f"127.0.0.1:{mirror.port}").stdout, "the record's copy")
             self.assertEqual(mirror.log().count(OBTAINED), 1)

@@ -146,21 +146,15 @@ class Logins(unittest.TestCase):
         slow, expired = tickets_of_an_hour_ago()
         used = Initiator(ALICE)
         self.assertEqual(self.connect().log_in_with(used), 0)
-        final = {"other/localhost": Initiator(ALICE, f"other/localhost@{REALM}").token, "Clock skew too great": Initiator(slow).token,
+        wrong = {"other/localhost": Initiator(ALICE, f"other/localhost@{REALM}").token, "Clock skew too great": Initiator(slow).token,
+                 "Ticket expired": Initiator(expired).token, "Request is a replay": used.token,
                  "the ticket was rejected": b"\x60\x03abc", "no ticket": b"", "too large": bytes(200_000)}
-        for cause, token in final.items():
+        for cause, token in wrong.items():
             with self.subTest(cause):
                 client = self.connect()
                 client.handshake("GSSAPI")
                 self.assertEqual(client.send_token(token), (AUTHENTICATION_FAILED, b"Authentication failed during authentication due to invalid "
                                                                                    b"credentials with SASL mechanism GSSAPI"))
-                self.assert_closed(client, cause)
-        # These get no error, which would be fatal for a Java client.
-        for cause, token in {"Ticket expired": Initiator(expired).token, "Request is a replay": used.token}.items():
-            with self.subTest(cause):
-                client = self.connect()
-                client.handshake("GSSAPI")
-                client.send(token_request(token))
                 self.assert_closed(client, cause)
 
     def test_a_principal_without_a_user_name_is_not_served(self):
@@ -177,6 +171,9 @@ class Logins(unittest.TestCase):
                 client.reach_last_message(initiator)
                 self.assertEqual(client.send_token(last(initiator))[0], AUTHENTICATION_FAILED)
                 self.assert_closed(client, cause)
+
+    @unittest.skipIf(ON_KAFKA, "Kafka responds with an error before it closes the connection")
+    def test_no_request_is_served_before_the_last_message(self):
         client = self.connect()
         client.reach_last_message(Initiator(ALICE))
         self.assertFalse(client.is_served())
@@ -190,6 +187,7 @@ class Logins(unittest.TestCase):
 
     def test_the_command_line_logs_in_with_the_files_of_both_clients(self):
         create_topic(self.ports["PLAINTEXT"], "listed", 1)
+        eventually(lambda: "listed" in run("topic", "list", "-b", f"127.0.0.1:{self.ports['PLAINTEXT']}").stdout, "the topic")
         sasl, cached = {"security.protocol": "SASL_PLAINTEXT"}, {"KRB5CCNAME": str(ALICE)}
         jaas_file = file_with(f"KafkaClient {{ {keytab_login(USERS, 'alice')} }};")
         for name, given, variables in (

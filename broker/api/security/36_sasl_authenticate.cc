@@ -2,8 +2,7 @@
 //
 // - Invalid credentials: SASL_AUTHENTICATION_FAILED after connection.failed.authentication.delay.ms, and the connection
 //   closes. Only the log has the cause.
-// - A Kerberos ticket that has expired, is not yet valid or is replayed: the connection closes without a response,
-//   as in Kafka, so that the client tries again.
+// - GSSAPI while the keytab is unusable: the connection closes without a response, so that the client tries again.
 // - On a listener without SASL, or after the login: ILLEGAL_SASL_STATE.
 // - From 1 on, the last response says when the session expires. Sessions of version 0 expire too.
 #include "broker/api/handlers.h"

@@ -55,14 +55,7 @@ struct GssStatus {
     gss_buffer_desc text{};
     krb5().display_status(&ignored, is_specific ? minor : major, is_specific ? GSS_C_MECH_CODE : GSS_C_GSS_CODE,
                           GSS_C_NO_OID, &position, &text);
-    return Failure{std::string(what).append(": ").append(excerpt(take_gss_buffer(text))), is_retriable()};
-  }
-
-  /// These are the errors after which Kafka lets a client try again.
-  bool is_retriable() const {
-    const auto code = static_cast<krb5_error_code>(minor);
-    return major == GSS_S_CREDENTIALS_EXPIRED || code == KRB5KRB_AP_ERR_TKT_EXPIRED || code == KRB5KRB_AP_ERR_TKT_NYV ||
-           code == KRB5KRB_AP_ERR_REPEAT;
+    return Failure{std::string(what).append(": ").append(excerpt(take_gss_buffer(text)))};
   }
 };
 

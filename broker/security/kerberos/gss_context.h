@@ -34,7 +34,7 @@ class GssContext {
   /// Fails if accept() could not use these keys.
   static Outcome<> check_keys(const ServiceKeys& keys);
   /// Establishes the server's side from the client's first token. The keytab is read anew, so keys can be rotated. A
-  /// failure is retriable if a new token for the same principal and service may succeed.
+  /// failure is retriable if the keytab is at fault.
   Outcome<Accepted> accept(const ServiceKeys& keys, std::string_view token);
 
   /// Begins the client's side, and returns the first token.

@@ -134,7 +134,7 @@ JAAS_FILES = [jaas_file(text) for text in (
     jaas_file(_B.replace("outer", "OUTER") + _A).refused("Kafka would ignore the section"),
     jaas_file("\ufeff" + _B + _A).refused("Kafka would ignore the section"),
     jaas_file(f'KafkaServer {{ com.sun.security.auth.module.Krb5LoginModule required; {PLAIN} required user_a="x"; }};'),
-    jaas_file(f'KafkaServer {{ com.sun.security.auth.module.LdapLoginModule required; {PLAIN} required user_a="x"; }};').refused("the login module must be"),
+    jaas_file(f'KafkaServer {{ com.sun.security.auth.module.UnixLoginModule required; {PLAIN} required user_a="x"; }};').refused("the login module must be"),
     # Kafka refuses to start with these.
     jaas_file(section("user_a=123 user_b='y'")).differs({"user_a": "123", "user_b": "y"}),
     jaas_file("\ufeff" + _A).differs({"user_a": "x"}),
@@ -332,7 +332,7 @@ KERBEROS_RULES = [kerberos_rules(text) for text in (
     r"RULE:[1:$1](App\..*)s/App\.(.*)/$1/g,DEFAULT", r"RULE:[1:$1](.*\$)s/\$//L", "RULE:[2:$1]s/a/o/", "RULE:[2:$1]s/a/o/g/U", "RULE:[2:$1]s/x*/-/g",
     "RULE:[2:$1;$2](.*;master)s/;master$//", "RULE:[1:$1]s/(?<first>.).*/${first}/", "RULE:[1:$01$0]s/[.]//g", "RULE:[1:$1]()",
     "RULE:[3:$3],RULE:[0:x],DEFAULT", "RULE:[1:$1]((a|b).*)", "RULE:[1:$1](.{1,3})", "RULE:[:$1]", "RULE:[1:$1]s/a/b", "RULE:[1:$1] DEFAULT",
-    "DEFAULT,RULE:[1:$1@$0](.*@AD[.]SHOP[.]TEST)s/@.*///L", "RULE:[1:$1]([)", "RULE:[1:$1]/l",
+    "DEFAULT,RULE:[1:$1@$0]s/@AD[.]SHOP[.]TEST$///L", "RULE:[1:$1]([)", "RULE:[1:$1]/l",
 )] + [
     kerberos_rules("RULE:[1:$2]").refused("must name the realm"),
     kerberos_rules("RULE:[1:$1]s/a/$1/").refused("must name a group"),
