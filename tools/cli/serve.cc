@@ -155,7 +155,7 @@ void install_out_of_memory_handlers() {
       if (const std::exception_ptr uncaught = std::current_exception()) std::rethrow_exception(uncaught);
     } catch (const std::bad_alloc&) {
       exit_out_of_memory();
-    } catch (...) {
+    } catch (const std::exception&) {
       default_handler();  // prints the exception and aborts
     }
     default_handler();
