@@ -191,8 +191,14 @@ class Connection(CliCase):
         login = (f"bootstrap.servers={self.servers['SASL_SSL']}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nssl.truststore.type=PEM\n"
                  f'ssl.truststore.location={AUTHORITY.certificate_file}\nsasl.jaas.config={PLAIN_MODULE} username="ann" password="{quoted}";\n')
         for text in (login, f"bootstrap.servers={self.servers['PLAINTEXT']}\n"):
-            for key in ("ssl.key.location", "ssl.certificate.location", "ssl.ca.pem"):
+            for key in ("ssl.key.pem", "ssl.certificate.location", "ssl.ca.pem"):
                 self.assert_fails(f"topic list --command-config {file_with(f'{text}{key}=/nowhere')}", "has no effect", code=0)
+
+    def test_a_key_store_of_certificates_takes_its_key_from_a_second_file(self):
+        own = Identity("CN=client", AUTHORITY)
+        text = (f"bootstrap.servers={self.servers['SSL']}\nsecurity.protocol=SSL\nssl.truststore.location={AUTHORITY.certificate_file}\n"
+                f"ssl.keystore.location={own.certificate_file}\nssl.key.location={file_with(own.key_pem('hush'))}\nssl.key.password=hush\n")
+        self.assert_connects(f"topic list --command-config {file_with(text)}")
 
     def test_a_broker_ignores_the_variables_of_clients(self):
         with Broker(environment={"BRAID_BOOTSTRAP_SERVER": "nowhere", "BRAID_COMMAND_CONFIG": "/no/such/file"}) as broker:

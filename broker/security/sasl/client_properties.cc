@@ -190,6 +190,9 @@ Outcome<Config> load_client_properties(const std::string& path) {
   return translate_librdkafka_keys(*config);
 }
 
-bool is_librdkafka_key(std::string_view key) { return find_librdkafka_key(key) != nullptr; }
+bool is_librdkafka_key(std::string_view key) {
+  // Braid has ssl.key.location too, for a key store that holds only the certificates.
+  return key != "ssl.key.location" && find_librdkafka_key(key) != nullptr;
+}
 
 }  // namespace braid::broker
