@@ -82,7 +82,10 @@ class Telemetry(unittest.TestCase):
         self.assertEqual(page.sum("braid_client_info"), 3)
         for reason in ("invalid", "duplicate"):
             self.assertGreater(page.value("braid_telemetry_dropped_series_total", reason=reason), 0)
-        if shutil.which("promtool"):  # it exits with 1 if it cannot parse the page, and with 3 for advice on names
+        with self.subTest("Prometheus parses the page"):
+            if not shutil.which("promtool"):
+                self.skipTest("needs promtool, which ./dev full installs")
+            # It exits with 1 if it cannot parse the page, and with 3 for advice on names.
             checked = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, check=False)
             self.assertIn(checked.returncode, (0, 3), checked.stderr[-500:])
 
