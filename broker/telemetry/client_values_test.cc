@@ -146,7 +146,7 @@ TEST(TelemetryValues, AreBoundedAndTheirIndicatorsCoverWhatWasDropped) {
 TEST(TelemetryValues, SurviveTruncatedAndDamagedPayloads) {
   const std::string good = payload(gauge("a", point(1, attribute("k", "v"))) + sum("b", point(2), true));
   for (std::size_t size = 1; size < good.size(); ++size) EXPECT_TRUE(decoded(good.substr(0, size)).has_error()) << size;
-  std::mt19937 random(1);
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): the test is deterministic
   for (int round = 0; round < 2000; ++round) {
     std::string damaged = good;
     damaged[random() % damaged.size()] = static_cast<char>(random());

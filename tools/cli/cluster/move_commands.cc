@@ -204,7 +204,7 @@ Outcome<> cordon_for_drain(ClientSession& session, const ClusterState& state, co
     // Unless a broker has refused it, the change may have taken effect.
     if (cordoned.has_value() || cordoned.error().retriable || cordoned.error().code == protocol::ErrorCode::kNone)
       results.cordons_left.push_back({id, scope.directory});
-    TRY_DO(cordoned);
+    if (cordoned.has_error()) return cordoned.error();
     session.note(fmt::format("{}broker {} is cordoned", scope.directory.empty() ? "" : scope.directory + " of ", id));
   }
   return {};
