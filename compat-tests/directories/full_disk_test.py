@@ -1,7 +1,9 @@
 """The ways out of a full disk. `first`, the metadata directory, is on a small file system that it shares with another program."""
 
 import itertools
+import pathlib
 import re
+import tempfile
 import unittest
 
 import two_directories
@@ -15,6 +17,7 @@ from harness.faults import Faults
 from harness.http_pages import scrape
 from harness.partition_calls import delete_records, list_offset, produce
 from harness.records_on_the_wire import record_batch
+from harness.tiered_topics import tiering_settings
 
 QUICK = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50}
 BATCH = record_batch(value=b"x" * 60_000)
@@ -143,6 +146,39 @@ class FilledByRecords(SmallDisk):
             self.assertEqual(delete_records(self.port, topic, self.stored[topic] - 20)[0], 0)
             self.stored[topic] = 20
         self.expect_space("t1")
+
+
+class FilledInAnOutageOfTheObjectStore(SmallDisk):
+    def check_recovery(self, settings):
+        """Neither the upload thresholds nor the local retention are reached, so only the full disk moves the records."""
+        self.mount(32)
+        bucket = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "bucket")
+        settings = {**tiering_settings(bucket), "commitlog.file.bytes": 2 * MIB, **settings}
+        self.start(self.first, settings=settings)
+        for topic in FIVE:
+            self.session.create(topic, configs={"retention.ms": -1, "remote.storage.enable": "true"})
+        away, stored = bucket.rename(bucket.with_name("away")), dict.fromkeys(FIVE, 0)
+        while not scrape(self.broker).value("braid_directory_full", logdirectory=str(self.first)):
+            for topic in FIVE * 4:
+                stored[topic] += self.accepts(topic)
+        self.broker.kill()
+        self.start(self.first, settings=settings)
+        self.assertEqual(len(self.session.values("t0")), stored["t0"])
+        away.rename(bucket)
+        for topic in FIVE * 120:  # more than the disk holds
+            eventually(lambda name=topic: self.accepts(name), "writes to resume")
+            stored[topic] += 1
+        self.assertEqual({topic: len(self.session.values(topic)) for topic in FIVE}, stored)
+
+    def test_on_the_shared_log(self):
+        self.check_recovery({})
+
+    def test_with_a_log_file_that_is_larger_than_the_disk(self):
+        self.check_recovery({"commitlog.file.bytes": 1 << 30})
+
+    def test_on_the_partition_layout(self):
+        self.layout = "partition"
+        self.check_recovery({})
 
 
 class InACluster(unittest.TestCase):
