@@ -366,6 +366,7 @@ ReplicaLogs::Change SimulatedBroker::truncate(const ReplicaKey& key, storage::Ep
 ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::EpochStart next) {
   check_discard(partition_of(key));
   const SimulatedLog& old = log(partition_of(key));
+  if (old.start == old.end) kept_ends_[partition_of(key)] = {};  // it has no record to give up
   const bool is_inside = next.start >= old.start && next.start <= old.end;
   TRY_DO(try_submit({is_inside ? Operation::kTrim : Operation::kRemove, partition_of(key), next}));
   return submit({Operation::kReset, partition_of(key), next});  // a crash may separate the two

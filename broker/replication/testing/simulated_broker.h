@@ -42,6 +42,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
   const ReplicaWatermarks& watermarks(std::size_t partition) const { return replicas_[partition].watermarks; }
   const ReplicaDuty& duty(std::size_t partition) const { return replicas_[partition].duty; }
   BrokerEpoch epoch() const { return epoch_; }
+  bool has_exited_cleanly() const { return !is_running() && last_exit_ == Exit::kClean; }
   /// Of the metadata that it has applied.
   std::size_t version() const { return version_; }
   bool is_damaged(std::size_t partition) const { return damaged_at_[partition].has_value(); }

@@ -174,7 +174,8 @@ void SimulatedCluster::commit_proposals() {
 void SimulatedCluster::check_election(std::size_t partition, const PartitionState& before) {
   SafetyChecker& checker = world.checkers[partition];
   const BrokerId leader = state(partition).leader;
-  if (!checker.had_rollback() || !is_known(partition, leader)) return;
+  // A winner that has exited cleanly since its vote still has the log that it voted with.
+  if (!checker.had_rollback() || !(is_known(partition, leader) || broker(leader).has_exited_cleanly())) return;
   const SimulatedLog& elected = broker(leader).log(partition);
   const auto is_present = [&](BrokerId id) { return metadata().brokers[id].alive && is_known(partition, id); };
 
