@@ -101,9 +101,10 @@ std::int64_t last_uploaded(const Partition& partition) {
   return remote != nullptr && remote->has_records() ? remote->end.value - 1 : -1;
 }
 
-std::int64_t next_to_upload(const Partition& partition) {
-  if (partition.settings().tiering == nullptr || partition.view().end.value == 0) return -1;
-  return std::max(last_uploaded(partition) + 1, partition.log_start().value);
+/// As in Kafka, it is a record that the client can see, so there is none once all of them have been uploaded.
+std::int64_t next_to_upload(const Partition& partition, Offset end) {
+  const std::int64_t next = std::max(last_uploaded(partition) + 1, partition.log_start().value);
+  return partition.settings().tiering != nullptr && next < end.value ? next : -1;
 }
 
 /// A client validates its position with this epoch, which must therefore be the record's, or -1. `of_batch` is -1 if
@@ -164,7 +165,7 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
       told.offset = last_uploaded(*partition);
       break;
     case kEarliestPendingUpload:
-      told.offset = next_to_upload(*partition);
+      told.offset = next_to_upload(*partition, end);
       break;
     default: {
       const TimeLookup lookup{node.registry, node.workers, topic->id, asked.partition_index, terms.remote_deadline};

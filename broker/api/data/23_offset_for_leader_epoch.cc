@@ -6,8 +6,9 @@
 //   or -1: -1 and -1, no error.
 // - The client's own idea of the current epoch is checked: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH.
 // - Only the leader answers: NOT_LEADER_OR_FOLLOWER.
-// - An epoch that ended in the remote part of a tiered partition is looked up there. If that takes longer than
-//   remote.list.offsets.request.timeout.ms: REQUEST_TIMED_OUT.
+// - An epoch that ended in the remote part of a tiered partition: OFFSET_NOT_AVAILABLE until it has been looked up
+// there.
+//   Clients retry. Waiting instead would hold up their other partitions during an outage.
 // - 3 the id of a replica, which is served like a consumer.
 #include "broker/api/handlers.h"
 
@@ -18,6 +19,7 @@
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
+#include "broker/partition/partition_errc.h"
 #include "broker/tiering/read/remote_reader.h"
 #include "protocol/messages/23_offset_for_leader_epoch.h"
 
@@ -33,28 +35,29 @@ namespace offset_for_leader_epoch_api {
 using Asked = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
 using Told = OffsetForLeaderEpochResponse::EpochEndOffset;
 
-boost::asio::awaitable<Told> look_up(PartitionRegistry& registry, const TopicImage* topic, const Asked& asked,
-                                     protocol::Instant deadline) {
+Told look_up(PartitionRegistry& registry, const TopicImage* topic, const Asked& asked) {
   Told told;
   told.partition = asked.partition;
   const auto led = find_led_replica(registry, topic, asked.partition, asked.current_leader_epoch);
   if (led.has_error()) {
     told.error_code = to_kafka(led.error());
-    co_return told;
+    return told;
   }
-  const auto end = co_await registry.remote_reader()->await_epoch_end(**led, asked.leader_epoch, deadline);
-  told.error_code = to_kafka(end.error());
-  if (end.has_error()) co_return told;
+  const protocol::Result<EpochEnd> end = registry.remote_reader()->find_epoch_end(**led, asked.leader_epoch);
+  if (end.has_error()) {
+    const bool is_pending = end.error() == PartitionErrc::remote_pending;
+    told.error_code = is_pending ? ErrorCode::kOffsetNotAvailable : to_kafka(end.error());
+    return told;
+  }
   told.leader_epoch = end->epoch;
   told.end_offset = end->end_offset;
-  co_return told;
+  return told;
 }
 
 boost::asio::awaitable<void> find_epochs(Node& node,
                                          std::unique_ptr<KeptRequest<OffsetForLeaderEpochRequest>> request) {
   const auto image = node.metadata.image();
   const auto& topics = request->message.topics;
-  const protocol::Instant deadline = node.clock.now() + node.registry.remote_reader()->list_offsets_timeout();
   std::vector<std::vector<Told>> told(topics.size());
   std::vector<OffsetForLeaderEpochResponse::OffsetForLeaderTopicResult> answers;
   for (std::size_t i = 0; i < topics.size(); ++i) {
@@ -62,16 +65,15 @@ boost::asio::awaitable<void> find_epochs(Node& node,
     const bool authorized =
         request->client.permissions.allows(AclOperation::kClusterAction, kClusterResource) ||
         request->client.permissions.authorize(AclOperation::kDescribe, topic_resource(topics[i].topic));
-    for (const Asked& asked : topics[i].partitions) {
-      Told one{ErrorCode::kTopicAuthorizationFailed, asked.partition};
-      if (authorized) one = co_await look_up(node.registry, topic, asked, deadline);
-      told[i].push_back(one);
-    }
+    for (const Asked& asked : topics[i].partitions)
+      told[i].push_back(authorized ? look_up(node.registry, topic, asked)
+                                   : Told{ErrorCode::kTopicAuthorizationFailed, asked.partition});
     answers.push_back({topics[i].topic, told[i]});
   }
   OffsetForLeaderEpochResponse response;
   response.topics = answers;
   request->reply(response);
+  co_return;
 }
 
 }  // namespace offset_for_leader_epoch_api

@@ -41,10 +41,13 @@ Outcome<std::int64_t> find_batch_base(SourceLink& link, client::Connection& lead
     return std::clamp(base, std::max<std::int64_t>(start.offset - INT32_MAX, 0), start.offset);
   }
   // Compaction may have removed all batches, but a tiered source also sends none while its object store is down.
+  constexpr std::int16_t kFirstVersionWithLocalStart = 8;
+  TRY(const std::int16_t listing_version, leader.version_of(protocol::ApiKey::kListOffsets));
+  if (listing_version < kFirstVersionWithLocalStart) return start.offset;
   client::PartitionOffsets local_starts;
-  const Outcome<> listed = client::list_offsets_on(leader, topic, {&start.index, 1}, {client::kEarliestLocal},
-                                                   local_starts, link.deadline());
-  if (listed.has_value() && local_starts[start.index] > start.offset)
+  TRY_DO(client::list_offsets_on(leader, topic, {&start.index, 1}, {client::kEarliestLocal}, local_starts,
+                                 link.deadline()));
+  if (local_starts[start.index] > start.offset)
     return Failure{"the source cannot read the remote records of " + topic, true};
   return start.offset;
 }

@@ -7,6 +7,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
+#include "broker/partition/partition_errc.h"
 #include "broker/partition/read/visible_reader.h"
 #include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
@@ -118,7 +119,9 @@ boost::asio::awaitable<std::optional<protocol::RecycledBytes>> DeadLetterQueue::
   reader.add(*partition, request, Isolation::kReadUncommitted);  // the group has decided which records it may see
   co_await reader.read(request.bytes_max);
   VisibleReader::Outcome& read = reader.outcome(0);
-  if (read.stale || read.pending || read.error == make_error_code(storage::StorageErrc::not_yet))
+  // A missing object may come back, for example when its volume is mounted again. The RemoteReader has logged its key.
+  const bool awaits_store = read.pending || read.error.category() == partition_errc_category();
+  if (read.stale || awaits_store || read.error == make_error_code(storage::StorageErrc::not_yet))
     co_return std::nullopt;
   if (read.error) report(letters, "writing dead letters without their keys and values", read.error.message());
   co_return std::move(read.batches.copied);

@@ -10,6 +10,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
+#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 
@@ -100,7 +101,8 @@ SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, 
   storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{readable_end()},
                                kShareReadBytesMax};
   const std::size_t expected_bytes = average_record_bytes(*source_) * static_cast<std::size_t>(wanted);
-  if (is_view || request.from < source_->view().compacted_end) {
+  // Remote records may have been compacted before their upload, which the local log of a restored topic does not know.
+  if (is_view || request.from < source_->view().compacted_end || is_remote(*source_, request.from)) {
     request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
   } else {
     request.end.value = std::min(request.end.value, records_->end_offset() + wanted);

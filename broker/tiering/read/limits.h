@@ -29,6 +29,8 @@ inline constexpr std::size_t kRemoteEntryBytes = 512;
 
 /// What nobody has read to its end is not evicted for this long, so that many readers cannot starve each other.
 inline constexpr std::chrono::seconds kRemoteProtectionTime{2};
+/// Read-ahead waits longer, because what it evicts is usually needed sooner than what it loads.
+inline constexpr std::chrono::seconds kRemoteAheadProtectionTime{10};
 /// Entries that are unused for this long are freed.
 inline constexpr std::chrono::seconds kRemoteIdleTime{30};
 

@@ -1,11 +1,17 @@
 #include "broker/tiering/read/range_cache.h"
 
+#include <algorithm>
 #include <iterator>
 #include <tuple>
 
 #include "broker/tiering/read/limits.h"
 
 namespace braid::broker {
+
+std::size_t next_window_bytes(const CachedRange& entry, std::size_t bytes_max, protocol::Instant now) {
+  if (now - entry.used_at >= kRemoteProtectionTime) return std::max<std::size_t>(1, entry.window_bytes / 2);
+  return entry.is_awaited ? std::min(2 * std::max(entry.window_bytes, entry.bytes), bytes_max) : entry.window_bytes;
+}
 
 CachedRange* RangeCache::find_next(std::string_view name, storage::Offset offset) {
   const auto next = entries_.upper_bound(std::pair(name, offset));
@@ -33,7 +39,7 @@ bool RangeCache::make_room(std::size_t bytes, protocol::Instant now) {
   while (used_bytes_ > 0 && used_bytes_ + bytes > capacity_bytes_) {
     if (!spent_.empty()) {
       erase(spent_.front());
-    } else if (!evict_unprotected(now)) {
+    } else if (!evict_unread(now - kRemoteProtectionTime)) {
       return false;
     }
   }
@@ -42,12 +48,12 @@ bool RangeCache::make_room(std::size_t bytes, protocol::Instant now) {
 
 bool RangeCache::make_room_ahead(std::size_t bytes, protocol::Instant now) {
   while (used_bytes_ - spent_bytes_ + bytes > capacity_bytes_ - capacity_bytes_ / 4)
-    if (!evict_unprotected(now)) return false;
+    if (!evict_unread(now - kRemoteAheadProtectionTime)) return false;
   return make_room(bytes, now);
 }
 
-bool RangeCache::evict_unprotected(protocol::Instant now) {
-  if (unread_.empty() || now - unread_.front().used_at < kRemoteProtectionTime) return false;
+bool RangeCache::evict_unread(protocol::Instant used_until) {
+  if (unread_.empty() || unread_.front().used_at > used_until) return false;
   erase(unread_.front());
   return true;
 }

@@ -37,6 +37,10 @@ struct CachedRange : boost::intrusive::list_base_hook<boost::intrusive::link_mod
   bool is_failure_known = false;  // to a reader
 };
 
+/// How far the reader of a ready entry should read ahead. The window doubles if the reader had to wait for the entry,
+/// and halves if the entry waited so long for the reader that it could have been evicted.
+std::size_t next_window_bytes(const CachedRange& entry, std::size_t bytes_max, protocol::Instant now);
+
 /// Loads and their results by name and offset, within a limit of bytes. It first evicts what has been read to its end,
 /// and never what is still awaited, so a full cache delays loads instead of wasting them. It does no I/O. One thread.
 class RangeCache {
@@ -59,6 +63,7 @@ class RangeCache {
   /// The same for a load that nobody waits for, which leaves a quarter of the capacity to the others.
   bool make_room_ahead(std::size_t bytes, protocol::Instant now);
   void reserve(CachedRange& entry);
+  void release(CachedRange& entry);
   /// Makes a reserved entry ready. The content may cover more offsets than the entry did.
   void fill(CachedRange& entry, RemoteContent content, protocol::Instant now);
   /// Marks a reserved entry as failed, and releases its bytes. It stays until it is erased.
@@ -83,8 +88,8 @@ class RangeCache {
   using Order = boost::intrusive::list<CachedRange, boost::intrusive::constant_time_size<false>>;
 
   Entries::iterator position_of(const CachedRange& entry);
-  void release(CachedRange& entry);
-  bool evict_unprotected(protocol::Instant now);
+  /// Evicts the oldest unread entry, unless it was used after `used_until`.
+  bool evict_unread(protocol::Instant used_until);
 
   const std::size_t capacity_bytes_;
   std::size_t used_bytes_ = 0;

@@ -58,6 +58,25 @@ TEST_F(RangeCacheRules, ReadAheadLeavesAQuarterToWaitingReaders) {
   EXPECT_TRUE(cache_.make_room_ahead(kRemoteEntryBytes, now_));
 }
 
+TEST_F(RangeCacheRules, ReadAheadEvictsOnlyWhatSeemsAbandoned) {
+  for (const std::int64_t begin : {0, 1, 2}) load(begin, begin + 1);
+  EXPECT_FALSE(cache_.make_room_ahead(kRemoteEntryBytes, now_ + kRemoteProtectionTime));
+  EXPECT_TRUE(holds(0));
+  EXPECT_TRUE(cache_.make_room_ahead(kRemoteEntryBytes, now_ + kRemoteAheadProtectionTime));
+  EXPECT_FALSE(holds(0));
+}
+
+TEST_F(RangeCacheRules, TheWindowFollowsTheSpeedOfItsReader) {
+  CachedRange& entry = load(0, 1);
+  entry.window_bytes = 8000;
+  EXPECT_EQ(next_window_bytes(entry, 20'000, now_), 8000U);
+  EXPECT_EQ(next_window_bytes(entry, 20'000, now_ + kRemoteProtectionTime), 4000U);
+  entry.is_awaited = true;
+  EXPECT_EQ(next_window_bytes(entry, 20'000, now_), 16'000U);
+  EXPECT_EQ(next_window_bytes(entry, 10'000, now_), 10'000U);
+  EXPECT_EQ(next_window_bytes(entry, 20'000, now_ + kRemoteProtectionTime), 4000U);
+}
+
 TEST_F(RangeCacheRules, ABatchLargerThanTheCacheWaitsUntilItIsEmpty) {
   CachedRange& loading = cache_.add("a", {Offset{0}, Offset{1}}, 1, now_);
   cache_.reserve(loading);

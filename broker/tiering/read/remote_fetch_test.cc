@@ -5,7 +5,12 @@
 
 #include "broker/metrics/remote_read_statistics.h"
 #include "broker/testing/manual_tiering.h"
+#include "broker/testing/test_fetches.h"
+#include "broker/tiering/read/remote_loader.h"
 #include "broker/tiering/read/remote_reader.h"
+#include "protocol/messages/10_find_coordinator.h"
+#include "protocol/messages/78_share_fetch.h"
+#include "protocol/messages/91_alter_share_group_offsets.h"
 
 namespace braid::broker::remote_fetch_test {
 namespace {
@@ -178,6 +183,91 @@ TEST(RemoteFetch, AnOutageGivesEmptyResponsesAndItsEndWakesTheFetch) {
   ASSERT_TRUE(log.eventually([&] { return log.partition().counters().remote_fetch_errors > errors + 2; }));
   log.bucket().end_outage();
   EXPECT_EQ(log.receive().at(0).offsets, range(0, 2));
+}
+
+TEST(RemoteFetch, ASessionKeepsAPartitionThatAnOutageHasLeftEmpty) {
+  ManualTiering log({{"remote.fetch.max.wait.ms", "5"}});
+  append_singly(log, 2);
+  log.move_all({});
+  log.bucket().begin_outage();
+  const Answered first = fetch(log.node(), {.partitions = {{}}, .session_epoch = 0});
+  ASSERT_NE(first.session_id, 0);
+  EXPECT_EQ(first.partitions.at(0).error, ErrorCode::kNone);
+  EXPECT_TRUE(fetch(log.node(), {.session_id = first.session_id, .session_epoch = 1}).partitions.empty());
+  log.bucket().end_outage();
+  const Answered last = fetch(log.node(), {.session_id = first.session_id, .session_epoch = 2, .wait_ms = kForeverMs});
+  EXPECT_EQ(last.partitions.at(0).values.size(), 2U);
+}
+
+/// Makes the share group "g" start at offset 0 of "t".
+void start_share_group(TestNode& node) {
+  protocol::FindCoordinatorRequest find;
+  const std::string_view group = "g";
+  find.coordinator_keys = {&group, 1};
+  static_cast<void>(node.ask<protocol::FindCoordinatorResponse>(find, 4));
+  const protocol::AlterShareGroupOffsetsRequest::Partition start{0, 0};
+  const protocol::AlterShareGroupOffsetsRequest::Topic topic{"t", {&start, 1}};
+  const protocol::AlterShareGroupOffsetsRequest request{"g", {&topic, 1}};
+  while (node.ask<protocol::AlterShareGroupOffsetsResponse>(request, 0).error_code != ErrorCode::kNone) continue;
+}
+
+TEST(RemoteFetch, AShareGroupWaitsOutAnOutageAndContinuesAfterGaps) {  // fault 6
+  ManualTiering log({{"offsets.topic.num.partitions", "1"}, {"share.coordinator.state.topic.num.partitions", "1"}});
+  append_singly(log, 8);
+  log.move_all({.end = 7, .is_compacted = [](const protocol::RecordBatch& batch) { return batch.base_offset() != 3; }});
+  start_share_group(log.node());
+  std::int32_t epoch = 0;
+  const auto acquire = [&](std::int32_t wait_ms) {
+    const protocol::ShareFetchRequest::FetchPartition partition{0, {}};
+    const protocol::ShareFetchRequest::FetchTopic topic{log.partition().topic().id, {&partition, 1}};
+    protocol::ShareFetchRequest request;
+    request.group_id = "g";
+    request.member_id = "m";
+    request.share_session_epoch = epoch++;
+    request.max_wait_ms = wait_ms;
+    request.max_records = request.batch_size = 1;
+    request.topics = {&topic, 1};
+    const auto response = log.node().ask<protocol::ShareFetchResponse>(request, 2);
+    Offsets offsets;
+    for (const auto& each : response.responses) {
+      EXPECT_EQ(each.partitions[0].error_code, ErrorCode::kNone);
+      for (const auto& acquired : each.partitions[0].acquired_records) offsets.push_back(acquired.first_offset);
+    }
+    return offsets;
+  };
+  log.bucket().begin_outage();
+  while (log.partition().counters().remote_fetch_errors < 3) ASSERT_EQ(acquire(10), Offsets{});
+  log.bucket().end_outage();
+  ASSERT_EQ(acquire(30'000), Offsets{3});
+  EXPECT_EQ(acquire(30'000), Offsets{7});
+}
+
+TEST(RemoteFetch, NoKindOfAwaitedLoadHasToWaitForAllOthers) {
+  using Kind = RemoteLoader::Kind;
+  ManualTiering log({{"remote.log.reader.threads", "1"}});
+  Node& node = log.node().node();
+  std::string order;  // the only thread writes it
+  RemoteLoader loader(node.registry, std::make_shared<MemoryObjectStore>(), 1 << 20,
+                      [&] { return node.metadata.image()->broker; });
+  const auto request = [&](Kind kind, char name) {
+    RemoteLoader::Request made;
+    made.kind = kind;
+    made.name = std::string(1, name);
+    made.load = [&order, name](ObjectStore& /*store*/) -> ObjectResult<RemoteContent> {
+      order += name;
+      return RemoteContent{};
+    };
+    return made;
+  };
+  loader.load_ahead(request(Kind::kBlocks, 'x'));
+  CachedRange* const awaited = loader.load_ahead(request(Kind::kBlocks, 'y'));
+  for (const char name : {'1', '2', '3'}) loader.demand(request(Kind::kIndex, name));
+  loader.demand(request(Kind::kBlocks, 'a'));
+  loader.await(*awaited);
+  loader.demand(request(Kind::kBlocks, 'b'));
+  loader.start_queued();
+  ASSERT_TRUE(log.eventually([&] { return loader.statistics().running_loads == 0; }));
+  EXPECT_EQ(order, "1a2y3bx");
 }
 
 TEST(RemoteFetch, AMissingOrDamagedObjectIsAnErrorWithItsKeyUntilItIsBack) {

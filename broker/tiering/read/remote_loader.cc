@@ -91,6 +91,16 @@ CachedRange* RemoteLoader::load_ahead(Request request) {
   return &entry;
 }
 
+// A steady flow of demands would otherwise keep this reader waiting.
+void RemoteLoader::await(CachedRange& entry) {
+  if (entry.state != CachedRange::State::kFailed) entry.used_at = now();
+  if (std::exchange(entry.is_awaited, true) || entry.state != CachedRange::State::kQueued) return;
+  const auto queued = std::ranges::find(ahead_, &entry, &Queued::entry);
+  cache(queued->kind).release(entry);  // it must not hold the memory that an earlier demand waits for
+  demands_[static_cast<std::size_t>(queued->kind)].push_back(&entry);
+  ahead_.erase(queued);
+}
+
 // Loads may run one second ahead of the quota.
 bool RemoteLoader::is_within_quota() {
   const double rate = settings().bytes_per_second;
@@ -102,13 +112,14 @@ bool RemoteLoader::is_within_quota() {
 
 RemoteLoader::Queued RemoteLoader::take_next() {
   const bool may_read_blocks = is_within_quota();
-  for (const Kind kind : {Kind::kIndex, Kind::kBlocks}) {
+  for (const Kind kind : {last_started_ == Kind::kIndex ? Kind::kBlocks : Kind::kIndex, last_started_}) {
     std::deque<CachedRange*>& queue = demands_[static_cast<std::size_t>(kind)];
     if (queue.empty() || (kind == Kind::kBlocks && !may_read_blocks)) continue;
     CachedRange* const entry = queue.front();
     if (!cache(kind).make_room(entry->bytes, now())) continue;
     queue.pop_front();
     cache(kind).reserve(*entry);
+    last_started_ = kind;
     return {kind, entry};
   }
   if (ahead_.empty() || !may_read_blocks) return {};
@@ -182,7 +193,8 @@ void RemoteLoader::report(const CachedRange::Owner& owner, const std::string& me
     failures_[owner.first] = {message, now()};
   schedule_tick(kRemoteIdleTime);
   const Partition* const partition = registry_.find(owner.first, owner.second);
-  const auto suppressed = partition == nullptr ? std::nullopt : log_rate_.admit(now());
+  LogRate& rate = is_outage ? outage_log_rate_ : loss_log_rate_;
+  const auto suppressed = partition == nullptr ? std::nullopt : rate.admit(now());
   if (!suppressed) return;
   log(is_outage ? LogLevel::kWarning : LogLevel::kError, "tiering", "cannot read remote records: " + message,
       {{"topic", partition->topic().name},

@@ -33,8 +33,9 @@ struct RemoteReadSettings {
 };
 
 /// Runs the loads of remote reads on threads of its own, within the fetch quota, and caches their results. Loads that
-/// readers wait for start in the order of their requests, and before any read-ahead. A partition's followers are woken
-/// when such a load has ended or should be requested again, so nothing is retried unless somebody still wants it.
+/// readers wait for start before any read-ahead, indexes and blocks in turn, each in the order of their requests. A
+/// partition's followers are woken when such a load has ended or should be requested again, so nothing is retried
+/// unless somebody still wants it.
 ///
 /// Without requests it has no threads, no timer and no cached data. Lane only.
 class RemoteLoader {
@@ -63,6 +64,8 @@ class RemoteLoader {
   CachedRange* demand(Request request);
   /// Queues a load that nobody waits for yet. Returns null if memory or the quota is short.
   CachedRange* load_ahead(Request request);
+  /// Records that a reader waits for an entry that is not ready. A queued read-ahead becomes a demand.
+  void await(CachedRange& entry);
   /// Starts the queued loads that can start. It may evict entries, so a reader calls it when it is done with them.
   void start_queued();
 
@@ -107,12 +110,14 @@ class RemoteLoader {
   std::array<std::deque<CachedRange*>, 2> demands_;  // by Kind; they reserve their memory when they start
   std::deque<Queued> ahead_;                         // they have reserved it
   std::set<CachedRange::Owner> refused_;
+  Kind last_started_ = Kind::kBlocks;  // of the demands
 
   double debt_bytes_ = 0;  // what has been read beyond the quota
   protocol::Instant debt_at_;
   Timer timer_;
   protocol::Instant tick_at_ = protocol::Instant::max();
-  LogRate log_rate_;
+  LogRate outage_log_rate_;
+  LogRate loss_log_rate_;  // separate, so that an outage cannot hide the key of a missing or damaged object
   std::map<storage::TopicId, LastFailure> failures_;
   std::size_t running_ = 0;
   bool is_stopped_ = false;

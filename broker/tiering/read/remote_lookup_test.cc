@@ -34,13 +34,18 @@ Listed list(TestNode& node, std::int64_t timestamp, std::int32_t timeout_ms = 60
   return node.ask<protocol::ListOffsetsResponse>(request, 11).topics[0].partitions[0];
 }
 
-EpochAndEnd epoch_end(TestNode& node, std::int32_t epoch) {
+protocol::OffsetForLeaderEpochResponse::EpochEndOffset ask_epoch_end(TestNode& node, std::int32_t epoch) {
   protocol::OffsetForLeaderEpochRequest::OffsetForLeaderPartition partition;
   partition.leader_epoch = epoch;
   const protocol::OffsetForLeaderEpochRequest::OffsetForLeaderTopic topic{"t", {&partition, 1}};
   protocol::OffsetForLeaderEpochRequest request;
   request.topics = {&topic, 1};
-  const auto told = node.ask<protocol::OffsetForLeaderEpochResponse>(request, 4).topics[0].partitions[0];
+  return node.ask<protocol::OffsetForLeaderEpochResponse>(request, 4).topics[0].partitions[0];
+}
+
+EpochAndEnd epoch_end(TestNode& node, std::int32_t epoch) {
+  auto told = ask_epoch_end(node, epoch);
+  while (told.error_code == ErrorCode::kOffsetNotAvailable) told = ask_epoch_end(node, epoch);
   EXPECT_EQ(told.error_code, ErrorCode::kNone);
   return {told.leader_epoch, told.end_offset};
 }
@@ -131,6 +136,20 @@ TEST(RemoteLookup, EpochsThatEndedInTheBucketAreKnown) {
   EXPECT_EQ(list(log.node(), 25).leader_epoch, 3);
   EXPECT_EQ(log.fetch({{{.offset = 7, .last_fetched_epoch = 2}}}).at(0).diverges_at, 6);
   EXPECT_EQ(log.fetch({{{.offset = 6, .last_fetched_epoch = 2}}}).at(0).offsets.at(0), 6);
+}
+
+TEST(RemoteLookup, AnEpochInAStalledBucketDoesNotHoldUpTheConnection) {
+  ManualTiering log({{"remote.list.offsets.request.timeout.ms", "600000"}});
+  for (const std::int32_t epoch : {0, 1, 2}) {
+    log.begin_epoch(epoch);
+    log.append({1});
+  }
+  log.move_all({});
+  log.bucket().set_stalled(true);
+  EXPECT_EQ(ask_epoch_end(log.node(), 0).error_code, ErrorCode::kOffsetNotAvailable);
+  EXPECT_EQ(epoch_end(log.node(), 2), EpochAndEnd(2, 3));
+  log.bucket().set_stalled(false);
+  EXPECT_EQ(epoch_end(log.node(), 0), EpochAndEnd(0, 1));
 }
 
 TEST(RemoteLookup, SearchesScanTheRemoteRecordsAndKnowTheirTransactions) {

@@ -30,11 +30,8 @@ CachedRange* RemoteReadStep::find(Kind kind, const std::string& name, storage::O
 protocol::Result<CachedRange*> RemoteReadStep::await(CachedRange* entry) const {
   if (entry == nullptr) return make_error_code(PartitionErrc::remote_pending);
   if (entry->state == CachedRange::State::kReady) return entry;
-  entry->is_awaited = true;
-  if (entry->state != CachedRange::State::kFailed) {
-    entry->used_at = now_;
-    return make_error_code(PartitionErrc::remote_pending);
-  }
+  loader_.await(*entry);
+  if (entry->state != CachedRange::State::kFailed) return make_error_code(PartitionErrc::remote_pending);
   entry->is_failure_known = true;
   if (entry->failure == ObjectErrorCause::kNotFound) return make_error_code(PartitionErrc::remote_missing);
   if (entry->failure == ObjectErrorCause::kDamaged) return make_error_code(PartitionErrc::remote_damaged);
@@ -136,10 +133,9 @@ RemoteBatches RemoteReadStep::take(CachedRange& entry, const RemoteReadRequest& 
   }
   if (!taken.batches.empty()) taken.aborted = content.object->index.find_aborted(wanted.from, taken.next);
 
-  // The window grows only while the reader has to wait, so a slow reader holds little memory.
   RangeCache& cache = loader_.cache(Kind::kBlocks);
-  if (std::exchange(entry.is_awaited, false))
-    entry.window_bytes = std::min(2 * std::max(entry.window_bytes, entry.bytes), cache.capacity_bytes() / 3 * 2);
+  entry.window_bytes = next_window_bytes(entry, cache.capacity_bytes() / 3 * 2, now_);
+  entry.is_awaited = false;
   const bool reads_on = taken.next < std::min(local_start_, std::max(wanted.end, request.ahead_end));
   cache.use(entry, taken.next >= content.end || !reads_on, now_);
   if (reads_on)
@@ -161,7 +157,7 @@ void RemoteReadStep::read_ahead(Object object, storage::Offset from, storage::Of
     CachedRange* entry = find(Kind::kBlocks, log_.folder, from);
     if (entry == nullptr) entry = loader_.load_ahead(blocks_request(object, first, request_bytes, end));
     if (entry == nullptr || entry->state == CachedRange::State::kFailed) return;
-    entry->window_bytes = std::max(entry->window_bytes, window_bytes);
+    entry->window_bytes = window_bytes;
     bytes += entry->bytes;
     from = entry->content.end;
   }
