@@ -274,9 +274,24 @@ TEST(Tiering, AnUploadStopsAtAnOpenTransactionAndRecordsTheOutcomeOfOneThatItSpl
   append_directly(tiered, protocol::build_end_txn_batch({protocol::ControlType::kAbort, 7, 3}, {0}));
   ASSERT_TRUE(tiered.eventually([&] { return tiered.remote().end == Offset{1}; }));
   EXPECT_EQ(tiered.remote().spanning, (std::vector<SpanningTransaction>{{7, 3, Offset{0}, false}}));
+  append_directly(tiered, protocol::build_end_txn_batch({protocol::ControlType::kAbort, 8, 3}, {0}));
   tiered.restart();
   tiered.idle();
-  EXPECT_EQ(tiered.partition().view().end, Offset{3});  // the log has the marker, so no second one is written
+  EXPECT_EQ(tiered.partition().view().end, Offset{4});  // the log has the marker, so no second one is written
+}
+
+TEST(Tiering, ATransactionThatTheRemoteLogKnowsAsCommittedIsNotAbortedAsHanging) {
+  TieredNode tiered;
+  tiered.create();
+  append_directly(tiered, transactional_batch(7));
+  tiered.idle();
+  const std::array<RemotePartition, 1> states{{{.end = Offset{1}, .spanning = {{7, 3, Offset{0}, true}}}}};
+  std::vector<MetadataRecord> records;
+  append_remote_records(tiered.partition().topic().id, protocol::uuid_from_halves(4, 3), 0, states, records);
+  tiered.commit(records);
+  tiered.restart();
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().last_stable_offset() == Offset{2}; }));
+  EXPECT_TRUE(tiered.partition().producers().find_aborted(Offset{0}, Offset{2}).empty());
 }
 
 TEST(Tiering, ALogThatEndsBelowTheRemoteEndRestartsThereAndGetsItsMarkers) {
@@ -313,7 +328,11 @@ TEST(Tiering, AnotherClustersManifestStopsUploadsAndDeletionsUntilAdoption) {
   EXPECT_GT(count_keys(tiered, ".records"), 0);
   EXPECT_EQ(tiered.remote().end, Offset{2});
 
-  tiered.commit(records_of_adoption(*tiered.node().node().metadata.image()));
+  std::vector<MetadataRecord> adoption;
+  append_store_records(
+      {tiered.node().node().metadata.image()->tiering->store, {{.id = 77, .trust = RemoteWriter::Trust::kAdopted}}},
+      adoption);
+  tiered.commit(adoption);
   ASSERT_TRUE(tiered.uploads_all());
   EXPECT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(foreign); }));
 }
