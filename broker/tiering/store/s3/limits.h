@@ -22,6 +22,7 @@ inline constexpr std::size_t kS3ShortResponseBytesMax = 256 * 1024;
 inline constexpr std::size_t kS3LongResponseBytesMax = 8 * 1024 * 1024;
 /// How much of a server's explanation is shown.
 inline constexpr std::size_t kS3ExplanationBytesMax = 300;
+inline constexpr std::size_t kS3RegionBytesMax = 32;
 
 /// S3 refuses a request whose time differs from its own by more than this.
 inline constexpr std::int64_t kS3ClockSkewMsMax = 15 * 60 * 1000;

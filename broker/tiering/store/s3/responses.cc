@@ -29,7 +29,7 @@ bool is_xml_element(pugi::xml_node node, std::string_view name) { return node.na
 
 std::optional<ObjectErrorCause> cause_of_s3_code(std::string_view code) {
   using enum ObjectErrorCause;
-  constexpr std::array<std::pair<std::string_view, ObjectErrorCause>, 24> kCauses{{
+  constexpr std::array<std::pair<std::string_view, ObjectErrorCause>, 25> kCauses{{
       {"NoSuchKey", kNotFound},
       {"NoSuchBucket", kBucket},
       {"InvalidBucketName", kBucket},
@@ -40,6 +40,7 @@ std::optional<ObjectErrorCause> cause_of_s3_code(std::string_view code) {
       {"InvalidTokenId", kCredentials},
       {"SignatureDoesNotMatch", kCredentials},
       {"TokenRefreshRequired", kCredentials},
+      {"XAdminUserNotFound", kCredentials},  // versitygw's code for an unknown access key id
       {"IllegalLocationConstraintException", kRegion},
       {"InvalidRegion", kRegion},
       {"PermanentRedirect", kRegion},
@@ -63,7 +64,9 @@ std::optional<ObjectErrorCause> cause_of_s3_code(std::string_view code) {
 /// A 404 without the code NoSuchKey may come from a proxy, so it never means that an object is missing.
 ObjectErrorCause cause_of_http_status(unsigned status) {
   if (status == 401 || status == 403) return ObjectErrorCause::kCredentials;
-  const bool transient = status == 200 || status == 408 || status == 429 || (status >= 500 && status != 501);
+  // A 409 is a lost race, such as that of a put with a removal in the same folder of a gateway to a file system.
+  const bool transient =
+      status == 200 || status == 408 || status == 409 || status == 429 || (status >= 500 && status != 501);
   return transient ? ObjectErrorCause::kUnavailable : ObjectErrorCause::kRejected;
 }
 
@@ -78,7 +81,9 @@ std::optional<std::int64_t> clock_lead_ms(const HttpCallReply& reply, protocol::
 std::string s3_advice(ObjectErrorCause cause, std::string_view region, std::optional<std::int64_t> lead_ms) {
   if (cause == ObjectErrorCause::kBucket) return "the bucket in remote.storage.url does not exist";
   if (cause == ObjectErrorCause::kCredentials) return "the credentials are wrong or lack a permission";
-  if (cause == ObjectErrorCause::kRegion && region.empty()) return "remote.storage.s3.region is wrong";
+  const bool is_region = !region.empty() && region.size() <= kS3RegionBytesMax &&
+                         region.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string_view::npos;
+  if (cause == ObjectErrorCause::kRegion && !is_region) return "remote.storage.s3.region is wrong";
   if (cause == ObjectErrorCause::kRegion) return fmt::format("set remote.storage.s3.region to '{}'", region);
   if (cause != ObjectErrorCause::kClock) return "the request failed";
   if (!lead_ms) return "this host's clock differs too much from the store's";
@@ -155,7 +160,7 @@ S3Problem s3_problem(const HttpCallReply& reply, protocol::WallTime now) {
   std::string advice = s3_advice(cause, region, lead_ms);
   if (cause == ObjectErrorCause::kRejected && code.empty())
     advice = "the response is not one of S3; check remote.storage.s3.endpoint and remote.storage.s3.path.style";
-  return {cause, fmt::format("{} ({})", advice, describe_aws_error(reply.status, error)), code};
+  return {cause, std::move(advice), code, {}, describe_aws_error(reply.status, error)};
 }
 
 std::optional<S3Problem> s3_removal_problem(std::string_view body) {
@@ -167,8 +172,7 @@ std::optional<S3Problem> s3_removal_problem(std::string_view body) {
     const std::string code = error.child_value("Code");
     const ObjectErrorCause cause = cause_of_s3_code(code).value_or(ObjectErrorCause::kRejected);
     if (cause == ObjectErrorCause::kNotFound) continue;
-    return S3Problem{cause, fmt::format("{} ({})", s3_advice(cause, {}, {}), describe_aws_error(200, error)), code,
-                     error.child_value("Key")};
+    return S3Problem{cause, s3_advice(cause, {}, {}), code, error.child_value("Key"), describe_aws_error(200, error)};
   }
   return std::nullopt;
 }

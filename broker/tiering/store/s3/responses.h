@@ -16,9 +16,10 @@ namespace braid::broker {
 /// Why a request failed.
 struct S3Problem {
   ObjectErrorCause cause = ObjectErrorCause::kUnavailable;
-  std::string reason = {};  // may repeat text from the server, so it needs without_secrets()
-  std::string code = {};    // such as NoSuchKey; empty if the response has none
-  std::string key = {};     // the whole key that a DeleteObjects request could not remove
+  std::string reason = {};
+  std::string code = {};         // such as NoSuchKey; empty if the response has none
+  std::string key = {};          // the whole key that a DeleteObjects request could not remove
+  std::string explanation = {};  // the server's own words, which need without_secrets()
 };
 
 /// Whether the body is an error document, which S3 may also send with status 200.

@@ -48,9 +48,10 @@ std::optional<S3Problem> S3Client::send(const S3Call& call) {
     } else {
       problem = attempt(call, *credentials);
       if (!problem) return std::nullopt;
-      problem->reason =
-          without_secrets(std::move(problem->reason),
+      const std::string explanation =
+          without_secrets(std::exchange(problem->explanation, {}),
                           {credentials->session_token, credentials->secret_access_key, credentials->access_key_id});
+      if (!explanation.empty()) problem->reason.append(" (").append(explanation).append(")");
     }
     if (cancelled_) break;
     if (attempts == kS3AttemptsMax) return problem;
@@ -80,7 +81,8 @@ std::optional<S3Problem> S3Client::attempt(const S3Call& call, const AwsCredenti
   protocol::Result<HttpCallReply> reply = http_->call(sent);
   if (reply.has_error()) return s3_transport_problem(settings_.server, reply.error());
   // The body of an object may be anything, but any other body may report an error in spite of the status.
-  const bool is_object = call.request.headers.contains("range");
+  const bool is_object =
+      call.request.headers.contains("range") && (reply->status != 200 || !reply->header("etag").empty());
   if (reply->status / 100 != 2 || (!is_object && is_s3_error_document(reply->text())))
     return s3_problem(*reply, clock_.wall_now());
   return call.accept(*reply);

@@ -20,9 +20,9 @@ std::string take_fuzzed_field(std::string_view& input, char end) {
 }
 
 void check_s3_problem(const S3Problem& problem) {
-  const std::string shown = without_secrets(problem.reason, {"hush"});
-  protocol::check(!shown.empty(), "a problem has a text");
-  protocol::check(shown.find_first_of("\r\n") == std::string::npos, "a problem is one line");
+  const std::string shown = without_secrets(problem.explanation, {"hush"});
+  protocol::check(!problem.reason.empty(), "a problem has a text");
+  protocol::check((problem.reason + shown).find_first_of("\r\n") == std::string::npos, "a problem is one line");
   protocol::check(shown.find("hush") == std::string::npos, "a secret is hidden");
   protocol::check(problem.cause != ObjectErrorCause::kNotFound || problem.code == "NoSuchKey",
                   "only S3 reports a missing key");

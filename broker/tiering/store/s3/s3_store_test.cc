@@ -65,6 +65,12 @@ TEST_F(S3Store, TransientErrorsAreRetriedWithTheWholeBodyAfterGrowingPauses) {
   }
 }
 
+TEST_F(S3Store, ALostRaceIsRetried) {
+  http->refuse(409, "ExistingObjectIsDirectory");
+  accept_put();
+  EXPECT_EQ(put(), "ok");
+}
+
 TEST_F(S3Store, RetriesAreBounded) {
   for (int i = 0; i < 5; ++i) http->refuse(503, "SlowDown", "<Message>Reduce your rate.</Message>");
   EXPECT_EQ(put(), "unavailable: cannot write object 'a b': the request failed (HTTP 503 SlowDown: Reduce your rate.)");
@@ -105,6 +111,12 @@ TEST_F(S3Store, SecretsThatAServerRepeatsAreHidden) {
   EXPECT_TRUE(put().ends_with("(HTTP 403 InvalidToken: [hidden]\\x0a[hidden] [hidden])"));
 }
 
+TEST_F(S3Store, AKeyThatIsAnOrdinaryWordIsNotRevealedByAGapInTheAdvice) {
+  variables["AWS_SECRET_ACCESS_KEY"] = "wrong";
+  http->refuse(404, "XAdminUserNotFound");
+  EXPECT_TRUE(put().starts_with("credentials: cannot write object 'a b': the credentials are wrong or lack"));
+}
+
 TEST_F(S3Store, ASourceThatChangesIsNeverSentWhole) {
   TextObjectSource source("0123456789");
   source.before_pass = [&](int pass) { source.content[0] = static_cast<char>('0' + pass); };
@@ -124,6 +136,15 @@ TEST_F(S3Store, AnotherRangeThanTheRequestedOneIsNeverReturned) {
   EXPECT_EQ(http->seen.at(0).headers.at("range"), "bytes=2-4");
   http->reply(200, "0123456789");
   EXPECT_EQ(get({2, 3}), "234 of 10");
+}
+
+TEST_F(S3Store, AnErrorInsideA200IsNotTakenForTheObject) {
+  const std::string error = "<Error><Code>InternalError</Code></Error>";
+  http->reply(200, error);
+  http->reply(206, "234", {{"Content-Range", "bytes 2-4/10"}});
+  EXPECT_EQ(get({2, 3}), "234 of 10");
+  http->reply(200, error, {{"ETag", "\"1\""}});
+  EXPECT_EQ(get({0, 100}), error + " of 41");
 }
 
 TEST_F(S3Store, AKeyThatABulkRemovalLeavesIsRetriedOrNamed) {
