@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
@@ -21,5 +22,11 @@ inline constexpr std::size_t kObjectFileWriteBytes = 1024 * 1024;
 inline constexpr int kObjectRenameAttemptsMax = 16;
 /// An incomplete file of this age was left by a broker that was killed.
 inline constexpr std::int64_t kIncompleteObjectAgeMsMax = 6 * 60 * 60 * 1000;
+/// A directory that makes no progress for this long is unavailable. It must cover the fsync of a whole object.
+inline constexpr std::chrono::milliseconds kObjectDirectoryTimeout{60'000};
+/// How long a shutdown waits for a call on a directory.
+inline constexpr std::chrono::milliseconds kCancelledObjectCallWait{1000};
+/// While this many threads hang in a directory, further calls fail at once.
+inline constexpr std::size_t kDetachedObjectCallsMax = 16;
 
 }  // namespace braid::broker

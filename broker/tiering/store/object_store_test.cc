@@ -227,6 +227,14 @@ TEST(ObjectStoreUrl, AWrongUrlIsNamedWithoutItsPassword) {
   EXPECT_EQ(message.find("hu/sh"), std::string::npos);
 }
 
+TEST(ObjectStoreUrl, ADirectoryMayBeWrittenAsPythonAndJavaWriteIt) {
+  const storage::TemporaryDirectory parent;
+  ASSERT_TRUE(std::filesystem::create_directory(parent.path() + "/a b%"));
+  for (const std::string& url : Keys{"file://" + parent.path() + "/a%20b%25", "file:" + parent.path() + "/a%20b%25/",
+                                     "FILE://" + parent.path() + "/a b%"})
+    EXPECT_EQ(object_outcome(probe_object_store(**open_url(url), "a/")), "ok") << url;
+}
+
 TEST(ObjectStoreUrl, AMissingDirectoryIsNotCreatedAndIsFoundLater) {
   const storage::TemporaryDirectory parent;
   const std::string path = parent.path() + "/bucket";

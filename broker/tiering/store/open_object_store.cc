@@ -2,9 +2,12 @@
 #include <utility>
 
 #include "broker/config/config.h"
+#include "broker/config/file_url.h"
 #include "broker/config/value.h"
 #include "broker/runtime/system_clock.h"
+#include "broker/tiering/store/detaching_store.h"
 #include "broker/tiering/store/directory_store.h"
+#include "broker/tiering/store/limits.h"
 #include "broker/tiering/store/object_store.h"
 #include "broker/tiering/store/s3/s3_store.h"
 #include "broker/transport/tls_context.h"
@@ -41,12 +44,14 @@ Outcome<std::shared_ptr<ObjectStore>> open_s3_store(const Config& config) {
   return make_s3_store(std::move(settings), make_http_pool(std::move(tls)), object_store_clock());
 }
 
-std::shared_ptr<ObjectStore> open_directory_store(std::string_view url, const std::string& path) {
+std::shared_ptr<ObjectStore> open_directory_store(std::string_view url) {
+  const std::string path = path_of_location(std::string("file").append(url.substr(url.find(':'))));
   auto open_root = [path]() -> protocol::Result<std::shared_ptr<storage::FileSystem>> {
     TRY(std::shared_ptr<storage::FileSystem> files, storage::open_posix_file_system(path));
     return files;
   };
-  return make_directory_store(std::string(url), std::move(open_root), object_store_clock());
+  return make_detaching_store(make_directory_store(std::string(url), std::move(open_root), object_store_clock()),
+                              kObjectDirectoryTimeout);
 }
 
 }  // namespace
@@ -56,7 +61,8 @@ Outcome<std::shared_ptr<ObjectStore>> open_object_store(const Config& config) {
   const std::string_view url = config.text(key);
   if (url.empty()) return nullptr;
   const std::string start = upper_case(url);
-  if (start.starts_with("FILE:///")) return open_directory_store(url, std::string(url.substr(url.find(':') + 3)));
+  if (start.starts_with("FILE:///") || (start.starts_with("FILE:/") && !start.starts_with("FILE://")))
+    return open_directory_store(url);
   // A secret key may contain slashes, so the '@' can be anywhere. problem_with() would print the secret.
   if (url.find('@') != std::string_view::npos)
     return Failure{key +
