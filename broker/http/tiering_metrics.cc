@@ -63,6 +63,9 @@ void add_tiering_metrics(const TieringStatus& status, MetricFamilies& page) {
   }
   page.gauge("braid_remote_upload_lag_seconds", "the longest time for which committed records have awaited an upload");
   for (const auto& [name, topic] : status.topics) page.add(static_cast<double>(topic.lag_ms) / 1000, {{"topic", name}});
+  page.gauge("braid_remote_upload_overdue_seconds", "by how much that time exceeds what the topic's keys allow");
+  for (const auto& [name, topic] : status.topics)
+    page.add(static_cast<double>(topic.overdue_ms) / 1000, {{"topic", name}});
   page.gauge("braid_remote_blocked_partitions", "partitions with a gap, a damaged manifest or an unreadable log");
   for (const auto& [name, topic] : status.topics) page.add(topic.blocked_partitions, {{"topic", name}});
   page.gauge("braid_remote_store_available", "0 while this broker cannot use the object store")

@@ -182,8 +182,14 @@ tests:
     input_series:
       - series: braid_remote_store_error{job="braid", instance="b1", activity="upload", cause="credentials"}
         values: 1+0x40
-      - series: braid_remote_upload_lag_seconds{job="braid", instance="b1", topic="orders"}
-        values: 6000+60x40
+      - series: braid_remote_upload_overdue_seconds{job="braid", instance="b1", topic="orders"}
+        values: 1200+60x40
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{job="braid", instance="b1", topic="orders"}
+        values: 0+0x9 1+1x30
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{job="braid", instance="b1", topic="once"}
+        values: 0+0x9 1+0x30
+      - series: kafka_server_brokertopicmetrics_remotefetcherrors_total{job="braid", instance="b1"}
+        values: 0+0x9 2+1x30
       - series: braid_remote_blocked_partitions{job="braid", instance="b1", topic="orders"}
         values: 0+0x19 2+0x20
       - series: braid_remote_foreign_writers{job="braid", instance="b1"}
@@ -200,7 +206,13 @@ tests:
         eval_time: 21m
         exp_alerts:
           - exp_labels: {severity: warning, job: braid, topic: orders}
-            exp_annotations: {summary: "Records of orders have awaited their upload for two hours, which is twice the default of remote.upload.ms."}
+            exp_annotations: {summary: "Records of orders should have been uploaded more than 30 minutes ago."}
+      - {alertname: BraidRemoteReadsFailing, eval_time: 19m}
+      - alertname: BraidRemoteReadsFailing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: braid, topic: orders}
+            exp_annotations: {summary: "Remote records of orders cannot be read. The brokers' logs name the object and the cause."}
       - {alertname: BraidTieringBlocked, eval_time: 29m}
       - alertname: BraidTieringBlocked
         eval_time: 30m

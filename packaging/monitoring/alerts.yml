@@ -119,10 +119,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the object store ({{ $labels.activity }}: {{ $labels.cause }}). Its disks fill meanwhile."
       - alert: BraidUploadsLate
-        expr: max by (job, topic) (braid_remote_upload_lag_seconds{job="braid"}) > 7200
+        expr: max by (job, topic) (braid_remote_upload_overdue_seconds{job="braid"}) > 1800
+        for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Records of {{ $labels.topic }} have awaited their upload for two hours, which is twice the default of remote.upload.ms."
+          summary: "Records of {{ $labels.topic }} should have been uploaded more than 30 minutes ago."
+      - alert: BraidRemoteReadsFailing
+        expr: sum by (job, topic) (rate(kafka_server_brokertopicmetrics_remotefetcherrors_total{job="braid", topic!=""}[2m])) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "Remote records of {{ $labels.topic }} cannot be read. The brokers' logs name the object and the cause."
       - alert: BraidTieringBlocked
         expr: sum by (job, topic) (braid_remote_blocked_partitions{job="braid"}) > 0
         for: 10m

@@ -36,6 +36,13 @@ TieringMachine::Task observe_partition(TieredPartition& tiered, const TieringFac
   return tiered.machine.observe(facts, [&tiered] { return local_spans_of(*tiered.partition); });
 }
 
+/// After this wait an upload is due, however few bytes there are.
+std::int64_t longest_upload_wait_ms(const TieringSettings& settings) {
+  const auto limit = [](std::int64_t milliseconds) { return milliseconds < 0 ? INT64_MAX : milliseconds; };
+  const std::int64_t postponed_ms = settings.copy_lag_bytes == 0 ? 0 : limit(settings.copy_lag_ms);
+  return std::min(std::max(settings.upload_ms, postponed_ms), limit(settings.local_retention_ms));
+}
+
 void report_tier_gap(TieredPartition& tiered, const RemotePartition& remote) {
   if (std::exchange(tiered.has_reported_gap, has_gap(remote)) || !has_gap(remote)) return;
   log(LogLevel::kError, "tiering",
@@ -308,7 +315,9 @@ void TieredPartitions::add_to(TieringStatus& status) const {
       const std::int64_t bytes = tiered->machine.backlog().bytes(partition.appended_bytes());
       sum->lag_bytes += bytes;
       sum->lag_objects += bytes / std::clamp(settings.upload_bytes, kUploadObjectBytesMin, kUploadObjectBytesMax);
-      sum->lag_ms = std::max(sum->lag_ms, tiered->machine.backlog().waited_ms(now_ms));
+      const std::int64_t waited_ms = std::max<std::int64_t>(tiered->machine.backlog().waited_ms(now_ms), 0);
+      sum->lag_ms = std::max(sum->lag_ms, waited_ms);
+      sum->overdue_ms = std::max(sum->overdue_ms, waited_ms - longest_upload_wait_ms(settings));
     }
   }
 }

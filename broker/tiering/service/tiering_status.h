@@ -25,7 +25,8 @@ struct TieringStatus {
     std::int64_t remote_objects = 0;
     std::int64_t lag_bytes = 0;  // local records that are not committed to the bucket
     std::int64_t lag_objects = 0;
-    std::int64_t lag_ms = 0;  // the longest wait
+    std::int64_t lag_ms = 0;      // the longest wait
+    std::int64_t overdue_ms = 0;  // the part of a wait that the topic's keys do not explain
     std::int64_t undeleted_bytes = 0;
     std::int64_t undeleted_objects = 0;
     std::int64_t blocked_partitions = 0;  // by a gap, a damaged manifest or an unreadable log
