@@ -30,7 +30,7 @@ class Fault(enum.Enum):
     RESET = enum.auto()  # before the server sees the request
     LOST_RESPONSE = enum.auto()  # after the server has carried it out
     TRUNCATED_RESPONSE = enum.auto()
-    ERROR_IN_200 = enum.auto()  # S3 never does this to the read of an object, which gets a 500 instead
+    ERROR_IN_200 = enum.auto()
     HANG = enum.auto()  # until the client gives up
 
 
@@ -60,7 +60,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault in (Fault.HANG, Fault.RESET) or len(body) < size:
             return self.reset()
         if fault in (Fault.SLOW_DOWN, Fault.ERROR_IN_200):
-            status, code = (503, "SlowDown") if fault is Fault.SLOW_DOWN else (500 if "Range" in self.headers else 200, "InternalError")
+            status, code = (503, "SlowDown") if fault is Fault.SLOW_DOWN else (200, "InternalError")
             return self.respond(status, [], f"<Error><Code>{code}</Code><Message>The proxy injected this.</Message></Error>".encode())
         with contextlib.closing(http.client.HTTPConnection(HOST, self.server.upstream_port, TIMEOUT_SECONDS)) as upstream:
             upstream.request(self.command, self.path, body if "Content-Length" in self.headers else None, dict(self.headers.items()))

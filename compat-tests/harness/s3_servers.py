@@ -13,21 +13,22 @@ BUCKET = "braid"
 REGION = "eu-test-1"
 ACCESS_KEY = "GK" + "0123456789ab" * 2  # Garage prescribes the form of both
 SECRET_KEY = "5ec2e7" * 10 + "5ec2"
-VERSITYGW = "github.com/versity/versitygw/cmd/versitygw@v1.8.0"
 VERSITYGW_GO = (1, 25)
 
 
 def versitygw_program() -> pathlib.Path:
-    """Compiles it the first time, without optimisation, which takes less time."""
-    with fetched.folder("versitygw-" + VERSITYGW.split("@")[1]) as (place, stale):
+    """Compiles it the first time. Optimisation is off, except in the standard library, which the clients in Go have compiled already."""
+    source = fetched.HERE / "go/versitygw"
+    with fetched.folder("versitygw", source / "main.go", source / "go.sum") as (place, stale):
         if stale:
             fetched.needs("go", "golang")
             local = {"GOTOOLCHAIN": "local"}
             version = subprocess.run(["go", "env", "GOVERSION"], capture_output=True, text=True, check=False, env={**os.environ, **local}).stdout.strip()
             if tuple(map(int, re.findall(r"\d+", version)[:2])) < VERSITYGW_GO:
                 raise fetched.NotRun(f"versitygw needs Go {VERSITYGW_GO[0]}.{VERSITYGW_GO[1]}, but this is {version}")
-            fetched.run(["go", "install", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", VERSITYGW], fetched.COMPILE_SECONDS,
-                        {**local, "GOBIN": str(place), "CGO_ENABLED": "0"}, cwd=place)
+            fetched.run(["go", "mod", "download"], environment=local, cwd=source)
+            subprocess.run(["go", "build", "-gcflags=github.com/...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", place / "versitygw", "."], cwd=source,
+                           env={**os.environ, **local, "GOGC": "400"}, stdin=subprocess.DEVNULL, timeout=fetched.COMPILE_SECONDS, check=True)
     return pathlib.Path(place, "versitygw")
 
 
@@ -60,15 +61,12 @@ class S3Server(ServerProcess):
 
 
 class Versitygw(S3Server):
-    """It opens no other port and sends no metrics unless it is asked to."""
-
     def __init__(self, directory: pathlib.Path) -> None:
         super().__init__(directory, versitygw_program())
         (directory / "data" / BUCKET).mkdir(parents=True)
 
     def command(self) -> list[str]:
-        return [self.program, "--port", f"{HOST}:{self.port}", "--access", ACCESS_KEY, "--secret", SECRET_KEY, "--region", REGION, "--quiet",
-                "posix", str(self.directory / "data")]
+        return [self.program, f"{HOST}:{self.port}", REGION, ACCESS_KEY, SECRET_KEY, str(self.directory / "data")]
 
 
 class Minio(S3Server):

@@ -1,36 +1,45 @@
 """The object store's contract test (broker/tiering/store/object_store_test.cc) on real S3 servers, and what they say about wrong settings.
 
+The tests with a broker cover wrong settings, outages, the renewal of credentials, and the metrics.
+
 It uses versitygw behind the fault proxy. BRAID_FULL adds MinIO, Garage and listings of several pages. BRAID_UNIT_TESTS is the program with the contract test.
 """
 
 import collections
+import concurrent.futures
 import contextlib
+import datetime
 import http.server
 import itertools
 import json
 import os
 import pathlib
 import random
+import re
 import subprocess
 import tempfile
 import threading
 import unittest
 
-from harness import fetched, s3_servers
+from harness import fetched, partition_calls, s3_servers
 from harness.broker import PROGRAM, Broker, eventually, run
 from harness.certificates import AUTHORITY, SERVER, file_with, properties_file
-from harness.cluster_admin import Admin
+from harness.cluster_admin import BROKER, ONE_RECORD, TOPIC, Admin
+from harness.faults import Faults
 from harness.http_pages import get, scrape
 from harness.s3_proxy import Fault, S3Proxy
 from harness.s3_servers import ACCESS_KEY, SECRET_KEY, broker_settings
 from harness.server_process import HOST, clean_environment
-from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
 from harness.transaction_calls import Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
 UNIT_TESTS = os.environ.get("BRAID_UNIT_TESTS", str(pathlib.Path(PROGRAM).parent / "broker/broker_test"))
 S3 = "remote.storage.s3."
 NO_KEYS = {S3 + "access.key.id": None, S3 + "secret.access.key": None}
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+TOPIC_METRIC = "kafka_server_brokertopicmetrics_remote"
+READER_METRIC = "org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreader"
 
 
 class CredentialHandler(http.server.BaseHTTPRequestHandler):
@@ -38,7 +47,8 @@ class CredentialHandler(http.server.BaseHTTPRequestHandler):
 
     def issue(self):
         form = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        fields = {"AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY, "Expiration": "2100-01-01T00:00:00Z"}
+        expiry = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=2)
+        fields = {"AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY, "Expiration": expiry.strftime("%Y-%m-%dT%H:%M:%SZ")} | self.server.changes
         xml = "".join(f"<{name}>{value}</{name}>" for name, value in fields.items())
         has_session = self.headers["X-aws-ec2-metadata-token"] == "session"
         granted, text = {
@@ -56,7 +66,35 @@ class CredentialHandler(http.server.BaseHTTPRequestHandler):
     do_GET = do_PUT = do_POST = issue
 
 
+@contextlib.contextmanager
+def credential_mock():
+    """The server, whose `changes` replace fields of what it issues, and the settings that make it the only source."""
+    with http.server.ThreadingHTTPServer((HOST, 0), CredentialHandler) as mock:
+        mock.changes = {}
+        threading.Thread(target=mock.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield mock, NO_KEYS | {S3 + name + ".endpoint": f"http://{HOST}:{mock.server_port}" for name in ("sts", "container", "instance")}
+        finally:
+            mock.shutdown()
+
+
+def batches(broker):
+    with contextlib.closing(Session(broker.port)) as session:
+        return session.batches("t")
+
+
+def await_error(broker, activity, cause):
+    eventually(lambda: scrape(broker).sum("braid_remote_store_error", activity=activity, cause=cause) == 1, f"the metric for {activity} and {cause}")
+
+
+def await_recovery(broker):
+    await_remote_only(broker.port, "t")
+    eventually(lambda: scrape(broker).value("braid_remote_store_available") == 1, "the store to be available")
+
+
 class OnServer:
+    maxDiff = None
+
     @classmethod
     def setUpClass(cls):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="braid-s3-"))
@@ -99,9 +137,40 @@ class OnServer:
             self.assertEqual(self.contract("*ObjectStoreContract*-*Threads*", settings, {"GTEST_REPEAT": "3" if FULL else "1"}), "")
         self.assertGreaterEqual(min(proxy.faults[fault] for fault in faults), 5 if FULL else 3)
 
-    def broker(self, changes):
-        settings = tiering_settings(self.server.directory) | broker_settings(self.server.url, "brokers") | {"http.listener": f"{HOST}:0"}
-        return Broker(settings | changes)
+    def broker(self, changes, environment=None):
+        """Each test has its own prefix."""
+        settings = tiering_settings(self.server.directory) | broker_settings(self.server.url, self._testMethodName) | {"http.listener": f"{HOST}:0"}
+        return Broker(settings | changes, environment=environment)
+
+    def write(self, broker, creates=False):
+        if creates:
+            self.assertEqual(Admin(broker.port).create("t", configs=TIERED), 0)
+        self.assertEqual(Admin(broker.port).produce("t"), {0})
+
+    def assert_hidden(self, broker, *secrets):
+        admin = Admin(broker.port)
+        names = {BROKER: str(admin.controller()), TOPIC: "t"}
+        wanted = [{"resource_type": kind, "resource_name": name, "configuration_keys": None} for kind, name in names.items()]
+        configs = str(admin.call("describe_configs", 4, include_synonyms=True, resources=wanted))
+        printed = run("serve", "--print-config", *broker.overrides(), environment=broker.environment).stdout
+        for listing in (configs, printed):
+            self.assertIn("secret.access.key", listing)
+        pages = [get(broker, target) for target in ("/metrics", "/readyz", "/api/v1/broker", "/api/v1/configs?topic=t", "/api/v1/partitions?topic=t")]
+        self.assertEqual({status for status, _ in pages}, {200})
+        for secret in (ACCESS_KEY, SECRET_KEY, *secrets):
+            self.assertNotIn(secret, f"{configs} {printed} {pages} {run('remote', 'list', '-b', f'{HOST}:{broker.port}')} {broker.log()}")
+
+    def test_a_wrong_clock_is_named_until_it_is_corrected(self):
+        with Faults() as faults:
+            faults.begin("clock-seconds", -2 * 86400)  # Garage allows a day
+            with self.broker({}, faults.environment) as broker:
+                self.assertRegex(broker.logged("cause=clock")[0], r"this host's clock is 172\d\d\d s behind the store's")
+                self.write(broker, creates=True)
+                await_error(broker, "probe", "clock")
+                self.assertEqual(len(written := batches(broker)), 1)
+                faults.begin("clock-seconds", 0)
+                await_recovery(broker)
+                self.assertEqual(batches(broker), written)
 
     def test_a_topic_is_uploaded_restored_read_and_deleted_through_faults_and_tls(self):
         chance = random.Random(47)
@@ -118,11 +187,10 @@ class OnServer:
                     await_remote_only(source.port, "t")
                 eventually(lambda: [each["end_offset"] for each in remote("list", "--from", "a b+c").get("partitions", ())] == [2], "the catalog")
                 self.assertEqual(remote("restore", "--from", "a b+c", "t")["problems"], [])
-                with contextlib.closing(Session(source.port)) as original, contextlib.closing(Session(target.port)) as copy:
-                    self.assertEqual(len(batches := original.batches("t")), 2)
-                    self.assertEqual(Admin(source.port).delete("t"), 0)
-                    eventually(lambda: [each["this_cluster"] for each in remote("list")["clusters"]] == [True], "the source's objects to be deleted")
-                    self.assertEqual(copy.batches("t"), batches)
+                self.assertEqual(len(written := batches(source)), 2)
+                self.assertEqual(Admin(source.port).delete("t"), 0)
+                eventually(lambda: [each["this_cluster"] for each in remote("list")["clusters"]] == [True], "the source's objects to be deleted")
+                self.assertEqual(batches(target), written)
         self.assertEqual(proxy.wrong_signatures, [])
 
     def test_a_wrong_bucket_key_or_region_is_named(self):
@@ -146,27 +214,8 @@ class OnVersitygw(OnServer, unittest.TestCase):
             trusting = settings | {S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
             self.assertEqual(self.contract("*ObjectStoreContract*" if FULL else "*ALargeObject*", trusting), "")
 
-    def test_a_broker_names_wrong_settings_serves_local_records_and_shows_no_secret(self):
-        for changes, cause in (({"remote.storage.url": "s3://missing"}, "bucket"), ({S3 + "secret.access.key": SECRET_KEY + "0"}, "credentials")):
-            with self.subTest(cause), self.broker(changes) as broker, contextlib.closing(Session(broker.port)) as session:
-                self.assertEqual((Admin(broker.port).create("t", configs=TIERED), Admin(broker.port).produce("t")), (0, {0}))
-                eventually(lambda wanted=cause: scrape(broker).sum("braid_remote_store_error", activity="probe", cause=wanted) == 1, "the metric")
-                eventually(lambda wanted=cause: f"cause={wanted}" in broker.log(), "the log")
-                self.assertEqual(len(session.batches("t")), 1)
-                listed = run("remote", "list", "-b", f"{HOST}:{broker.port}")
-                self.assertIn(cause, listed.stderr)
-                wanted = {"resource_type": 4, "resource_name": str(Admin(broker.port).controller()), "configuration_keys": None}
-                configs = Admin(broker.port).call("describe_configs", 4, include_synonyms=True, resources=[wanted])
-                self.assertIn("secret.access.key", str(configs))
-                for secret in (SECRET_KEY, ACCESS_KEY):
-                    self.assertNotIn(secret, f"{broker.log()} {get(broker, '/metrics')} {configs} {listed}")
-
     def test_credentials_come_from_each_source(self):
-        mock = self.enterContext(http.server.ThreadingHTTPServer((HOST, 0), CredentialHandler))
-        threading.Thread(target=mock.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(mock.shutdown)
-        url = f"http://{HOST}:{mock.server_port}"
-        settings = NO_KEYS | {S3 + name + ".endpoint": url for name in ("sts", "container", "instance")}
+        _, settings = self.enterContext(credential_mock())
         profile = file_with(f"[default]\naws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = {SECRET_KEY}\n")
         for environment in ({"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY},
                             {"AWS_WEB_IDENTITY_TOKEN_FILE": str(file_with("web")), "AWS_ROLE_ARN": "role"},
@@ -175,6 +224,116 @@ class OnVersitygw(OnServer, unittest.TestCase):
             self.assertEqual(self.probe(settings, environment), "")
         self.assertIn("there are no credentials", self.probe(settings))
         self.assertEqual(self.probe(settings | {S3 + "credentials": "instance"}), "")
+
+    def test_a_broker_names_wrong_settings_serves_local_records_and_shows_no_secret(self):
+        secrets = {S3 + "secret.access.key": "mistyped-key", S3 + "session.token": "mistyped-token"}
+        for changes, cause in ((secrets, "credentials"), ({"remote.storage.url": "s3://later"}, "bucket")):
+            with self.subTest(cause), self.broker(changes, {"BRAID_LOG_LEVEL": "debug"}) as broker:
+                self.assertIn("activity=probe", broker.logged(f"cause={cause}")[0])
+                self.write(broker, creates=True)
+                await_error(broker, "probe", cause)
+                self.assertEqual(scrape(broker).value("braid_remote_store_available"), 0)
+                self.assertEqual(len(written := batches(broker)), 1)
+                self.assertIn(cause, run("remote", "list", "-b", f"{HOST}:{broker.port}").stderr)
+                self.assert_hidden(broker, *secrets.values())
+                if cause == "bucket":
+                    (self.server.directory / "data/later").mkdir()
+                    await_recovery(broker)
+                    self.assertEqual(batches(broker), written)
+
+    def test_a_broker_renews_its_credentials(self):
+        mock, settings = self.enterContext(credential_mock())
+        token = file_with("pod")
+        environment = {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": str(token)}
+        with self.broker(settings, environment) as broker:
+            self.write(broker, creates=True)
+            await_recovery(broker)
+            # The store still accepts the first credentials, so only their expiry can make the broker use these.
+            mock.changes = {"SecretAccessKey": "renewed-key", "Token": "renewed-token"}
+            eventually(lambda: self.write(broker) or scrape(broker).sum("braid_remote_store_error", activity="upload", cause="credentials"), "a renewal")
+            self.assert_hidden(broker, *mock.changes.values())
+            mock.changes = {}
+            await_recovery(broker)
+
+    def test_an_outage_delays_neither_writes_nor_a_shutdown_and_loses_nothing(self):
+        """A broker that waited for a single request would exceed the patience of the test."""
+        with (S3Proxy(self.server.port, SERVER.store) as proxy, concurrent.futures.ThreadPoolExecutor() as pool,
+              tempfile.TemporaryDirectory(prefix="braid-") as directory):
+            settings = {S3 + "endpoint": proxy.url, S3 + "ssl.truststore.location": AUTHORITY.certificate_file, S3 + "timeout.ms": 600_000,
+                        "log.dirs": directory, "remote.fetch.max.wait.ms": 20}
+            with self.broker(settings) as broker:
+                self.write(broker, creates=True)
+                await_recovery(broker)
+                hanging = set()
+                proxy.plan = lambda method, target: hanging.add((method, target.rpartition(".")[2] if "?" not in target else "list")) or Fault.HANG
+                for _ in range(10):
+                    self.write(broker)
+                self.assertEqual(partition_calls.fetch(broker.port, "t", 0)[:3], (0, 11, 0))
+                self.assertTrue(partition_calls.fetch(broker.port, "t", 1).records)
+                pool.submit(run, "remote", "list", "-b", f"{HOST}:{broker.port}", "--timeout", "1")
+                eventually(lambda: ("PUT", "records") in hanging and any(method == "GET" for method, _ in hanging), "an upload and a read to hang")
+                self.assertEqual(broker.stop(), 0)
+
+            proxy.plan = lambda _method, _target: Fault.RESET
+            with self.broker(settings) as broker:
+                self.write(broker)
+                await_error(broker, "probe", "unavailable")
+                self.assertTrue(partition_calls.fetch(broker.port, "t", 1).records)
+                proxy.plan = lambda _method, _target: Fault.NONE
+                await_recovery(broker)
+                eventually(lambda: partition_calls.fetch(broker.port, "t", 0).records, "the remote records")
+                self.assertEqual(len(batches(broker)), 12)
+
+
+class OnDirectory(unittest.TestCase):
+    def setUp(self):
+        self.bucket = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")), "a bucket")
+        self.settings = tiering_settings(self.bucket) | {"http.listener": f"{HOST}:0"}
+
+    def test_a_directory_that_hangs_delays_neither_writes_nor_a_shutdown(self):
+        with Faults() as faults, Broker(self.settings, environment=faults.environment) as broker:
+            admin = Admin(broker.port)
+            self.assertEqual((admin.create("t", configs=TIERED), admin.produce("t")), (0, {0}))
+            await_recovery(broker)
+            faults.begin("only-below", self.bucket)
+            faults.begin("syncs-wait")
+            self.assertEqual(admin.produce("t"), {0})
+            eventually(lambda: any((self.bucket / ".incomplete").iterdir()), "an upload to hang")
+            self.assertEqual((admin.produce("t"), broker.stop()), ({0}, 0))
+
+    def test_the_metrics_have_the_names_of_kafka_and_of_the_alerts_and_follow_an_outage(self):
+        def value(name, topic="t"):
+            return scrape(broker).value(name, topic=topic)
+
+        with Broker(self.settings) as broker:
+            admin = Admin(broker.port)
+            patient = TIERED | {"remote.upload.ms": 10 ** 15, "local.retention.bytes": -2}
+            self.assertEqual((admin.create("t", configs=TIERED), admin.create("patient", configs=patient)), (0, 0))
+            self.assertEqual((admin.produce("t"), admin.produce("patient")), ({0}, {0}))
+            await_recovery(broker)
+            self.assertEqual(len(batches(broker)), 1)
+            stored, = (path.stat().st_size for path in bucket_files(self.bucket) if path.suffix == ".records")
+            expected = {"copybytes_total": stored, "copyrequests_total": 1, "logmetadatacount": 1, "logsizebytes": len(ONE_RECORD),
+                        **dict.fromkeys(("copyerrors_total", "fetcherrors_total", "deleterequests_total", "deleteerrors_total", "copylagbytes",
+                                         "copylagsegments", "deletelagbytes", "deletelagsegments"), 0)}
+            self.assertEqual({name: value(TOPIC_METRIC + name) for name in expected}, expected)
+            page = scrape(broker)
+            self.assertGreater(min(page.value(TOPIC_METRIC + name) for name in ("fetchbytes_total", "fetchrequests_total")), 0)
+            self.assertEqual((page.value(READER_METRIC + "taskqueuesize"), page.value(READER_METRIC + "avgidlepercent")), (0, 1))
+
+            away = self.bucket.rename(self.bucket.with_name("away"))
+            self.assertEqual(admin.produce("t"), {0})
+            await_error(broker, "upload", "bucket")
+            eventually(lambda: value("braid_remote_upload_overdue_seconds") and value("braid_remote_upload_lag_seconds", "patient"), "the waits")
+            self.assertEqual(value("braid_remote_upload_overdue_seconds", "patient"), 0)
+            self.assertGreater(min(value(TOPIC_METRIC + name) for name in ("copylagbytes", "copyerrors_total")), 0)
+            in_alerts = set(re.findall(r"(\w+_remote\w+)\{", (ROOT / "packaging/monitoring/alerts.yml").read_text()))
+            self.assertEqual((len(in_alerts), in_alerts - {name for name, _ in scrape(broker).samples}), (5, set()))
+
+            away.rename(self.bucket)
+            await_recovery(broker)
+            self.assertEqual(admin.configure(TOPIC, "t", {"retention.bytes": 0}), 0)
+            eventually(lambda: value(TOPIC_METRIC + "deleterequests_total") >= 2 and value(TOPIC_METRIC + "logsizebytes") == 0, "the deletions")
 
 
 if FULL:
