@@ -5,6 +5,7 @@ BRAID_PREVIOUS_PROGRAM names that release's broker. Without it, the test builds 
 """
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -16,7 +17,7 @@ import time
 import unittest
 
 from fault_run import MODES, SETTINGS, WRITER, FaultRun
-from harness.broker import PROGRAM
+from harness.broker import PROGRAM, Broker
 from harness.broker import run as run_command
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
@@ -25,7 +26,7 @@ from harness.cluster_faults import FAULTS, Fault
 from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
 from harness.schema_client import call
-from harness.server_process import wait_until
+from harness.server_process import clean_environment, wait_until
 from harness.share_calls import GROUP_RESOURCE, RELEASE, ShareSession, delivery_counts, progress, set_start_offsets, topic_id
 from harness.tagged_batches import Row, encode
 from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
@@ -212,6 +213,42 @@ class TieringInAMixedCluster(unittest.TestCase):
                 await_remote_only(broker.port, "t")
             with contextlib.closing(Session(*(broker.port for broker in brokers))) as session:
                 self.assertEqual(session.values("t"), ["old"])
+
+
+class TieredDirectories(unittest.TestCase):
+    def expect_refusal(self, broker, root):
+        """The broker has dropped the local records of the topic t."""
+        def contents():
+            return {path: (path.stat().st_size, path.stat().st_mtime_ns) for path in root.rglob("*") if path.is_file()}
+
+        wait_until(lambda: "raised the format version" in broker.log(), "the new format version")
+        broker.process.kill()
+        broker.process.wait()
+        before = contents()
+        known = [each for each in broker.overrides() if "remote." not in each]
+        refused = subprocess.run([previous_program(), "serve", *known], capture_output=True, text=True, check=False, timeout=60, env=clean_environment())
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("has an unknown format", refused.stderr)
+        self.assertEqual(contents(), before)
+
+    def test_the_previous_release_refuses_them_and_changes_nothing(self):
+        for layout, names in itertools.product(("commitlog", "partition"), ("a", "ab")):
+            with self.subTest(layout=layout, names=names), tempfile.TemporaryDirectory(prefix="braid-") as directory:
+                def settings(owner, root=pathlib.Path(directory), layout=layout, names=names):
+                    return tiering_settings(root / "bucket") | {"storage.layout": layout, "log.dirs": ",".join(str(root / owner / name) for name in names)}
+
+                with Broker(settings("single")) as broker:
+                    self.assertEqual((Admin(broker.port).create("t", configs=TIERED), Admin(broker.port).produce("t")), (0, {0}))
+                    await_remote_only(broker.port, "t")
+                    self.expect_refusal(broker, pathlib.Path(directory, "single"))
+                with Cluster(2, broker_settings={1: settings("1"), 2: settings("2")}) as cluster:
+                    leader = cluster.brokers[1]
+                    wait_until(lambda port=leader.port: Admin(port).create("t", on=[[1, 2]], configs=TIERED) == 0, "the feature level")
+                    wait_until(lambda port=leader.port: Admin(port).produce("t") == {0}, "the leader")
+                    for broker in cluster.brokers.values():
+                        await_remote_only(broker.port, "t")
+                    for broker in cluster.brokers.values():
+                        self.expect_refusal(broker, pathlib.Path(directory, str(broker.id)))
 
 
 class DelayedDeliveryInAMixedCluster(unittest.TestCase):

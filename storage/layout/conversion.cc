@@ -122,6 +122,7 @@ Result<void> Conversion::copy() {
   for (const SharedFile& file : shared_files_) TRY_DO(copy_file(file));
   TRY(const std::optional<DirectoryRecord> record, load_directory_record(target_files_));
   if (record) TRY_DO(raise_to_multi_directory_format(target_files_));
+  if (has_tiered_format(source_files_)) TRY_DO(raise_to_tiered_format(target_files_));
   return target_files_.sync_all();
 }
 

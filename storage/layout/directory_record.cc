@@ -44,6 +44,24 @@ std::optional<StoredIdentity> find_identity(FileSystem& files) {
   return std::nullopt;
 }
 
+bool is_multi_directory_format(std::uint32_t version) {
+  return version == kMultiDirectoryFormatVersion || version == kTieredMultiDirectoryFormatVersion;
+}
+
+/// The version keeps what it says already.
+Result<void> raise_directory_format(FileSystem& files, bool is_one_of_several, bool is_tiered) {
+  std::optional<StoredIdentity> stored = find_identity(files);
+  if (!stored) return make_error_code(StorageErrc::no_identity);
+  const std::uint32_t before = stored->identity.version;
+  std::uint32_t version = kMultiDirectoryFormatVersion;
+  if (is_tiered || before >= kTieredFormatVersion)
+    version = is_one_of_several || is_multi_directory_format(before) ? kTieredMultiDirectoryFormatVersion
+                                                                     : kTieredFormatVersion;
+  if (version == before) return protocol::ok();
+  stored->identity.version = version;
+  return store_identity(files, stored->identity, stored->sequence + 1);
+}
+
 }  // namespace
 
 protocol::Bytes encode_directory_record(const DirectoryRecord& record) {
@@ -105,8 +123,7 @@ Result<std::optional<DirectoryRecord>> load_directory_record(FileSystem& files) 
   if (file.has_error()) {
     if (!is_missing(file.error())) return file.error();
     const std::optional<StoredIdentity> stored = find_identity(files);
-    if (stored && stored->identity.version >= kMultiDirectoryFormatVersion)
-      return make_error_code(StorageErrc::corrupt);
+    if (stored && is_multi_directory_format(stored->identity.version)) return make_error_code(StorageErrc::corrupt);
     return std::optional<DirectoryRecord>();
   }
   TRY(const std::uint64_t size, (*file)->size());
@@ -142,12 +159,13 @@ Result<void> reserve_directory_record(FileSystem& files, const DirectoryRecord& 
   }
 }
 
-Result<void> raise_to_multi_directory_format(FileSystem& files) {
-  std::optional<StoredIdentity> stored = find_identity(files);
-  if (!stored) return make_error_code(StorageErrc::no_identity);
-  if (stored->identity.version >= kMultiDirectoryFormatVersion) return protocol::ok();
-  stored->identity.version = kMultiDirectoryFormatVersion;
-  return store_identity(files, stored->identity, stored->sequence + 1);
+Result<void> raise_to_multi_directory_format(FileSystem& files) { return raise_directory_format(files, true, false); }
+
+bool has_tiered_format(FileSystem& files) {
+  const std::optional<StoredIdentity> stored = find_identity(files);
+  return stored && stored->identity.version >= kTieredFormatVersion;
 }
+
+Result<void> raise_to_tiered_format(FileSystem& files) { return raise_directory_format(files, false, true); }
 
 }  // namespace braid::storage

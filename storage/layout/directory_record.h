@@ -48,4 +48,9 @@ Result<void> reserve_directory_record(FileSystem& files, const DirectoryRecord& 
 /// store's threads must not be running.
 Result<void> raise_to_multi_directory_format(FileSystem& files);
 
+bool has_tiered_format(FileSystem& files);
+/// Raises the format version, so that releases without tiered storage refuse the directory before they change it. The
+/// store may be running, once it has made its first write.
+Result<void> raise_to_tiered_format(FileSystem& files);
+
 }  // namespace braid::storage

@@ -56,5 +56,18 @@ TEST(DirectoryRecord, AnOpenStoreDoesNotLowerTheFormatAgain) {
   EXPECT_EQ((*load_identity(files))->identity.version, kMultiDirectoryFormatVersion);
 }
 
+TEST(DirectoryRecord, TieringAndFurtherDirectoriesRaiseTheFormatInEitherOrder) {
+  for (const bool is_tiered_first : {true, false}) {
+    MemoryFileSystem files;
+    expect_ok(store_identity(files, {}, 1));
+    expect_ok(is_tiered_first ? raise_to_tiered_format(files) : raise_to_multi_directory_format(files));
+    EXPECT_EQ(has_tiered_format(files), is_tiered_first);
+    EXPECT_EQ(load_directory_record(files).has_value(), is_tiered_first);
+    expect_ok(is_tiered_first ? raise_to_multi_directory_format(files) : raise_to_tiered_format(files));
+    EXPECT_EQ((*load_identity(files))->identity.version, kTieredMultiDirectoryFormatVersion);
+    EXPECT_EQ(load_directory_record(files).error(), make_error_code(StorageErrc::corrupt));
+  }
+}
+
 }  // namespace
 }  // namespace braid::storage::directory_record_test

@@ -24,7 +24,7 @@ namespace {
 
 std::string version_text() {
   return "braid " + std::string(version()) + " (commit " + std::string(revision()) + "), format version " +
-         std::to_string(storage::kMultiDirectoryFormatVersion);
+         std::to_string(storage::kTieredMultiDirectoryFormatVersion);
 }
 
 /// Texts that CLI11 fills in; kept apart from ServeOptions, which has types.

@@ -15,10 +15,13 @@ namespace braid::storage {
 inline constexpr std::uint32_t kFormatVersion = 3;
 /// The version of a directory that is one of several. It adds the file of layout/directory_record.h.
 inline constexpr std::uint32_t kMultiDirectoryFormatVersion = 4;
+/// The same two for a directory whose metadata has tiered topics. No file has another format.
+inline constexpr std::uint32_t kTieredFormatVersion = 5;
+inline constexpr std::uint32_t kTieredMultiDirectoryFormatVersion = 6;
 /// The format version in which checkpoints and the partition catalog last changed.
 inline constexpr std::uint32_t kStateFileVersion = 2;
 constexpr bool is_readable_format(std::uint32_t version) {
-  return version >= 1 && version <= kMultiDirectoryFormatVersion;
+  return version >= 1 && version <= kTieredMultiDirectoryFormatVersion;
 }
 
 /// The values of Identity::layout.
