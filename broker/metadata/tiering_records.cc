@@ -211,15 +211,4 @@ RemotePartition remote_state_of(const TopicImage& topic, std::int32_t index) {
   return state != nullptr ? *state : RemotePartition{.index = index};
 }
 
-std::vector<MetadataRecord> records_of_adoption(const MetadataImage& image) {
-  RemoteStoreChange change{.store = {image.tiering->store.id}};
-  for (const auto& writer : image.tiering->writers) {
-    if (writer->trust == RemoteWriter::Trust::kForeign)
-      change.writers.emplace_back(*writer).trust = RemoteWriter::Trust::kAdopted;
-  }
-  std::vector<MetadataRecord> records;
-  if (!change.writers.empty() || change.store != image.tiering->store) append_store_records(change, records);
-  return records;
-}
-
 }  // namespace braid::broker

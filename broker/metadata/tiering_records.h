@@ -78,8 +78,4 @@ std::shared_ptr<const TieringImage> with_ended_generation(const TieringImage& be
 /// The committed state of a partition of a tiered topic. It is the default one if there is none.
 RemotePartition remote_state_of(const TopicImage& topic, std::int32_t index);
 
-/// The decision of `braid remote adopt`. It trusts all foreign writers, and lets the brokers mark the store that they
-/// are configured with. It is empty if the cluster has never used a store.
-std::vector<MetadataRecord> records_of_adoption(const MetadataImage& image);
-
 }  // namespace braid::broker

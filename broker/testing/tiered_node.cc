@@ -25,6 +25,27 @@ boost::asio::awaitable<void> keep_tiered_result(boost::asio::awaitable<Value> op
   result = co_await std::move(operation);
 }
 
+// NOLINTNEXTLINE(misc-no-recursion)
+protocol::Result<void> copy_memory_folder(storage::FileSystem& from, storage::FileSystem& to,
+                                          const std::string& folder) {
+  TRY(const std::vector<storage::DirectoryEntry> entries, from.list(folder));
+  for (const storage::DirectoryEntry& entry : entries) {
+    const std::string path = folder.empty() ? entry.name : folder + "/" + entry.name;
+    if (entry.kind != storage::FileKind::kFile) {
+      TRY_DO(to.make_directory(path));
+      TRY_DO(copy_memory_folder(from, to, path));
+    } else if (path != "reserve") {
+      TRY(const auto source, from.open(path, {}));
+      TRY(const std::uint64_t size, source->size());
+      protocol::Bytes bytes(size);
+      TRY_DO(source->read(0, bytes));
+      TRY(const auto copy, to.open(path, {.mode = storage::OpenMode::kCreate}));
+      TRY_DO(copy->write(0, bytes));
+    }
+  }
+  return protocol::ok();
+}
+
 }  // namespace
 
 TieredNode::TieredNode(const TestNode::Settings& settings)
@@ -43,6 +64,22 @@ void TieredNode::restart(std::shared_ptr<MemoryBucket> other) {
   node_.reset();
   if (other != nullptr) bucket_ = std::move(other);
   node_.emplace(settings_, volumes_, std::make_shared<MemoryObjectStore>(bucket_));
+}
+
+void TieredNode::back_up() {
+  backup_ += '+';
+  const auto snapshot = volumes_.shard("/a").after_cut({storage::CutVariant::kKeepAll});
+  protocol::check(copy_memory_folder(*snapshot, volumes_.shard(backup_), "").has_value(), "the directory is copied");
+}
+
+void TieredNode::restart_on_backup() {
+  std::ranges::find(settings_, "log.dirs", &TestNode::Settings::value_type::first)->second = backup_;
+  restart();
+  const auto has_retired_writer = [this] {
+    return std::ranges::any_of(node().node().metadata.image()->tiering->writers,
+                               [](const auto& writer) { return writer->retired_ms != INT64_MAX; });
+  };
+  protocol::check(eventually(has_retired_writer), "the node registers as a writer");
 }
 
 void TieredNode::create(const TestNode::Settings& configs, const std::string& topic, std::int32_t partitions) {

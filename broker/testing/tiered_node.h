@@ -25,6 +25,10 @@ class TieredNode {
   /// Stops the node without a clean shutdown, and starts it on the same directories, with another bucket if one is
   /// given.
   void restart(std::shared_ptr<MemoryBucket> other = nullptr);
+  /// Takes a snapshot of the directory /a while the node runs. It replaces the earlier one.
+  void back_up();
+  /// Stops the node, and starts it on that snapshot, which must be of its first run.
+  void restart_on_backup();
 
   /// A tiered topic that is uploaded at once and never expires, unless `configs` say otherwise.
   void create(const TestNode::Settings& configs = {}, const std::string& topic = "t", std::int32_t partitions = 1);
@@ -52,6 +56,7 @@ class TieredNode {
  private:
   TestNode::Settings settings_;
   MemoryVolumes volumes_;
+  std::string backup_ = "/backup";
   std::shared_ptr<MemoryBucket> bucket_ = std::make_shared<MemoryBucket>();
   std::optional<TestNode> node_;
 };

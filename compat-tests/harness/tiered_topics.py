@@ -1,10 +1,13 @@
 """Tiered storage in a directory, with uploads and retention that run at once."""
 
+import json
 import os
 import pathlib
+from typing import Any
 
-from harness.broker import eventually
+from harness.broker import eventually, run
 from harness.cluster_admin import Admin
+from harness.server_process import HOST
 from harness.transaction_calls import Session
 
 TIERED = {"remote.storage.enable": "true", "remote.upload.ms": 0, "local.retention.bytes": 0, "retention.ms": -1}
@@ -25,6 +28,12 @@ def bucket_files(bucket: pathlib.Path) -> list[pathlib.Path]:
 def await_remote_only(port: int, topic: str, index: int = 0) -> None:
     """Waits until this broker's replica has no local records. Some must have been written."""
     eventually(lambda: Admin(port).stored(topic).get(index, {}).get("partition_size") == 0, f"the local records of {topic} to be dropped")
+
+
+def remote(port: int, command: str, *arguments: str) -> tuple[int, dict[str, Any]]:
+    """The exit code of `braid remote`, and what it prints as JSON."""
+    ended = run("remote", command, "--bootstrap-server", f"{HOST}:{port}", "--format", "json", *arguments)
+    return ended.returncode, json.loads(ended.stdout or json.dumps({"error": ended.stderr}))
 
 
 def special_offsets(session: Session, topic: str) -> tuple[int, ...]:

@@ -1,9 +1,9 @@
 """`braid remote`: clusters are destroyed and restored from their bucket.
 
-Each fixtures/NAME.tar.xz is the bucket of a broker that was killed. Every later release must restore it. It is written once, by the release
+Each fixtures/bucket_N.tar.xz is the bucket of a broker that was killed. Every later release must restore it. It is written once, by the release
 that introduces its format:
 
-    PYTHONPATH=compat-tests python3 compat-tests/tiering/restore_test.py write NAME
+    PYTHONPATH=compat-tests python3 compat-tests/tiering/restore_test.py write bucket_N
 """
 
 import contextlib
@@ -20,27 +20,24 @@ import unittest
 
 import confluent_kafka
 
-from harness import partition_calls
+from harness import fetched, partition_calls, s3_servers
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
-from harness.server_process import HOST, clean_environment
-from harness.tiered_topics import TIERED, await_remote_only, bucket_files, tiering_settings
+from harness.records_on_the_wire import record_batch
+from harness.server_process import HOST, clean_environment, wait_until
+from harness.share_calls import progress, set_start_offsets
+from harness.tiered_topics import TIERED, bucket_files, remote, tiering_settings
 from harness.transaction_calls import GROUP, Producer, Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
 FIXTURES = pathlib.Path(__file__).with_name("fixtures")
 SOURCE = "old-cluster"
-SMALL = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 1, "group.initial.rebalance.delay.ms": 0}
-RECORDS, START, BILLED = 36, 2, 5
+SMALL = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 1, "share.coordinator.state.topic.num.partitions": 1,
+         "group.initial.rebalance.delay.ms": 0}
+RECORDS, START, BILLED, WORKED = 36, 2, 5, 7
 END = RECORDS + 2  # with one record each of a committed and an aborted transaction, whose markers were not uploaded
 VALUES = [*map(str, range(START, RECORDS)), "committed"]
-
-
-def remote(port, *arguments):
-    """The exit code, and what the command prints as JSON."""
-    ended = run("remote", *arguments, "--bootstrap-server", f"{HOST}:{port}", "--format", "json")
-    return ended.returncode, json.loads(ended.stdout or json.dumps({"error": ended.stderr}))
 
 
 def consume(port, count):
@@ -55,7 +52,7 @@ def consume(port, count):
 
 
 def fill(port, bucket, replicas=1, separate_uploads=False):
-    """Leaves the topic payments with records, a view and two groups in the bucket, and with a local end that is not uploaded."""
+    """Leaves the topic payments with records, a view and three groups in the bucket, and with a local end that is not uploaded."""
     def uploaded():
         rows = remote(port, "list", "--from", SOURCE)[1].get("partitions")
         return rows and (rows[0]["start_offset"], rows[0]["end_offset"])
@@ -79,11 +76,12 @@ def fill(port, bucket, replicas=1, separate_uploads=False):
         assert consume(port, BILLED - START) == VALUES[:BILLED - START]
         session.call((GROUP, "ahead"), "offset_commit", 8, group_id="ahead", generation_id_or_member_epoch=-1,
                      topics=[{"name": "payments", "partitions": [{"committed_offset": END + 3, "committed_metadata": "note"}]}])
+        set_start_offsets(session, "workers", "payments", [WORKED])
 
     def is_saved():
         with contextlib.suppress(FileNotFoundError):
             catalog = b"".join(path.read_bytes() for path in bucket_files(bucket) if path.suffix == ".catalog")
-            return all(part in catalog for part in (b"refunds", struct.pack(">iq", 0, BILLED), struct.pack(">iq", 0, END + 3)))
+            return all(part in catalog for part in (b"refunds", *(struct.pack(">iq", 0, offset) for offset in (BILLED, WORKED, END + 3))))
     eventually(lambda: uploaded() == (START, END) and is_saved(), "the records and offsets in the bucket")
 
 
@@ -112,8 +110,10 @@ class Restore(unittest.TestCase):
         self.assertEqual([(each["topic"], each["views"], each["status"]) for each in report["topics"]], [("payments", ["refunds"], "restored")])
         self.assertEqual([(each["start_offset"], each["end_offset"], bool(each["newest_record_at"])) for each in report["partitions"]],
                          [(START, END, True), (0, 0, False)])
-        self.assertEqual([(each["group"], each["restored"], each["lowered"]) for each in report["groups"]], [("ahead", 1, 1), ("billing", 1, 0)])
-        self.assertIn("new records reuse their offsets", " ".join(report["warnings"]))
+        self.assertEqual([(each["group"], each["type"], each["restored"], each["lowered"]) for each in report["groups"]],
+                         [("ahead", "consumer", 1, 1), ("billing", "consumer", 1, 0), ("workers", "share", 1, 0)])
+        for left_behind in ("new records reuse their offsets", "configuration of groups", "new delivery counts"):
+            self.assertIn(left_behind, " ".join(report["warnings"]))
         self.assertEqual({path: path.read_bytes() for path in before}, before)
 
     def expect_clients_to_continue(self, port):
@@ -126,7 +126,25 @@ class Restore(unittest.TestCase):
         self.assertEqual(session.values("payments"), [*VALUES, "new"])
         self.assertEqual(session.values("refunds"), ["3", "13", "23", "33"])
         self.assertEqual(session.committed("ahead", "payments"), END)
+        self.assertEqual(progress(session, "workers")["payments", 0][0], WORKED)
         return session
+
+    def use_s3(self, kind):
+        """Only a server that keeps its objects as files shows them in `bucket`."""
+        directory = self.bucket.with_name("s3")
+        try:
+            server = kind(directory)
+        except fetched.NotRun as missing:
+            self.skipTest(str(missing))
+        self.addCleanup(server.close)
+        server.start()
+        self.settings |= s3_servers.broker_settings(server.url)
+        self.bucket = directory / "data" / s3_servers.BUCKET / "tiered"
+
+    @unittest.skipUnless(FULL, "it repeats another test")
+    def test_a_destroyed_cluster_is_restored_from_s3(self):
+        self.use_s3(s3_servers.Versitygw)
+        self.test_a_destroyed_cluster_is_restored_and_a_group_continues_at_its_offsets()
 
     def test_a_destroyed_cluster_is_restored_and_a_group_continues_at_its_offsets(self):
         with Cluster(2, self.settings | {"cluster.id": SOURCE}) as source:
@@ -140,7 +158,7 @@ class Restore(unittest.TestCase):
 
             billed = session.committed("billing", "payments")
             code, report = remote(second.port, "restore", "--from", SOURCE, "payments")
-            self.assertEqual((code, report["topics"][0]["status"], [each["kept"] for each in report["groups"]]), (0, "restored before", [1, 1]))
+            self.assertEqual((code, report["topics"][0]["status"], [each["kept"] for each in report["groups"]]), (0, "restored before", [1, 1, 1]))
             self.assertEqual(session.committed("billing", "payments"), billed)
 
             shutil.rmtree(self.bucket / SOURCE)
@@ -151,7 +169,7 @@ class Restore(unittest.TestCase):
             self.assertEqual(remote(other.port, "verify")[0], 0)
 
     def test_every_stored_bucket_is_restored_also_under_its_own_cluster_id(self):
-        self.assertIn(FIXTURES / "bucket_1.tar.xz", fixtures := sorted(FIXTURES.glob("*.tar.xz")))
+        self.assertIn(FIXTURES / "bucket_1.tar.xz", fixtures := sorted(FIXTURES.glob("bucket_*.tar.xz")))
         for fixture in fixtures:
             shutil.rmtree(self.bucket)
             self.bucket.mkdir()
@@ -186,31 +204,46 @@ class Restore(unittest.TestCase):
             self.assertEqual({path: path.stat().st_ino for path in copies}, copies)
             self.assertEqual(remote(broker.port, "list")[1]["unfinished_restores"], [])
 
-    def test_a_broker_on_a_backup_keeps_the_later_topics_restorable_until_adoption(self):
-        data, backup = self.bucket.with_name("data"), self.bucket.with_name("backup")
+    @unittest.skipUnless(FULL, "it writes 300 MB")
+    def test_thousands_of_partitions_are_restored_although_the_broker_is_killed_meanwhile(self):
+        topics = {"eu.orders.v1": 1500, "eu.orders": 400, **{f"app-{number}.events_": 5 for number in range(20)}}
+        batch, rounds, total = record_batch(50, b"x" * 1000), 3, sum(topics.values())
+        settings = self.settings | tiering_settings(self.bucket, interval_ms=200)
 
-        def uploaded(port):
-            return {each["topic"] for each in remote(port, "list", "--from", SOURCE)[1].get("partitions", ()) if each["end_offset"]}
+        def ends(report):
+            return [each["end_offset"] for each in report.get("partitions", ())]
 
-        def add_topic(port, name):
-            self.assertEqual((Admin(port).create(name, configs=TIERED), Admin(port).produce(name)), (0, {0}))
-            eventually(lambda: name in uploaded(port), "the upload")
+        def copies():
+            return sum(path.suffix == ".records" for path in bucket_files(self.bucket / "new-cluster"))
 
-        with Broker(self.settings | {"log.dirs": data, "cluster.id": SOURCE}) as broker:
-            add_topic(broker.port, "early")
-            await_remote_only(broker.port, "early")
-            broker.process.send_signal(signal.SIGSTOP)
-            os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED)
-            subprocess.run(["cp", "-a", "--sparse=always", data, backup], check=True)
-            broker.process.send_signal(signal.SIGCONT)
-            add_topic(broker.port, "late")
-        with Broker(self.settings | {"log.dirs": backup}) as broker:
-            eventually(lambda: "braid remote adopt" in broker.log(), "the conflict")
-            self.assertEqual(uploaded(broker.port), {"early", "late"})
-            code, report = remote(broker.port, "adopt")
-            self.assertEqual((code, len(report["adopted_writers"])), (0, 1))
-            add_topic(broker.port, "new")
-            self.assertEqual(uploaded(broker.port), {"early", "new"})
+        with Broker(settings | {"cluster.id": SOURCE}) as source, contextlib.closing(Session(source.port)) as session:
+            for name, count in topics.items():
+                self.assertEqual(Admin(source.port).create(name, count, configs=TIERED), 0)
+                offsets = [{"name": name, "partitions": [{"partition_index": index, "committed_offset": index % 100} for index in range(count)]}]
+                session.call((GROUP, "billing"), "offset_commit", 8, group_id="billing", generation_id_or_member_epoch=-1, topics=offsets)
+            for name, count in [*topics.items()] * rounds:
+                for first in range(0, count, 100):
+                    indexes = range(first, min(first + 100, count))
+                    self.assertEqual(Admin(source.port).produce(name, indexes, batch), set(indexes))
+            wait_until(lambda: ends(remote(source.port, "list", "--from", SOURCE)[1]) == [50 * rounds] * total, "the uploads", 600, poll_seconds=1)
+        with Cluster(1, settings | {"cluster.id": "new-cluster"}) as cluster:
+            target = cluster.brokers[1]
+            eventually(lambda: remote(target.port, "restore", "--from", SOURCE, "--dry-run", "app-0.events_")[0] == 0, "feature level 4")
+            command = [PROGRAM, "remote", "restore", "-b", target.address, "--from", SOURCE, "--all", "--format", "json", "--timeout", "300"]
+            with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=clean_environment()) as restoring:
+                eventually(lambda: copies() >= 100, "the first copies")
+                target.kill()
+                self.assertLess(copies(), total)
+                target.start()
+                report = json.loads(restoring.communicate()[0])
+            self.assertEqual((restoring.returncode, report.get("problems")), (0, []), report.get("error"))
+            self.assertEqual((ends(report), [each["restored"] for each in report["groups"]]), ([50 * rounds] * total, [total]))
+            shutil.rmtree(self.bucket / SOURCE)
+            self.assertEqual((remote(target.port, "verify")[0], remote(target.port, "list")[1]["unfinished_restores"]), (0, []))
+            session = self.enterContext(contextlib.closing(Session(target.port)))
+            for name, count in topics.items():
+                self.assertEqual(len(session.values(name, count - 1)), 50 * rounds)
+                self.assertEqual(session.committed("billing", name, count - 1), (count - 1) % 100)
 
     def test_failures_have_an_exit_code_and_name_their_cause(self):
         self.extract()

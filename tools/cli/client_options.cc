@@ -310,8 +310,17 @@ void describe_remote_verify(CLI::App& command, RemoteRequest& request) {
 
 void describe_remote_adopt(CLI::App& command, RemoteRequest& request) {
   request.action = RemoteRequest::Action::kAdopt;
-  command.add_flag("--dry-run", request.is_dry_run, "only show the writers that would be adopted");
-  command.footer("First stop the other cluster, or give it another remote.storage.url.");
+  command.add_flag("--dry-run", request.is_dry_run, "only show what would be done");
+  add_parsed(command, "--discard", "WHICH", "delete uploads instead of continuing them: conflicting, or all",
+             [&request](const std::string& text) -> std::string {
+               if (text != "conflicting" && text != "all") return "it must be conflicting or all";
+               request.discard = text == "all" ? RemoteRequest::Discard::kAll : RemoteRequest::Discard::kConflicting;
+               return {};
+             });
+  command.footer(
+      "A single broker that runs on a backup continues its later uploads. Without --discard, a conflict changes "
+      "nothing.\n"
+      "First stop any copy of the cluster, or give it another remote.storage.url.");
 }
 
 void describe_remote_restore(CLI::App& command, RemoteRequest& request) {
@@ -378,7 +387,7 @@ void add_remote_command(CLI::App& app, ClientCommand& chosen) {
   ClientSubcommands commands(remote, chosen, ClientSubcommands::Errors::kAlsoInJson);
   commands.add("list", "list the clusters and topics in the object store", describe_remote_list, run_remote_command);
   commands.add("verify", "check objects against their manifests", describe_remote_verify, run_remote_command);
-  commands.add("adopt", "resume uploads after another cluster has used this one's keys, or the store has changed",
+  commands.add("adopt", "resume uploads on a backup, after a conflict with a copy, or on another store",
                describe_remote_adopt, run_remote_command);
   commands.add("restore", "create topics and group offsets from another cluster's objects", describe_remote_restore,
                run_remote_command);

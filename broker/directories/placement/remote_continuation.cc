@@ -5,7 +5,9 @@
 
 #include "broker/logging/log.h"
 #include "broker/metadata/image.h"
+#include "broker/metadata/metadata_change.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/partition_registry.h"
 #include "broker/tiering/manifest/remote_state.h"
 
 namespace braid::broker {
@@ -29,6 +31,19 @@ protocol::Result<void> continue_remote_log(HostedStore& store, storage::Partitio
        {"old_end_offset", std::to_string(old_end.value)},
        {"new_end_offset", std::to_string(remote->end.value)}});
   return protocol::ok();
+}
+
+std::vector<Partition*> find_logs_below_remote_end(PartitionRegistry& registry, const MetadataChange& change) {
+  std::vector<Partition*> found;
+  for (const auto& [before, after] : change.topics) {
+    const RemoteTopic* const remote = after != nullptr ? after->settings->remote.get() : nullptr;
+    if (remote == nullptr || before == nullptr || before->settings->remote.get() == remote) continue;
+    for (const auto& state : remote->partitions) {
+      Partition* const partition = registry.find(after->id, state->index);
+      if (partition != nullptr && partition->view().end < state->end) found.push_back(partition);
+    }
+  }
+  return found;
 }
 
 }  // namespace braid::broker

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
-#include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/admin/stored_partition.h"
@@ -117,30 +116,6 @@ Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
     report.table("unfinished_restores")
         .push_back(boost::json::object{
             {"cluster", entry.source_cluster}, {"topic", entry.name}, {"folder", journal.folder_of(entry)}});
-  return report;
-}
-
-Outcome<RemoteReport> adopt_store(const RemoteJob& job) {
-  RemoteReport report;
-  bool uses_store = false;
-  const JobCluster::Decide adopt = [&](const MetadataImage& image) {
-    uses_store = !image.tiering->store.id.unset();
-    boost::json::array& rows = report.table("adopted_writers");
-    rows.clear();
-    for (const auto& writer : image.tiering->writers) {
-      if (writer->trust == RemoteWriter::Trust::kForeign)
-        rows.push_back(boost::json::object{{"writer", fmt::format("{:016x}", writer->id)}});
-    }
-    return job.request.is_dry_run ? MetadataDecision() : records_of_adoption(image);
-  };
-  TRY_DO(job.cluster.commit(adopt));
-  report.tables["url"] = job.store.url();
-  if (!uses_store) return Failure{"this cluster has no tiered topics, so there is nothing to adopt"};
-  if (!report.table("adopted_writers").empty())
-    report.warnings.emplace_back(
-        "this cluster may overwrite or delete what these writers have stored. If their cluster still runs with this "
-        "remote.storage.url, both can lose records");
-  report.warnings.emplace_back("adopting copies no objects. Run `braid remote verify` to find missing ones");
   return report;
 }
 

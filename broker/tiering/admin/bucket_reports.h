@@ -13,9 +13,6 @@ namespace braid::broker {
 /// The clusters and topics in the bucket, and this cluster's unfinished restores. For one source, also its partitions.
 Outcome<RemoteReport> list_bucket(const RemoteJob& job);
 
-/// Trusts the writers that have stopped the cluster's uploads, and has the brokers mark the store again.
-Outcome<RemoteReport> adopt_store(const RemoteJob& job);
-
 /// Fails if the bucket has no catalog of that cluster.
 Outcome<std::vector<Catalog>> load_source_catalogs(const RemoteJob& job, const std::string& cluster_id,
                                                    CatalogParts parts);

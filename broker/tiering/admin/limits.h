@@ -22,6 +22,8 @@ inline constexpr std::int64_t kRemoteJobRetryMsMax = std::int64_t{7} * 24 * 60 *
 inline constexpr int kPartitionReadAttemptsMax = 20;
 /// Bounds a listing of clusters, of manifests, or of the copied objects of one partition.
 inline constexpr std::size_t kRemoteJobListedKeysMax = std::size_t{4} << 20;
+/// A command that a report suggests names this many topics, and otherwise all.
+inline constexpr std::size_t kTopicsInPrintedCommandMax = 50;
 /// A report has this many warnings, and as many problems. Further ones are counted.
 inline constexpr std::size_t kRemoteReportLinesMax = 1000;
 

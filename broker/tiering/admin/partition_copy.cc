@@ -8,7 +8,6 @@
 
 #include "broker/tiering/admin/stored_partition.h"
 #include "broker/tiering/format/object_reader.h"
-#include "broker/tiering/manifest/manifest_builder.h"
 
 namespace braid::broker {
 namespace {
@@ -102,17 +101,10 @@ class PartitionCopier {
     return copied;
   }
 
-  ObjectResult<RemotePartition> store_manifest(const Manifest& source, const std::vector<ManifestEntry>& objects) {
-    Manifest empty{.start = source.start,
-                   .end = objects.empty() ? source.end : objects.front().begin,
-                   .last_epoch = source.last_epoch};
-    ManifestBuilder builder(store_, copy_.to, std::move(empty), restored_upload(source.upload));
-    for (const ManifestEntry& object : objects)
-      builder.add(restored_entry(object), &object == &objects.back() ? source.spanning : decltype(source.spanning)());
-    TRY_DO(builder.store());
-    RemotePartition state = state_of_manifest(copy_.index, builder.manifest());
-    state.gap_end = last_gap_end(source.start, objects);
-    return state;
+  ObjectResult<RemotePartition> store_manifest(Manifest head, std::vector<ManifestEntry> objects) {
+    head.upload = restored_upload(head.upload);
+    for (ManifestEntry& object : objects) object = restored_entry(object);
+    return store_manifest_of(store_, copy_.to, copy_.index, head, objects);
   }
 
   ObjectStore& store_;

@@ -1,14 +1,18 @@
 #include "broker/tiering/admin/remote_admin.h"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 #include <utility>
 
 #include "broker/logging/log.h"
 #include "broker/metadata/topics.h"
+#include "broker/partition/hosted_store.h"
+#include "broker/partition/read/planned_reads.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
+#include "broker/tiering/admin/adoption.h"
 #include "broker/tiering/admin/bucket_reports.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/patient_store.h"
@@ -33,8 +37,8 @@ Outcome<> outcome_of_creation(const TopicOutcome& outcome) {
 /// Has the lane carry out a job's calls, one at a time.
 class LaneCluster final : public JobCluster {
  public:
-  LaneCluster(boost::asio::io_context& loop, MetadataLog& metadata, Topics& topics)
-      : loop_(loop), metadata_(metadata), topics_(topics) {}
+  LaneCluster(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics)
+      : loop_(registry.lane().loop()), registry_(registry), metadata_(metadata), topics_(topics) {}
 
   Outcome<std::shared_ptr<const MetadataImage>> image() override {
     TRY_DO(call([this] { return catch_up(); }));
@@ -48,6 +52,15 @@ class LaneCluster final : public JobCluster {
   }
   Outcome<> commit(const Decide& decide) override {
     return call([this, &decide] { return commit_on_lane(decide); });
+  }
+  Outcome<LocalLogSample> sample_log(const protocol::Uuid& topic, std::int32_t index, storage::Offset limit) override {
+    LocalLogSample sample;
+    TRY_DO(call([&] { return sample_on_lane(topic, index, limit, sample); }));
+    return sample;
+  }
+  std::optional<storage::Offset> log_end(const protocol::Uuid& topic, std::int32_t index) override {
+    const Partition* const partition = registry_.find(topic, index);
+    return partition != nullptr ? std::optional(partition->view().end) : std::nullopt;
   }
 
   /// Only after the loops have ended, because the lane uses the arguments of the waiting thread.
@@ -82,8 +95,27 @@ class LaneCluster final : public JobCluster {
     const protocol::Result<void> committed = co_await metadata_.commit(on_latest);
     outcome_ = outcome_of_commit(committed);
   }
+  Step sample_on_lane(protocol::Uuid topic, std::int32_t index, storage::Offset limit, LocalLogSample& sample) {
+    const Partition* const partition = registry_.find(topic, index);
+    outcome_ = partition != nullptr ? Outcome<>() : Failure{"the partition is offline"};
+    if (partition == nullptr) co_return;
+    sample = {partition->view().start, partition->view().end};
+    const storage::Offset end = std::min(limit, sample.end);
+    if (end <= sample.start) co_return;
+    auto plan = partition->store().plan_read(*partition, {storage::Offset{end.value - 1}, end, 1});
+    protocol::Result<storage::ReadBatches> read;
+    if (plan.has_value()) {
+      read = co_await read_on_disk(partition->store(), *std::move(plan));
+    } else {
+      read = plan.error();
+    }
+    if (read.has_error()) outcome_ = Failure{"the local log cannot be read: " + read.error().message()};
+    if (read.has_value() && !read->batches.empty())
+      sample.batch.assign(read->batches.front().begin(), read->batches.front().end());
+  }
 
   boost::asio::io_context& loop_;
+  PartitionRegistry& registry_;
   MetadataLog& metadata_;
   Topics& topics_;
   std::mutex mutex_;
@@ -121,7 +153,7 @@ void log_remote_job(const RemoteRequest& request) {
 class RemoteAdmin::RunningJob {
  public:
   RunningJob(RemoteRequest wanted, RemoteAdmin& admin)
-      : request(std::move(wanted)), cluster(admin.lane_.loop(), admin.metadata_, admin.topics_) {}
+      : request(std::move(wanted)), cluster(admin.registry_, admin.metadata_, admin.topics_) {}
 
   /// On a thread of its own.
   void run(ObjectStore& shared, const protocol::Clock& clock, std::string cluster_id) {
@@ -143,8 +175,9 @@ class RemoteAdmin::RunningJob {
   bool has_expired = false;
 };
 
-RemoteAdmin::RemoteAdmin(LaneServices& lane, MetadataLog& metadata, Topics& topics, std::shared_ptr<ObjectStore> store)
-    : lane_(lane), metadata_(metadata), topics_(topics), store_(std::move(store)) {}
+RemoteAdmin::RemoteAdmin(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
+                         std::shared_ptr<ObjectStore> store)
+    : registry_(registry), lane_(registry.lane()), metadata_(metadata), topics_(topics), store_(std::move(store)) {}
 
 RemoteAdmin::~RemoteAdmin() { stop(); }
 

@@ -12,13 +12,14 @@ namespace braid::broker {
 class LaneServices;
 class MetadataLog;
 class ObjectStore;
+class PartitionRegistry;
 class Topics;
 
 /// Runs the jobs of `braid remote`, each on threads of its own, for as long as the command asks for it. Lane only.
 class RemoteAdmin {
  public:
   /// The references must outlive this object.
-  RemoteAdmin(LaneServices& lane, MetadataLog& metadata, Topics& topics, std::shared_ptr<ObjectStore> store);
+  RemoteAdmin(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics, std::shared_ptr<ObjectStore> store);
   ~RemoteAdmin();
 
   /// Starts the job unless it runs, and returns its result or, after a second, its progress.
@@ -31,6 +32,7 @@ class RemoteAdmin {
 
   boost::asio::awaitable<void> supervise(std::shared_ptr<RunningJob> job);
 
+  PartitionRegistry& registry_;
   LaneServices& lane_;
   MetadataLog& metadata_;
   Topics& topics_;

@@ -5,15 +5,24 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/metadata/metadata_change.h"
 #include "broker/tiering/admin/remote_messages.h"
 #include "broker/tiering/store/object_store.h"
+#include "storage/types.h"
 
 namespace braid::broker {
 
 struct NewTopic;
+
+/// A partition's log on this broker.
+struct LocalLogSample {
+  storage::Offset start = {};
+  storage::Offset end = {};
+  protocol::Bytes batch = {};  // the last one below the limit; empty if there is none
+};
 
 /// The cluster in which a job runs. The calls block. After a failure, a change may still have been made.
 class JobCluster {
@@ -28,6 +37,11 @@ class JobCluster {
   virtual Outcome<> check_topic(const NewTopic& topic) = 0;
   virtual Outcome<> create_topic(const NewTopic& topic) = 0;
   virtual Outcome<> commit(const Decide& decide) = 0;
+  /// Fails if the partition is not open on this broker.
+  virtual Outcome<LocalLogSample> sample_log(const protocol::Uuid& topic, std::int32_t index,
+                                             storage::Offset limit) = 0;
+  /// Only during a decision, and without blocking. Nothing if the partition is not open on this broker.
+  virtual std::optional<storage::Offset> log_end(const protocol::Uuid& topic, std::int32_t index) = 0;
 };
 
 /// Any thread.

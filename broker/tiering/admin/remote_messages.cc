@@ -51,7 +51,8 @@ protocol::Bytes encode_remote_request(const RemoteRequest& request) {
                                          request.is_dry_run,
                                          request.replication_factor,
                                          configs,
-                                         request.retry_ms};
+                                         request.retry_ms,
+                                         static_cast<std::int8_t>(request.discard)};
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -60,14 +61,16 @@ protocol::Result<RemoteRequest> decode_remote_request(protocol::ByteView body) {
   protocol::Arena arena;
   protocol::RemoteRequestData data;
   TRY_DO(protocol::decode(in, 0, arena, data));
-  if (data.action < 0 || data.action > static_cast<std::int8_t>(RemoteRequest::Action::kAbandon))
+  if (data.action < 0 || data.action > static_cast<std::int8_t>(RemoteRequest::Action::kAbandon) || data.discard < 0 ||
+      data.discard > static_cast<std::int8_t>(RemoteRequest::Discard::kAll))
     return make_error_code(protocol::Errc::malformed);
   RemoteRequest request{.action = static_cast<RemoteRequest::Action>(data.action),
                         .source = std::string(data.source),
                         .is_dry_run = data.is_dry_run,
                         .replication_factor = data.replication_factor,
                         .retry_ms = std::clamp<std::int64_t>(data.retry_ms, 0, kRemoteJobRetryMsMax),
-                        .job = data.job};
+                        .job = data.job,
+                        .discard = static_cast<RemoteRequest::Discard>(data.discard)};
   request.topics.assign(data.topics.begin(), data.topics.end());
   for (const auto& each : data.configs) request.configs.emplace(each.key, each.value);
   return request;
@@ -83,7 +86,7 @@ protocol::Bytes encode_remote_response(const RemoteResponse& response) {
     auto& own = commits.emplace_back();
     for (const RestoredOffset& each : group.offsets)
       own.push_back({each.topic, each.partition, each.offset, each.saved_offset, each.metadata});
-    groups.push_back({group.id, own});
+    groups.push_back({group.id, own, group.is_share});
   }
   const std::string tables = protocol::to_valid_utf8(boost::json::serialize(report.tables), SIZE_MAX);
   std::string omitted_warnings;
@@ -122,7 +125,7 @@ protocol::Result<RemoteResponse> decode_remote_response(protocol::ByteView body)
   report.warnings.assign(data.warnings.begin(), data.warnings.end());
   report.problems.assign(data.problems.begin(), data.problems.end());
   for (const auto& group : data.groups) {
-    report.groups.push_back({std::string(group.id)});
+    report.groups.push_back({.id = std::string(group.id), .is_share = group.is_share});
     for (const auto& each : group.offsets)
       report.groups.back().offsets.push_back(
           {std::string(each.topic), each.partition, each.offset, each.saved_offset, std::string(each.metadata)});

@@ -19,6 +19,8 @@ inline constexpr std::int16_t kRemoteApiKey = 10'006;
 /// Starts a job, or asks for the one with this id. Every job may be repeated, also on another broker.
 struct RemoteRequest {
   enum class Action : std::int8_t { kList, kVerify, kAdopt, kRestore, kAbandon };
+  /// Which of another writer's uploads an adoption may give up.
+  enum class Discard : std::int8_t { kNothing, kConflicting, kAll };
 
   Action action = Action::kList;
   std::string source = {};               // a cluster id
@@ -28,6 +30,7 @@ struct RemoteRequest {
   OwnConfigs configs = {};    // override those of the source
   std::int64_t retry_ms = 0;  // how long a request to the store is repeated
   protocol::Uuid job = {};
+  Discard discard = Discard::kNothing;
 };
 
 struct RestoredOffset {
@@ -41,6 +44,7 @@ struct RestoredOffset {
 struct RestoredGroup {
   std::string id = {};
   std::vector<RestoredOffset> offsets = {};
+  bool is_share = false;  // its offsets are start offsets
 };
 
 struct RemoteReport {

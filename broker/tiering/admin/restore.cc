@@ -83,10 +83,7 @@ class Restore {
     if (job_.request.configs.contains("remote.storage.enable"))
       return Failure{"a restored topic is always tiered, so remote.storage.enable cannot be set"};
     TRY(catalogs_, load_source_catalogs(job_, job_.request.source, CatalogParts::kTopicsAndOffsets));
-    // A cluster may have been given the id of the one that it replaces, but it has another store id.
-    const std::string own = store_folder(job_.cluster_id, image_->tiering->store.id);
-    std::erase_if(catalogs_, [&](const Catalog& catalog) { return catalog.store_folder == own; });
-    if (catalogs_.empty()) return Failure{"a cluster cannot restore its own topics; connect to another cluster"};
+    TRY_DO(leave_out_own_topics());
     TRY(const std::vector<SourceTopic> selected, select_source_topics(catalogs_, job_.request.topics));
     if (selected.empty()) return Failure{"that cluster has no tiered topics"};
     for (const SourceTopic& source : selected) {
@@ -96,6 +93,24 @@ class Restore {
     for (const Catalog& catalog : catalogs_)
       for (const std::string& message : catalog.unreadable_offsets)
         report_.problems.push_back("the offsets of some groups are not restored: " + message);
+    return {};
+  }
+
+  /// Of its own catalog, a cluster restores only the topics that were created after the backup on which it runs. One
+  /// that was given the id of the cluster that it replaces has another catalog, under another store id.
+  Outcome<> leave_out_own_topics() {
+    const std::string folder = store_folder(job_.cluster_id, image_->tiering->store.id);
+    const auto own = std::ranges::find(catalogs_, folder, &Catalog::store_folder);
+    if (own == catalogs_.end()) return {};
+    const auto is_own = [&](const SavedTopic& topic) {
+      return image_->find(topic.id) != nullptr || image_->tiering->ended.find(topic.generation) != nullptr;
+    };
+    const bool names_own = std::ranges::any_of(own->saved.topics, [&](const SavedTopic& topic) {
+      return is_own(topic) && std::ranges::count(job_.request.topics, topic.name) > 0;
+    });
+    std::erase_if(own->saved.topics, is_own);
+    if (catalogs_.size() == 1 && (names_own || own->saved.topics.empty()))
+      return Failure{"a cluster cannot restore its own topics; connect to another cluster"};
     return {};
   }
 

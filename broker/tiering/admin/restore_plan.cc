@@ -120,7 +120,7 @@ void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePar
 
 std::vector<RestoredGroup> plan_restored_offsets(const std::vector<Catalog>& catalogs,
                                                  const std::map<protocol::Uuid, OffsetTarget>& targets) {
-  std::map<std::string_view, std::vector<RestoredOffset>> by_group;
+  std::map<std::pair<std::string_view, bool>, std::vector<RestoredOffset>> by_group;
   for (const Catalog& catalog : catalogs) {
     for (const SavedGroup& group : catalog.groups) {
       for (const SavedOffset& saved : group.offsets) {
@@ -129,14 +129,14 @@ std::vector<RestoredGroup> plan_restored_offsets(const std::vector<Catalog>& cat
         const std::vector<SavedRange>& partitions = *target->second.partitions;
         if (saved.partition < 0 || saved.partition >= std::ssize(partitions)) continue;
         const std::int64_t end = partitions[static_cast<std::size_t>(saved.partition)].end;
-        by_group[group.id].push_back(
+        by_group[{group.id, group.is_share}].push_back(
             {target->second.name, saved.partition, std::min(saved.offset, end), saved.offset, saved.metadata});
       }
     }
   }
   std::vector<RestoredGroup> groups;
   groups.reserve(by_group.size());
-  for (auto& [id, offsets] : by_group) groups.push_back({std::string(id), std::move(offsets)});
+  for (auto& [key, offsets] : by_group) groups.push_back({std::string(key.first), std::move(offsets), key.second});
   return groups;
 }
 

@@ -120,6 +120,13 @@ class World final : public ObjectStore, public JobCluster {
     if (is_disturbed_ && one_in(5)) return Failure{"the commit timed out"};
     return {};
   }
+  Outcome<LocalLogSample> sample_log(const protocol::Uuid& /*topic*/, std::int32_t /*index*/,
+                                     storage::Offset /*limit*/) override {
+    return Failure{"a restore reads no log"};
+  }
+  std::optional<storage::Offset> log_end(const protocol::Uuid& /*topic*/, std::int32_t /*index*/) override {
+    return std::nullopt;
+  }
 
  private:
   bool one_in(std::uint32_t count) { return random_() % count == 0; }

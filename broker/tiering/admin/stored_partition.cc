@@ -10,17 +10,23 @@
 
 namespace braid::broker {
 
+ObjectResult<std::vector<UploadId>> list_manifests(ObjectStore& store, const std::string& folder) {
+  TRY(const ObjectPage page, list_objects(store, {.prefix = manifests_folder(folder)}, kRemoteJobListedKeysMax));
+  std::vector<UploadId> manifests;
+  for (const ListedObject& object : page.objects) {
+    const std::optional<ObjectName> name = parse_object_name(object.key);
+    if (name && manifest_key(folder, name->upload) == object.key) manifests.push_back(name->upload);
+  }
+  std::ranges::stable_sort(manifests, std::greater(), [](const UploadId& id) {
+    return std::tuple(id.leader_epoch.value, id.sequence, id.time_ms);
+  });
+  return manifests;
+}
+
 FindManifest newest_manifest(ObjectStore& store, const std::string& folder) {
   return [&store, folder]() -> ObjectResult<UploadId> {
-    TRY(const ObjectPage page, list_objects(store, {.prefix = manifests_folder(folder)}, kRemoteJobListedKeysMax));
-    const auto rank = [](const UploadId& id) { return std::tuple(id.leader_epoch.value, id.sequence, id.time_ms); };
-    UploadId newest;
-    for (const ListedObject& object : page.objects) {
-      const std::optional<ObjectName> name = parse_object_name(object.key);
-      if (!name || manifest_key(folder, name->upload) != object.key) continue;
-      if (newest.empty() || rank(name->upload) > rank(newest)) newest = name->upload;
-    }
-    return newest;
+    TRY(const std::vector<UploadId> manifests, list_manifests(store, folder));
+    return manifests.empty() ? UploadId() : manifests.front();
   };
 }
 
@@ -59,6 +65,19 @@ storage::Offset last_gap_end(storage::Offset start, const std::vector<ManifestEn
     covered = std::max(covered, object.end);
   }
   return gap_end;
+}
+
+ObjectResult<RemotePartition> store_manifest_of(ObjectStore& store, const std::string& folder, std::int32_t index,
+                                                const Manifest& head, const std::vector<ManifestEntry>& objects) {
+  Manifest empty{
+      .start = head.start, .end = objects.empty() ? head.end : objects.front().begin, .last_epoch = head.last_epoch};
+  ManifestBuilder builder(store, folder, std::move(empty), head.upload);
+  for (const ManifestEntry& object : objects)
+    builder.add(object, &object == &objects.back() ? head.spanning : decltype(head.spanning)());
+  TRY_DO(builder.store());
+  RemotePartition state = state_of_manifest(index, builder.manifest());
+  state.gap_end = last_gap_end(head.start, objects);
+  return state;
 }
 
 SavedRange saved_range_of(const RemotePartition& state) {

@@ -14,6 +14,9 @@ namespace braid::broker {
 /// Returns an empty id if the partition has no manifest.
 using FindManifest = std::function<ObjectResult<UploadId>()>;
 
+/// The manifests of a partition, by falling leader epoch, sequence and time.
+ObjectResult<std::vector<UploadId>> list_manifests(ObjectStore& store, const std::string& folder);
+
 /// Finds the manifest with the highest leader epoch, sequence and time. It may never have been committed, but its
 /// records were. The store must outlive the function.
 FindManifest newest_manifest(ObjectStore& store, const std::string& folder);
@@ -27,6 +30,9 @@ ObjectResult<> use_manifest(ObjectStore& store, const std::string& folder, const
 ObjectResult<std::vector<ManifestEntry>> objects_of(const ManifestTree& tree);
 /// The end of the last range of offsets from `start` on that no object holds, or 0.
 storage::Offset last_gap_end(storage::Offset start, const std::vector<ManifestEntry>& objects);
+/// Stores a manifest that lists these objects. Its id, range and transactions are those of `head`. Returns its state.
+ObjectResult<RemotePartition> store_manifest_of(ObjectStore& store, const std::string& folder, std::int32_t index,
+                                                const Manifest& head, const std::vector<ManifestEntry>& objects);
 SavedRange saved_range_of(const RemotePartition& state);
 
 /// The state that the newest manifest describes. It is the default one if there is none.

@@ -18,12 +18,15 @@ namespace {
 
 constexpr std::string_view kCatalogSuffix = ".catalog";
 constexpr std::string_view kOffsetsSectionPrefix = "offsets-";
+constexpr std::string_view kShareSectionPrefix = "shares-";
 
 /// The last part of the key is that of a manifest, with another suffix.
 std::string catalog_key(std::string_view folder, std::int32_t section, const UploadId& upload) {
   std::string name = manifest_key("", upload);
   name = name.substr(0, name.rfind('.')).substr(name.rfind('/') + 1);
-  const std::string part = section == kTopicsSection ? "topics" : fmt::format("{}{}", kOffsetsSectionPrefix, section);
+  std::string part = "topics";
+  if (section > kTopicsSection) part = fmt::format("{}{}", kOffsetsSectionPrefix, section);
+  if (section < kTopicsSection) part = fmt::format("{}{}", kShareSectionPrefix, share_section(section));
   return fmt::format("{}{}/{}{}", folder, part, name, kCatalogSuffix);
 }
 
@@ -32,13 +35,11 @@ std::optional<CatalogFile> parse_catalog_key(const std::string& key) {
   const std::optional<ObjectName> name = parse_object_name(key.substr(0, key.rfind('.')) + ".manifest");
   const std::string_view path = std::string_view(key).substr(0, key.rfind('/'));
   const std::string_view part = path.substr(path.rfind('/') + 1);
-  std::int64_t section = kTopicsSection;
-  if (part.starts_with(kOffsetsSectionPrefix))
-    section = parse_integer(part.substr(kOffsetsSectionPrefix.size())).value_or(kTopicsSection);
-  if (!name || section < kTopicsSection || section > INT32_MAX || name->upload.sequence == INT64_MAX)
-    return std::nullopt;
-  CatalogFile file{key, std::string(path.substr(0, path.size() - part.size())), static_cast<std::int32_t>(section),
-                   name->upload};
+  const std::int64_t index = parse_integer(part.substr(part.find('-') + 1)).value_or(0);
+  if (!name || index < 0 || index >= INT32_MAX || name->upload.sequence == INT64_MAX) return std::nullopt;
+  CatalogFile file{key, std::string(path.substr(0, path.size() - part.size())), kTopicsSection, name->upload};
+  if (part.starts_with(kOffsetsSectionPrefix)) file.section = static_cast<std::int32_t>(index);
+  if (part.starts_with(kShareSectionPrefix)) file.section = share_section(static_cast<std::int32_t>(index));
   if (catalog_key(file.store_folder, file.section, file.upload) != key) return std::nullopt;
   return file;
 }
@@ -47,12 +48,13 @@ ObjectError damaged_catalog_file(const std::string& key) {
   return object_error(ObjectErrorCause::kDamaged, "read", key, "it is damaged or has an unknown version");
 }
 
-ObjectResult<> add_saved_groups(ObjectStore& store, const std::string& key, Catalog& catalog) {
-  TRY(const protocol::Bytes bytes, get_object(store, key, kCatalogSectionBytesMax));
+ObjectResult<> add_saved_groups(ObjectStore& store, const CatalogFile& file, Catalog& catalog) {
+  TRY(const protocol::Bytes bytes, get_object(store, file.key, kCatalogSectionBytesMax));
   if (std::optional<std::vector<SavedGroup>> groups = decode_saved_groups(bytes)) {
+    for (SavedGroup& group : *groups) group.is_share = file.section < kTopicsSection;
     std::ranges::move(*groups, std::back_inserter(catalog.groups));
   } else {
-    catalog.unreadable_offsets.push_back(damaged_catalog_file(key).message);
+    catalog.unreadable_offsets.push_back(damaged_catalog_file(file.key).message);
   }
   return {};
 }
@@ -67,14 +69,12 @@ ObjectResult<std::vector<Catalog>> load_catalogs_once(ObjectStore& store, const 
   std::vector<Catalog> catalogs;
   for (const CatalogFile& topics : newest) {
     if (topics.section != kTopicsSection) continue;
-    TRY(const protocol::Bytes bytes, get_object(store, topics.key, kCatalogSectionBytesMax));
-    std::optional<SavedTopics> saved = decode_saved_topics(bytes);
-    if (!saved) return damaged_catalog_file(topics.key);
-    catalogs.push_back({topics.store_folder, topics.upload.time_ms, *std::move(saved)});
+    TRY(SavedTopics saved, load_saved_topics(store, topics.key));
+    catalogs.push_back({topics.store_folder, topics.upload.time_ms, std::move(saved)});
     for (const CatalogFile& file : newest) {
       if (parts == CatalogParts::kTopics || file.section == kTopicsSection || file.store_folder != topics.store_folder)
         continue;
-      TRY_DO(add_saved_groups(store, file.key, catalogs.back()));
+      TRY_DO(add_saved_groups(store, file, catalogs.back()));
     }
   }
   std::ranges::sort(catalogs, std::greater(), &Catalog::saved_ms);
@@ -96,6 +96,13 @@ ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const st
     return std::tuple(file.upload.sequence, file.upload.leader_epoch.value, file.upload.time_ms, file.upload.random);
   });
   return files;
+}
+
+ObjectResult<SavedTopics> load_saved_topics(ObjectStore& store, const std::string& key) {
+  TRY(const protocol::Bytes bytes, get_object(store, key, kCatalogSectionBytesMax));
+  std::optional<SavedTopics> saved = decode_saved_topics(bytes);
+  if (!saved) return damaged_catalog_file(key);
+  return *std::move(saved);
 }
 
 // An idle section keeps its writer for long, and the metadata forgets the oldest writers. Only a file that is younger

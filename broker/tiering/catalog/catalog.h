@@ -10,11 +10,14 @@
 #include "broker/tiering/store/object_store.h"
 
 /// Writes and reads a cluster's catalog in the bucket. It has one section for the topics, and one for each partition of
-/// __consumer_offsets. One broker owns each section, and replaces it as a whole under a new key. These functions block.
+/// __consumer_offsets and __share_group_state. One broker owns each section, and replaces it as a whole under a new
+/// key. These functions block.
 namespace braid::broker {
 
-/// The section of the topics. The others have the index of their partition.
+/// The section of the topics. Those of consumer groups have the index of their partition.
 inline constexpr std::int32_t kTopicsSection = -1;
+/// The section for a partition of __share_group_state, and the reverse.
+constexpr std::int32_t share_section(std::int32_t index) { return kTopicsSection - 1 - index; }
 
 /// One version of a section. The one with the highest sequence, leader epoch and time counts.
 struct CatalogFile {
@@ -29,6 +32,8 @@ std::string store_folder(std::string_view cluster_id, const protocol::Uuid& stor
 
 /// The files below a folder, newest first.
 ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const std::string& folder);
+/// Fails with kDamaged if the file cannot be decoded.
+ObjectResult<SavedTopics> load_saved_topics(ObjectStore& store, const std::string& key);
 /// The files that this cluster cannot have written: see find_suspects().
 std::vector<UploadId> find_catalog_suspects(const std::vector<CatalogFile>& listed, const RemoteWriters& writers);
 

@@ -51,6 +51,7 @@ struct SavedOffset {
 struct SavedGroup {
   std::string id = {};
   std::vector<SavedOffset> offsets = {};
+  bool is_share = false;  // not encoded, because the section tells
 
   bool operator==(const SavedGroup&) const = default;
 };

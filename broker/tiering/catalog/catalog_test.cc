@@ -55,6 +55,17 @@ TEST_F(CatalogTest, OffsetsMatchTheDocument) {
   EXPECT_EQ(decode_saved_groups(documented), groups);
 }
 
+TEST_F(CatalogTest, ShareGroupsHaveSectionsOfTheirOwn) {
+  save_topics("t", 1);
+  CatalogSection shares = offsets_section(2, 0);
+  shares.section = share_section(shares.section);
+  ASSERT_TRUE(save(offsets_section(1, 0)).has_value() && save(shares).has_value());
+  EXPECT_EQ(store.bucket().keys(store_folder("c/1", kFirst) + "shares-7/").size(), 1U);
+  const std::vector<SavedGroup> groups = load()->at(0).groups;
+  ASSERT_EQ(groups.size(), 2U);
+  for (const SavedGroup& group : groups) EXPECT_EQ(group.is_share, group.offsets.at(0).offset == 2);
+}
+
 TEST_F(CatalogTest, EveryDamagedOrShortenedFileIsRefused) {
   const SavedRestore restore{"c", kFirst, kSecond, "t", kSecond, kFirst, {{1, 2, 3, 4, 5}}};
   EXPECT_EQ(decode_saved_restore(encode_saved_restore(restore)), restore);

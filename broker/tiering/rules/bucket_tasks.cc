@@ -30,6 +30,13 @@ ObjectResult<std::vector<UploadId>> look_for_suspects(const BucketPlace& place, 
       if (name && name->kind == ObjectName::Kind::kManifest) manifests.push_back(name->upload);
     }
     if (suspects.empty()) suspects = find_suspects(manifests, committed, place.writers);
+    for (const UploadId& each : manifests) {
+      if (!suspects.empty() || !place.has_records_of_another_log || each.sequence <= committed.sequence) continue;
+      const std::vector<UploadId> accused = accuse_writer(each, place.writers);
+      if (accused.empty()) continue;
+      TRY(const bool is_foreign, place.has_records_of_another_log(each));
+      if (is_foreign) suspects = accused;
+    }
     return {};
   };
   TRY_DO(for_each_listed_page(place.store, folder, examine));

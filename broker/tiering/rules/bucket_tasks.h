@@ -19,6 +19,8 @@ struct BucketPlace {
   ObjectStore& store;
   std::string folder;  // of the partition, or of the generation that is deleted
   RemoteWriters writers;
+  /// If set, it judges a manifest that follows the committed one, and could be the leftover of a crash.
+  std::function<ObjectResult<bool>(const UploadId&)> has_records_of_another_log = {};
 };
 
 struct StoredObject {

@@ -18,4 +18,9 @@ std::vector<UploadId> find_suspects(std::span<const UploadId> manifests, const U
   return suspects;
 }
 
+std::vector<UploadId> accuse_writer(UploadId upload, const RemoteWriters& writers) {
+  upload.sequence = INT64_MAX;
+  return find_suspects({&upload, 1}, {}, writers);
+}
+
 }  // namespace braid::broker

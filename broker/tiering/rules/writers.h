@@ -37,5 +37,8 @@ using RemoteWriters = SharedIndex<RemoteWriter, RemoteWritersById>;
 /// one step ahead of the committed manifest. Outdated metadata finds too many, so the latest has to confirm them.
 std::vector<UploadId> find_suspects(std::span<const UploadId> manifests, const UploadId& committed,
                                     const RemoteWriters& writers);
+/// The suspects to report if the content of an upload shows that it is another cluster's. They are confirmed whatever
+/// is committed. There are none if the writer has been adopted.
+std::vector<UploadId> accuse_writer(UploadId upload, const RemoteWriters& writers);
 
 }  // namespace braid::broker

@@ -12,7 +12,7 @@
 #include "broker/metadata/replica_assignment.h"
 #include "broker/mirror/topics/topic_configs.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/catalog/limits.h"
+#include "broker/share/state/share_coordinator.h"
 #include "broker/tiering/manifest/object_keys.h"
 #include "broker/tiering/service/limits.h"
 
@@ -59,24 +59,38 @@ std::vector<SavedGroup> groups_to_save(const MetadataImage& image, const Durable
   return groups;
 }
 
+std::vector<SavedGroup> share_groups_to_save(const MetadataImage& image, const ShareStateTable& table) {
+  std::vector<SavedGroup> groups;
+  for (const auto& [key, entry] : table.entries()) {
+    const TopicImage* const topic = image.find(key.topic);
+    if (topic == nullptr || !is_in_catalog(image, *topic) || entry.state.start_offset == kNoStartOffset) continue;
+    if (groups.empty() || groups.back().id != key.group) groups.push_back({key.group});
+    groups.back().offsets.push_back({key.topic, key.partition, entry.state.start_offset});
+  }
+  return groups;
+}
+
 std::int64_t offsets_save_interval_ms(const MetadataImage& image) {
   std::int64_t interval_ms = kOffsetsSaveIntervalMsMax;
   for (const auto& topic : image.tiered) interval_ms = std::min(interval_ms, topic->settings->tiering->upload_ms);
   return interval_ms;
 }
 
-/// Whether a catalog has a topic that the metadata has never heard of, and that has objects. This happens if the broker
-/// runs on a backup of its data directory, and replacing the catalog would make that topic unreachable.
-ObjectResult<bool> has_unknown_topic(ObjectStore& store, const CatalogFile& file, const MetadataImage& image) {
-  TRY(const protocol::Bytes bytes, get_object(store, file.key, kCatalogSectionBytesMax));
-  const SavedTopics saved = decode_saved_topics(bytes).value_or(SavedTopics());
-  for (const SavedTopic& each : saved.topics) {
+/// Whether a catalog has a topic or partition that the metadata has never heard of. This happens if the broker runs on
+/// a backup of its data directory, and replacing the catalog would make their objects unreachable.
+ObjectResult<bool> has_unknown_partitions(ObjectStore& store, const CatalogFile& file, const MetadataImage& image) {
+  const ObjectResult<SavedTopics> saved = load_saved_topics(store, file.key);
+  if (saved.has_error() && saved.error().cause == ObjectErrorCause::kDamaged) return false;
+  if (saved.has_error()) return saved.error();
+  for (const SavedTopic& each : saved->topics) {
+    if (each.generation.unset() || image.tiering->ended.find(each.generation) != nullptr) continue;
     const TopicImage* const topic = image.find(each.id);
     const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
-    if (each.generation.unset() || (remote != nullptr && remote->generation == each.generation) ||
-        image.tiering->ended.find(each.generation) != nullptr)
+    if (remote != nullptr && remote->generation == each.generation) {
+      if (topic->partition_count < each.partition_count) return true;
       continue;
-    TRY(const ObjectPage page, store.list({.prefix = generation_folder(saved.cluster_id, each.id, each.generation)}));
+    }
+    TRY(const ObjectPage page, store.list({.prefix = generation_folder(saved->cluster_id, each.id, each.generation)}));
     if (!page.objects.empty()) return true;
   }
   return false;
@@ -96,11 +110,8 @@ ObjectResult<CatalogSurvey> survey_catalog(ObjectStore& store, const std::string
   const auto topics = std::ranges::find(survey.listed, kTopicsSection, &CatalogFile::section);
   if (first.section != kTopicsSection || topics == survey.listed.end() || topics->upload.writer == first.upload.writer)
     return survey;
-  TRY(const bool is_ahead, has_unknown_topic(store, *topics, image));
-  // No committed manifest explains this sequence, so the writer counts as foreign until it is adopted.
-  UploadId ahead = topics->upload;
-  ahead.sequence = INT64_MAX;
-  if (is_ahead && survey.suspects.empty()) survey.suspects = find_suspects({&ahead, 1}, {}, image.tiering->writers);
+  TRY(const bool is_ahead, has_unknown_partitions(store, *topics, image));
+  if (is_ahead && survey.suspects.empty()) survey.suspects = accuse_writer(topics->upload, image.tiering->writers);
   return survey;
 }
 
@@ -164,23 +175,35 @@ boost::asio::awaitable<bool> CatalogSaver::save_changes() {
 }
 
 boost::asio::awaitable<void> CatalogSaver::add_offsets(const MetadataImage& image, Round& round) {
-  const std::vector<std::shared_ptr<GroupLog>> logs = groups_.logs();
-  for (const std::shared_ptr<GroupLog>& led : logs) {
-    co_await yield_to(context_.lane.loop());
-    if (led->has_resigned() || !led->is_loaded()) {
-      round.is_complete = false;
-      continue;
-    }
-    const std::vector<SavedGroup> groups = groups_to_save(image, led->machine().durable());
-    if (!add_section(led->index(), led->epoch(), encode_saved_groups(groups), round)) continue;
-    round.sections.back().is_empty = groups.empty();
-    const protocol::ErrorCode committed = co_await led->committed_by(groups_.deadline());
-    if (committed == protocol::ErrorCode::kNone) {
-      round.logs.push_back(led);
-    } else {
-      round.sections.pop_back();
-      round.is_complete = false;
-    }
+  const std::vector<std::shared_ptr<GroupLog>> group_logs = groups_.logs();
+  for (const std::shared_ptr<GroupLog>& led : group_logs) {
+    auto adding = add_groups(led, led->index(), [&] { return groups_to_save(image, led->machine().durable()); }, round);
+    co_await std::move(adding);
+  }
+  const std::vector<std::shared_ptr<ShareStateLog>> share_logs = shares_.runtime().logs();
+  for (const std::shared_ptr<ShareStateLog>& led : share_logs) {
+    auto adding =
+        add_groups(led, share_section(led->index()), [&] { return share_groups_to_save(image, led->table()); }, round);
+    co_await std::move(adding);
+  }
+}
+
+boost::asio::awaitable<void> CatalogSaver::add_groups(std::shared_ptr<CoordinatorLog> led, std::int32_t section,
+                                                      std::function<std::vector<SavedGroup>()> list, Round& round) {
+  co_await yield_to(context_.lane.loop());
+  if (led->has_resigned() || !led->is_loaded()) {
+    round.is_complete = false;
+    co_return;
+  }
+  const std::vector<SavedGroup> groups = list();
+  if (!add_section(section, led->epoch(), encode_saved_groups(groups), round)) co_return;
+  round.sections.back().is_empty = groups.empty();
+  const protocol::ErrorCode committed = co_await led->committed_by(groups_.deadline());
+  if (committed == protocol::ErrorCode::kNone) {
+    round.logs.push_back(led);
+  } else {
+    round.sections.pop_back();
+    round.is_complete = false;
   }
 }
 
@@ -197,7 +220,8 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
   const auto is_still_owned = [&] {
     const auto latest = context_.metadata.image();
     return latest->tiering->store == image.tiering->store && check_.allows_changes(*latest) &&
-           saves_topics(*latest) == saves_topics(image) && std::ranges::none_of(round.logs, &GroupLog::has_resigned);
+           saves_topics(*latest) == saves_topics(image) &&
+           std::ranges::none_of(round.logs, &CoordinatorLog::has_resigned);
   };
   TaskControl control;
   ObjectResult<CatalogSurvey> survey;
@@ -226,7 +250,7 @@ boost::asio::awaitable<bool> CatalogSaver::store_round(const MetadataImage& imag
   co_return is_still_owned();
 }
 
-/// Suspects are confirmed for a generation. Until a topic has one, the catalog is merely left as it is.
+/// Suspects are confirmed for a generation. Until a topic has one, the catalog is left as it is.
 boost::asio::awaitable<void> CatalogSaver::report_suspects(std::vector<UploadId> suspects) {
   const auto image = context_.metadata.image();
   for (const auto& topic : image->tiered) {
@@ -236,8 +260,11 @@ boost::asio::awaitable<void> CatalogSaver::report_suspects(std::vector<UploadId>
       decision.confirm_suspects(where, kTopicsSection, suspects);
     };
     static_cast<void>(co_await context_.commit(decide));  // the next round finds them again
-    break;
+    co_return;
   }
+  context_.health.failed(
+      StoreActivity::kCatalog,
+      {ObjectErrorCause::kRejected, {}, "the catalog is newer than the metadata; run `braid remote adopt`"});
 }
 
 }  // namespace braid::broker

@@ -3,6 +3,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
@@ -14,16 +15,18 @@
 
 namespace braid::broker {
 
+class CoordinatorLog;
 class GroupCoordinator;
-class GroupLog;
+class ShareCoordinator;
 
 /// Keeps this broker's sections of the catalog current: the topics if it is the controller or a single broker, and the
-/// offsets of the groups that it coordinates. It makes no request while they do not change. Lane only.
+/// offsets of the consumer and share groups that it coordinates. It makes no request while they do not change. Lane
+/// only.
 class CatalogSaver {
  public:
   /// The arguments must outlive this object.
-  CatalogSaver(TieringContext& context, const StoreCheck& check, GroupCoordinator& groups)
-      : context_(context), check_(check), groups_(groups), work_(context.lane.loop()) {}
+  CatalogSaver(TieringContext& context, const StoreCheck& check, GroupCoordinator& groups, ShareCoordinator& shares)
+      : context_(context), check_(check), groups_(groups), shares_(shares), work_(context.lane.loop()) {}
 
   void start();
   void metadata_changed(const MetadataChange& change);
@@ -33,7 +36,7 @@ class CatalogSaver {
   using Fingerprint = std::pair<std::int32_t, std::size_t>;
   struct Round {
     std::vector<CatalogSection> sections = {};
-    std::vector<std::shared_ptr<GroupLog>> logs = {};  // of those sections
+    std::vector<std::shared_ptr<CoordinatorLog>> logs = {};  // of those sections
     bool is_complete = true;
   };
 
@@ -41,6 +44,8 @@ class CatalogSaver {
   /// Returns false after a failure.
   boost::asio::awaitable<bool> save_changes();
   boost::asio::awaitable<void> add_offsets(const MetadataImage& image, Round& round);
+  boost::asio::awaitable<void> add_groups(std::shared_ptr<CoordinatorLog> led, std::int32_t section,
+                                          std::function<std::vector<SavedGroup>()> list, Round& round);
   /// Returns whether the section differs from what was last saved.
   bool add_section(std::int32_t section, std::int32_t epoch, protocol::Bytes content, Round& round) const;
   boost::asio::awaitable<bool> store_round(const MetadataImage& image, const Round& round);
@@ -49,6 +54,7 @@ class CatalogSaver {
   TieringContext& context_;
   const StoreCheck& check_;
   GroupCoordinator& groups_;
+  ShareCoordinator& shares_;
   Trigger work_;
   std::map<std::int32_t, Fingerprint> saved_;
   bool topics_may_differ_ = true;

@@ -1,5 +1,6 @@
 #include "broker/tiering/service/partition_tasks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/logging/log.h"
@@ -10,6 +11,7 @@
 #include "broker/tiering/format/object_writer.h"
 #include "broker/tiering/rules/bucket_tasks.h"
 #include "broker/tiering/rules/limits.h"
+#include "broker/tiering/service/log_comparison.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -77,6 +79,22 @@ struct LogUploader {
   }
 };
 
+/// What a single broker has uploaded is in its log, unless it runs on a backup or has lost a directory.
+ObjectResult<bool> is_from_another_log(const LogUploader& uploader, const std::string& folder, const UploadId& upload,
+                                       storage::Offset begin) {
+  if (upload.writer == uploader.context.writer) return false;
+  const ManifestLoader load = caching_manifest_loader(uploader.store);
+  TRY(const ManifestTree tree, open_manifest_tree(folder, upload, load));
+  const storage::Offset last{tree.root->end.value - 1};
+  if (last < std::max(begin, tree.root->start)) return false;
+  const protocol::Result<storage::ReadBatches> local = uploader.read({last, tree.root->end, 1});
+  if (local.error() == make_error_code(storage::StorageErrc::offset_out_of_range)) return true;
+  if (local.has_error()) return ObjectError{ObjectErrorCause::kSource, {}, local.error().message()};
+  if (local->batches.empty()) return true;
+  TRY(const bool is_same, has_same_batch(uploader.store, tree, last, local->batches.front()));
+  return !is_same;
+}
+
 ObjectContent content_of_upload(const Partition& partition, const UpdatePlan& plan) {
   const std::span<const storage::EpochStart> epochs = partition.view().epochs;
   return {.begin = plan.begin,
@@ -119,7 +137,14 @@ boost::asio::awaitable<void> run_update_task(TieringContext& context, std::share
   const auto channel = std::make_shared<UploadChannel>(tiered);
   TaskStore store = context.task_store(channel->control, StoreActivity::kUpload, tiered->counters.get());
   LogUploader uploader{context, channel, store, content_of_upload(*tiered->partition, plan)};
-  const BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  BucketPlace place{store, std::move(folder), context.metadata.image()->tiering->writers};
+  if (!context.metadata.clustered())
+    place.has_records_of_another_log = [&](const UploadId& other) -> ObjectResult<bool> {
+      ObjectResult<bool> judged = is_from_another_log(uploader, place.folder, other, plan.begin);
+      const bool is_unreadable =
+          judged.has_error() && (judged.error().not_found() || judged.error().cause == ObjectErrorCause::kDamaged);
+      return is_unreadable ? ObjectResult<bool>(false) : judged;
+    };
   tiered->task = &channel->control;
   tiered->may_leave_objects = true;
   bool is_synced = true;

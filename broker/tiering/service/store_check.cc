@@ -20,8 +20,8 @@ void log_foreign_writers(const TieringImage& tiering) {
   for (const auto& writer : tiering.writers) {
     if (writer->trust != RemoteWriter::Trust::kForeign) continue;
     return log(LogLevel::kError, "tiering",
-               "another cluster writes under this cluster's keys, as a copied data directory does; uploads and "
-               "deletions have stopped. Stop it or give it another remote.storage.url, then run `braid remote adopt`",
+               "another cluster writes under this cluster's keys, or this broker runs on a backup; uploads and "
+               "deletions have stopped. Stop any copy of the cluster, then run `braid remote adopt`",
                {{"writer", fmt::format("{:016x}", writer->id)}});
   }
 }

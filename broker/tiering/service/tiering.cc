@@ -6,6 +6,7 @@
 #include "broker/config/value.h"
 #include "broker/logging/log.h"
 #include "broker/tiering/service/catalog_saver.h"
+#include "broker/tiering/service/format_raiser.h"
 #include "broker/tiering/service/generation_purger.h"
 #include "broker/tiering/service/limits.h"
 #include "broker/tiering/service/tiered_partitions.h"
@@ -32,10 +33,10 @@ Outcome<std::shared_ptr<ObjectStore>> open_tiered_storage(const Config& config) 
 class Tiering::Service {
  public:
   Service(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
-          std::shared_ptr<ObjectStore> store)
+          ShareCoordinator& shares, std::shared_ptr<ObjectStore> store)
       : context(registry, metadata, directories, std::move(store)) {
     if (context.store != nullptr) purger.emplace(context, check.emplace(context));
-    if (check) saver.emplace(context, *check, groups);
+    if (check) saver.emplace(context, *check, groups, shares);
     partitions.emplace(context, check ? &*check : nullptr);
   }
 
@@ -43,6 +44,7 @@ class Tiering::Service {
     if (change.before.broker != change.after.broker) context.configure(*change.after.broker);
     if (!check && change.before.tiered.size() == 0 && change.after.tiered.size() > 0)
       log(LogLevel::kError, "tiering", kNoObjectStoreMessage);
+    format.observe(change.after);
     if (check) check->metadata_changed(change);
     if (purger) purger->metadata_changed(change);
     if (saver) saver->metadata_changed(change);
@@ -50,6 +52,7 @@ class Tiering::Service {
   }
 
   TieringContext context;
+  FormatRaiser format{context};
   std::optional<StoreCheck> check;
   std::optional<GenerationPurger> purger;
   std::optional<CatalogSaver> saver;
@@ -57,8 +60,8 @@ class Tiering::Service {
 };
 
 Tiering::Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories,
-                 GroupCoordinator& groups, std::shared_ptr<ObjectStore> store)
-    : service_(std::make_unique<Service>(registry, metadata, directories, groups, std::move(store))) {}
+                 GroupCoordinator& groups, ShareCoordinator& shares, std::shared_ptr<ObjectStore> store)
+    : service_(std::make_unique<Service>(registry, metadata, directories, groups, shares, std::move(store))) {}
 
 Tiering::~Tiering() { stop(); }
 
@@ -68,6 +71,7 @@ void Tiering::start() {
   service.context.configure(*image->broker);
   service.context.metadata.listen([&service](const MetadataChange& change) { service.metadata_changed(change); });
   if (!service.check && image->tiered.size() > 0) log(LogLevel::kError, "tiering", kNoObjectStoreMessage);
+  service.format.observe(*image);
   if (service.check) service.check->start();
   if (service.purger) service.purger->start();
   if (service.saver) service.saver->start();

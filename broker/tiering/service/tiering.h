@@ -16,6 +16,7 @@ class GroupCoordinator;
 class MetadataLog;
 class ObjectStore;
 class PartitionRegistry;
+class ShareCoordinator;
 struct TieringStatus;
 
 /// The object store that the configuration names. Null unless remote.log.storage.system.enable is true and
@@ -35,7 +36,7 @@ class Tiering {
  public:
   /// The references must outlive this object. `store` may be null.
   Tiering(PartitionRegistry& registry, MetadataLog& metadata, const DirectorySet& directories, GroupCoordinator& groups,
-          std::shared_ptr<ObjectStore> store);
+          ShareCoordinator& shares, std::shared_ptr<ObjectStore> store);
   ~Tiering();
 
   /// Once the metadata is loaded.

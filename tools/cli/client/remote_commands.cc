@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/client/groups.h"
+#include "broker/client/share_groups.h"
 #include "broker/client/topics.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/time_text.h"
@@ -73,7 +74,10 @@ struct GroupRestoreCounts {
 /// An offset that the group already has on a restored topic is newer than the saved one, and is kept.
 Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const RestoredGroup& group, bool is_dry_run) {
   client::GroupOffsets present;
-  if (!is_dry_run) {
+  if (!is_dry_run && group.is_share) {
+    TRY(client::ShareOffsets offsets, client::share_offsets(session.cluster, group.id, session.deadline()));
+    present = std::move(offsets.starts);
+  } else if (!is_dry_run) {
     TRY(present, client::committed_offsets(session.cluster, group.id, session.deadline()));
   }
   GroupRestoreCounts counts;
@@ -88,6 +92,12 @@ Outcome<GroupRestoreCounts> restore_group_offsets(ClientSession& session, const 
     if (each.offset < each.saved_offset) ++counts.lowered;
   }
   if (is_dry_run || commits.empty()) return counts;
+  if (group.is_share) {
+    client::GroupOffsets starts;
+    for (const client::GroupCommit& each : commits) starts[each.topic][each.partition] = each.offset;
+    TRY_DO(client::alter_share_offsets(session.cluster, group.id, starts, session.deadline()));
+    return counts;
+  }
   TRY_DO(client::require_inactive(session.cluster, group.id, session.deadline()));
   TRY_DO(client::commit_offsets(session.cluster, group.id, commits, session.deadline()));
   return counts;
@@ -114,8 +124,11 @@ Outcome<> restore_groups(ClientSession& session, bool is_dry_run, RemoteReport& 
       report.problems.push_back(
           fmt::format("group '{}' did not get its offsets: {}", excerpt(group.id), outcome.error().message));
     const GroupRestoreCounts counts = outcome.has_value() ? *outcome : GroupRestoreCounts{};
-    rows.push_back(boost::json::object{
-        {"group", group.id}, {"restored", counts.restored}, {"lowered", counts.lowered}, {"kept", counts.kept}});
+    rows.push_back(boost::json::object{{"group", group.id},
+                                       {"type", group.is_share ? "share" : "consumer"},
+                                       {"restored", counts.restored},
+                                       {"lowered", counts.lowered},
+                                       {"kept", counts.kept}});
     if (client::seconds_now() - noted_at < kRemoteProgressSeconds) continue;
     noted_at = client::seconds_now();
     session.note(fmt::format("{} of {} groups", rows.size(), report.groups.size()));
@@ -159,11 +172,13 @@ std::string remote_report_text(const RemoteRequest& request, const RemoteReport&
       if (text.empty()) text = "There are no tiered topics.\n\n";
       break;
     case RemoteAction::kAdopt:
-      text = remote_table_text(report, "adopted_writers", {"writer"}) +
-             (request.is_dry_run ? "" : "The cluster has adopted its object store.\n\n");
+      text = remote_table_text(report, "uploads",
+                               {"topic", "partition", "start_offset", "end_offset", "action", "reason"}) +
+             remote_table_text(report, "adopted_writers", {"writer"});
+      if (!request.is_dry_run && report.problems.empty()) text += "The cluster has adopted its object store.\n\n";
       break;
     case RemoteAction::kRestore:
-      text = partitions + remote_table_text(report, "groups", {"group", "restored", "lowered", "kept"}) +
+      text = partitions + remote_table_text(report, "groups", {"group", "type", "restored", "lowered", "kept"}) +
              remote_table_text(report, "topics", {"topic", "partitions", "views", "status"});
       break;
     case RemoteAction::kAbandon:
@@ -182,9 +197,12 @@ Outcome<RemoteReport> run_restore_job(ClientSession& session, const RemoteReques
       "records that the source had not uploaded are not restored, and new records reuse their offsets. Partitions end "
       "at different times, so a transaction can be restored in part");
   report.warnings.emplace_back(
-      "the bucket holds no untiered topics, users, ACLs, quotas, transactional ids, share groups or configuration of "
-      "groups and brokers");
-  report.warnings.emplace_back("the source's objects stay in the bucket. This cluster neither needs nor deletes them");
+      "the bucket holds no untiered topics, users, ACLs, quotas, transactional ids or configuration of groups and "
+      "brokers");
+  if (std::ranges::any_of(report.groups, &RestoredGroup::is_share))
+    report.warnings.emplace_back(
+        "share groups get only their start offsets, so they deliver all later records again, with new delivery counts");
+  report.warnings.emplace_back("the source's objects stay in the bucket, and the restored topics do not need them");
   return report;
 }
 

@@ -1,0 +1,305 @@
+#include "broker/tiering/admin/adoption.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/tiering_records.h"
+#include "broker/mirror/status/finding.h"
+#include "broker/tiering/admin/later_uploads.h"
+#include "broker/tiering/admin/limits.h"
+#include "broker/tiering/catalog/catalog.h"
+#include "broker/tiering/manifest/object_keys.h"
+#include "broker/tiering/service/limits.h"
+
+namespace braid::broker {
+namespace {
+
+enum class AdoptionAction : std::uint8_t { kContinue, kDiscard, kRefuse };
+
+struct AdoptionStep {
+  LaterUploads uploads;
+  AdoptionAction action = AdoptionAction::kRefuse;
+  std::optional<RemotePartition> state = {};  // to commit
+};
+
+AdoptionAction choose_adoption_action(UploadRelation relation, RemoteRequest::Discard discard) {
+  if (discard == RemoteRequest::Discard::kAll || relation == UploadRelation::kRestored) return AdoptionAction::kDiscard;
+  if (relation == UploadRelation::kContinues) return AdoptionAction::kContinue;
+  return discard == RemoteRequest::Discard::kNothing ? AdoptionAction::kRefuse : AdoptionAction::kDiscard;
+}
+
+std::string adoption_reason(const LaterUploads& uploads) {
+  switch (uploads.relation) {
+    case UploadRelation::kNone:
+    case UploadRelation::kContinues:
+    case UploadRelation::kConflicts:
+      break;
+    case UploadRelation::kMissingPartition:
+      return "this cluster lacks the partition";
+    case UploadRelation::kMissingTopic:
+      return "this cluster lacks the topic";
+    case UploadRelation::kOtherGeneration:
+      return "the topic was created or tiered anew";
+    case UploadRelation::kRestored:
+      return "this cluster has restored a copy";
+  }
+  return uploads.reason;
+}
+
+boost::json::object adoption_row(const AdoptionStep& step) {
+  const LaterUploads& uploads = step.uploads;
+  const char* action = step.action == AdoptionAction::kContinue ? "continue" : "discard";
+  if (step.action == AdoptionAction::kRefuse) action = "conflict";
+  return {{"topic", uploads.name},
+          {"partition", uploads.own.index},
+          {"start_offset", uploads.first.value},
+          {"end_offset", uploads.later.end.value},
+          {"action", action},
+          {"reason", adoption_reason(uploads)}};
+}
+
+/// Whether the partition is still as it was surveyed. An append since then could lie below the adopted end.
+bool is_as_surveyed(JobCluster& cluster, const MetadataImage& image, const AdoptionStep& step) {
+  const LaterUploads& uploads = step.uploads;
+  const TopicImage* const topic = image.find(uploads.topic);
+  if (topic == nullptr || topic->settings->tiering == nullptr) return false;
+  const RemoteTopic* const remote = topic->settings->remote.get();
+  if (remote != nullptr && remote->generation != uploads.generation && remote->partitions.size() > 0) return false;
+  const RemotePartition current = remote_state_of(*topic, uploads.own.index);
+  if (current.manifest != uploads.own.manifest || current.start != uploads.own.start) return false;
+  return step.action != AdoptionAction::kContinue || uploads.local_end >= step.state->end ||
+         cluster.log_end(uploads.topic, uploads.own.index) == uploads.local_end;
+}
+
+class Adoption {
+ public:
+  explicit Adoption(const RemoteJob& job) : job_(job) {}
+
+  Outcome<RemoteReport> run() {
+    TRY(image_, job_.cluster.image());
+    if (image_->tiering->store.id.unset())
+      return Failure{"this cluster has no tiered topics, so there is nothing to adopt"};
+    TRY_DO(survey());
+    report_.tables["url"] = job_.store.url();
+    report_.table("adopted_writers");
+    boost::json::array& rows = report_.table("uploads");
+    for (const AdoptionStep& step : steps_) rows.push_back(adoption_row(step));
+    if (has_action(AdoptionAction::kRefuse)) {
+      explain_refusal();
+      return std::move(report_);
+    }
+    if (!job_.request.is_dry_run) {
+      TRY_DO(prepare_states());
+      TRY_DO(commit_states());
+    }
+    TRY_DO(adopt_writers());
+    add_warnings();
+    return std::move(report_);
+  }
+
+ private:
+  bool has_action(AdoptionAction action) const { return std::ranges::count(steps_, action, &AdoptionStep::action) > 0; }
+
+  Outcome<> survey() {
+    const std::string folder = store_folder(job_.cluster_id, image_->tiering->store.id);
+    TRY(const std::vector<CatalogFile> files, to_outcome(list_catalog(job_.store, folder)));
+    for (const UploadId& each : find_catalog_suspects(files, image_->tiering->writers)) writers_.insert(each.writer);
+    const auto newest = std::ranges::find(files, kTopicsSection, &CatalogFile::section);
+    SavedTopics saved;
+    if (newest != files.end() && !is_running_writer(*image_, newest->upload.writer)) {
+      ObjectResult<SavedTopics> loaded = load_saved_topics(job_.store, newest->key);
+      if (loaded.has_error() && loaded.error().cause != ObjectErrorCause::kDamaged) return loaded.error().failure();
+      if (loaded.has_error()) report_.warnings.push_back("topics may be left behind: " + loaded.error().message);
+      if (loaded.has_value()) saved = *std::move(loaded);
+    }
+    TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
+    for (LaterUploads& each : partitions) {
+      if (each.relation == UploadRelation::kNone) {
+        if (each.own.has_records() && !each.has_own_manifest)
+          unlisted_.push_back(fmt::format("{}-{}", each.name, each.own.index));
+        continue;
+      }
+      writers_.insert(each.writers.begin(), each.writers.end());
+      const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
+      steps_.push_back({std::move(each), action});
+    }
+    if (!steps_.empty() && !saved.topics.empty()) writers_.insert(newest->upload.writer);
+    return {};
+  }
+
+  std::string restore_command(const std::set<std::string>& topics) const {
+    std::string command = "braid remote restore --from " + shell_word(job_.cluster_id);
+    if (topics.size() > kTopicsInPrintedCommandMax) return command + " --all";
+    if (topics.begin()->starts_with('-')) command += " --";
+    for (const std::string& topic : topics) command += " " + topic;
+    return command;
+  }
+
+  void explain_refusal() {
+    std::set<std::string> here;
+    std::set<std::string> elsewhere;
+    std::map<std::string, std::int32_t> counts;
+    for (const AdoptionStep& step : steps_) {
+      const LaterUploads& uploads = step.uploads;
+      if (step.action != AdoptionAction::kRefuse) continue;
+      if (uploads.relation == UploadRelation::kMissingPartition) {
+        counts[uploads.name] = uploads.own.index + 1;
+      } else if (uploads.later.manifest.sequence > uploads.own.manifest.sequence) {
+        (uploads.relation == UploadRelation::kMissingTopic ? here : elsewhere).insert(uploads.name);
+      }
+    }
+    std::vector<std::string>& problems = report_.problems;
+    problems.emplace_back("nothing was adopted, because the bucket may hold the only copy of the conflicting records");
+    for (const auto& [name, count] : counts)
+      problems.push_back(fmt::format("to keep the missing partitions, run `braid topic alter --partitions {} {}{}`",
+                                     count, name.starts_with('-') ? "-- " : "", name));
+    if (!here.empty()) problems.push_back(fmt::format("to keep the missing topics, run `{}`", restore_command(here)));
+    if (!elsewhere.empty())
+      problems.push_back(
+          fmt::format("to save the conflicting records, run `{}` on a new broker with the same remote.storage.url",
+                      restore_command(elsewhere)));
+    problems.emplace_back("then repeat this command. With `--discard conflicting`, it deletes what still conflicts");
+  }
+
+  ObjectResult<> prepare_state(AdoptionStep& step) const {
+    const LaterUploads& uploads = step.uploads;
+    if (step.action == AdoptionAction::kContinue) {
+      step.state = continued_state(uploads);
+    } else if (uploads.relation == UploadRelation::kContinues || uploads.relation == UploadRelation::kConflicts) {
+      TRY(step.state, supersede_uploads(job_, uploads));
+    } else if (uploads.relation == UploadRelation::kMissingPartition) {
+      // No leader would sweep this folder, and its manifests would outrank those of a partition that is added later.
+      TRY(const ObjectPage page, list_objects(job_.store, {.prefix = uploads.folder}, kRemoteJobListedKeysMax));
+      std::vector<std::string> keys;
+      keys.reserve(page.objects.size());
+      for (const ListedObject& object : page.objects) keys.push_back(object.key);
+      if (!keys.empty()) return job_.store.remove(keys);
+    }
+    return {};
+  }
+
+  Outcome<> prepare_states() {
+    job_.progress.partitions = std::ssize(steps_);
+    job_.progress.partitions_done = 0;
+    std::vector<ObjectResult<>> results(steps_.size());
+    for_each_on_threads(steps_.size(), job_.threads, [&](std::size_t number) {
+      results[number] = prepare_state(steps_[number]);
+      ++job_.progress.partitions_done;
+    });
+    for (const ObjectResult<>& result : results)
+      if (result.has_error()) return result.error().failure();
+    return {};
+  }
+
+  /// The records for the first steps of one topic that fit into a decision, which it removes from `steps`.
+  std::optional<MetadataDecision> decide_states(const MetadataImage& image,
+                                                std::span<const AdoptionStep>& steps) const {
+    const LaterUploads& first = steps.front().uploads;
+    std::vector<RemotePartition> states;
+    for (std::size_t bytes = 0; !steps.empty() && bytes < kTieringCommitBytesMax; steps = steps.subspan(1)) {
+      const AdoptionStep& step = steps.front();
+      if (step.uploads.generation != first.generation) break;
+      if (!step.state) continue;
+      if (!is_as_surveyed(job_.cluster, image, step)) return std::nullopt;
+      states.push_back(*step.state);
+      bytes += recorded_bytes(*step.state);
+    }
+    MetadataDecision records;
+    if (!states.empty()) append_remote_records(first.topic, first.generation, job_.wall_ms(), states, records);
+    return records;
+  }
+
+  // The writers are adopted last, so a repetition finds what an interrupted command has not committed.
+  Outcome<> commit_states() {
+    for (std::span<const AdoptionStep> rest = steps_; !rest.empty();) {
+      std::span<const AdoptionStep> after;
+      bool has_changed = false;
+      const JobCluster::Decide decide = [&](const MetadataImage& image) {
+        after = rest;
+        std::optional<MetadataDecision> records = decide_states(image, after);
+        has_changed = !records;
+        return std::move(records).value_or(MetadataDecision());
+      };
+      TRY_DO(job_.cluster.commit(decide));
+      if (has_changed)
+        return Failure{fmt::format("topic '{}' has changed meanwhile; stop its producers, and repeat the command",
+                                   rest.front().uploads.name)};
+      rest = after;
+    }
+    return {};
+  }
+
+  RemoteStoreChange decide_adoption(const MetadataImage& image) const {
+    RemoteStoreChange change{.store = {image.tiering->store.id}};
+    std::set<WriterId> writers = writers_;
+    for (const auto& writer : image.tiering->writers)
+      if (writer->trust == RemoteWriter::Trust::kForeign) writers.insert(writer->id);
+    for (const WriterId id : writers) {
+      const RemoteWriter* const known = image.tiering->writers.find(id).get();
+      change.writers.push_back(known != nullptr ? *known : RemoteWriter{.id = id, .started_ms = job_.wall_ms()});
+      change.writers.back().trust = RemoteWriter::Trust::kAdopted;
+    }
+    for (const AdoptionStep& step : steps_) {
+      const LaterUploads& uploads = step.uploads;
+      const TopicImage* const topic = image.find(uploads.topic);
+      const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
+      const bool is_live = remote != nullptr && remote->generation == uploads.generation;
+      if (!is_live && (change.ended.empty() || change.ended.back().generation != uploads.generation))
+        change.ended.push_back({uploads.topic, uploads.generation, INT64_MAX});
+    }
+    return change;
+  }
+
+  Outcome<> adopt_writers() {
+    const JobCluster::Decide decide = [&](const MetadataImage& image) {
+      const RemoteStoreChange change = decide_adoption(image);
+      boost::json::array& rows = report_.table("adopted_writers");
+      rows.clear();
+      for (const RemoteWriter& writer : change.writers)
+        rows.push_back(boost::json::object{{"writer", fmt::format("{:016x}", writer.id)}});
+      MetadataDecision records;
+      if (!job_.request.is_dry_run) append_store_records(change, records);
+      return records;
+    };
+    return job_.cluster.commit(decide);
+  }
+
+  void add_warnings() {
+    std::vector<std::string>& warnings = report_.warnings;
+    if (has_action(AdoptionAction::kContinue))
+      warnings.emplace_back(
+          "the continued records fall under this broker's retention, and its groups keep their offsets. Records that "
+          "were not uploaded are lost, and new ones reuse their offsets");
+    if (has_action(AdoptionAction::kDiscard))
+      warnings.emplace_back("the discarded uploads are deleted from the bucket");
+    if (!unlisted_.empty())
+      warnings.push_back(fmt::format(
+          "this store lacks the remote records of {} partitions, such as {}. `braid remote verify` names them all",
+          unlisted_.size(), unlisted_.front()));
+    if (report_.table("adopted_writers").empty()) return;
+    if (std::ranges::any_of(image_->tiering->ended, [](const auto& ended) { return !ended->topic.unset(); }))
+      warnings.emplace_back("what these writers have added to topics that this cluster has deleted is deleted too");
+    warnings.emplace_back(
+        "if a cluster of these writers still runs with this remote.storage.url, both can lose records");
+  }
+
+  const RemoteJob& job_;
+  std::shared_ptr<const MetadataImage> image_;
+  std::vector<AdoptionStep> steps_;  // those of a generation are adjacent
+  std::set<WriterId> writers_;
+  std::vector<std::string> unlisted_;  // the partitions whose committed manifest is missing
+  RemoteReport report_;
+};
+
+}  // namespace
+
+Outcome<RemoteReport> adopt_store(const RemoteJob& job) { return Adoption(job).run(); }
+
+}  // namespace braid::broker

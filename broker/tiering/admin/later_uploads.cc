@@ -1,0 +1,194 @@
+#include "broker/tiering/admin/later_uploads.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "broker/metadata/tiering_records.h"
+#include "broker/tiering/admin/restore_journal.h"
+#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/manifest/manifest_builder.h"
+#include "broker/tiering/rules/commit_rules.h"
+#include "broker/tiering/rules/limits.h"
+#include "broker/tiering/service/log_comparison.h"
+#include "protocol/wire/reader.h"
+
+namespace braid::broker {
+namespace {
+
+/// A topic that has committed nothing to its own generation can change to that of the catalog.
+Outcome<UploadRelation> relation_of_topic(const RemoteJob& job, const MetadataImage& image, const SavedTopic& saved) {
+  const TopicImage* const topic = image.find(saved.name);
+  if (topic == nullptr) return UploadRelation::kMissingTopic;
+  const RemoteTopic* const remote = topic->settings->remote.get();
+  if (topic->id == saved.id && topic->settings->tiering != nullptr &&
+      (remote == nullptr || remote->generation == saved.generation || remote->partitions.size() == 0))
+    return UploadRelation::kContinues;
+  TRY(const auto result, to_outcome(RestoreJournal(job.store, job.cluster_id).load_result(*topic)));
+  return result && result->source_generation == saved.generation ? UploadRelation::kRestored
+                                                                 : UploadRelation::kOtherGeneration;
+}
+
+void add_partitions_to_survey(const RemoteJob& job, const MetadataImage& image, const SavedTopic& saved,
+                              UploadRelation relation, std::vector<LaterUploads>& partitions) {
+  const TopicImage* const topic = relation == UploadRelation::kContinues ? image.find(saved.id) : nullptr;
+  const RemoteTopic* const remote = topic != nullptr ? topic->settings->remote.get() : nullptr;
+  const std::int32_t count = std::max(saved.partition_count, topic != nullptr ? topic->partition_count : 0);
+  const std::string folder = generation_folder(job.cluster_id, saved.id, saved.generation);
+  for (std::int32_t index = 0; index < count; ++index) {
+    LaterUploads each{saved.name, saved.id, saved.generation, partition_folder(folder, index), {index}, relation};
+    if (remote != nullptr && remote->generation == saved.generation) each.own = remote_state_of(*topic, index);
+    if (topic != nullptr && index >= topic->partition_count) each.relation = UploadRelation::kMissingPartition;
+    partitions.push_back(std::move(each));
+  }
+}
+
+// On a single broker even the next manifest may be from after a backup. In a cluster it is that of an earlier leader.
+bool is_later_manifest(const MetadataImage& image, const UploadId& manifest, const LaterUploads& uploads) {
+  const RemoteWriters& writers = image.tiering->writers;
+  if (is_running_writer(image, manifest.writer) || accuse_writer(manifest, writers).empty()) return false;
+  if (manifest.sequence > uploads.own.manifest.sequence &&
+      (!image.clustered() || uploads.relation != UploadRelation::kContinues))
+    return true;
+  return !find_suspects({&manifest, 1}, uploads.own.manifest, writers).empty();
+}
+
+/// Whether the later manifest has the last object that this cluster committed. Its writer deletes only manifests that
+/// it has replaced.
+ObjectResult<bool> descends_from_own(const LaterUploads& uploads, const ManifestTree& later) {
+  const RemotePartition& own = uploads.own;
+  if (later.root->upload.sequence <= own.manifest.sequence) return false;
+  if (!own.has_records() || !uploads.has_own_manifest) return true;
+  TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, own.manifest, later.load));
+  TRY(const std::optional<ManifestEntry> last, tree.find_object(storage::Offset{own.end.value - 1}));
+  if (!last || last->end <= later.root->start) return false;
+  return later.lists(last->name());
+}
+
+/// Returns why the partition cannot continue the later manifest, or nothing.
+ObjectResult<std::string> find_upload_conflict(const RemoteJob& job, const ManifestTree& tree, LaterUploads& uploads) {
+  const Outcome<LocalLogSample> local = job.cluster.sample_log(uploads.topic, uploads.own.index, tree.root->end);
+  if (local.has_error()) return ObjectError{ObjectErrorCause::kUnavailable, {}, local.error().message};
+  uploads.local_end = local->end;
+  const storage::Offset common_end = std::min(local->end, tree.root->end);
+  if (common_end <= uploads.own.end || (local->start == local->end && local->end == common_end)) return std::string();
+  if (common_end <= tree.root->start)
+    return fmt::format("the local records below offset {} have expired in the bucket; delete them to continue",
+                       common_end.value);
+  TRY(const bool is_same, has_same_batch(job.store, tree, storage::Offset{common_end.value - 1}, local->batch));
+  return std::string(is_same ? "" : "the local log has other records at these offsets");
+}
+
+ObjectResult<> examine_later_manifest(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
+  const ManifestLoader load = caching_manifest_loader(job.store);
+  TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, uploads.later.manifest, load));
+  uploads.later = state_of_manifest(uploads.own.index, *tree.root);
+  uploads.first = uploads.later.start;
+  if (uploads.relation != UploadRelation::kContinues) return {};
+  TRY(const bool descends, descends_from_own(uploads, tree));
+  if (descends) uploads.first = std::clamp(uploads.own.end, uploads.later.start, uploads.later.end);
+  if (!descends || image.clustered()) {
+    uploads.reason = descends ? "only a single broker can continue them" : "this cluster has uploaded other records";
+    return {};
+  }
+  TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
+  uploads.later.gap_end = last_gap_end(tree.root->start, objects);
+  TRY(uploads.reason, find_upload_conflict(job, tree, uploads));
+  return {};
+}
+
+ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& image, LaterUploads& uploads) {
+  TRY(const std::vector<UploadId> manifests, list_manifests(job.store, uploads.folder));
+  for (const UploadId& manifest : manifests) {
+    uploads.sequence_max = std::max(uploads.sequence_max, manifest.sequence);
+    uploads.has_own_manifest = uploads.has_own_manifest || manifest == uploads.own.manifest;
+    if (!is_later_manifest(image, manifest, uploads)) continue;
+    if (uploads.writers.empty()) uploads.later.manifest = manifest;
+    if (std::ranges::count(uploads.writers, manifest.writer) == 0) uploads.writers.push_back(manifest.writer);
+  }
+  if (uploads.writers.empty()) {
+    uploads.relation = UploadRelation::kNone;
+    return {};
+  }
+  if (ObjectResult<> examined = examine_later_manifest(job, image, uploads); examined.has_error()) {
+    if (!examined.error().not_found() && examined.error().cause != ObjectErrorCause::kDamaged) return examined;
+    uploads.reason = examined.error().message;
+  }
+  if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())
+    uploads.relation = UploadRelation::kConflicts;
+  return {};
+}
+
+}  // namespace
+
+bool is_running_writer(const MetadataImage& image, WriterId writer) {
+  const RemoteWriter* const known = image.tiering->writers.find(writer).get();
+  return known != nullptr && known->trust == RemoteWriter::Trust::kOwn && known->retired_ms == INT64_MAX;
+}
+
+Outcome<std::vector<LaterUploads>> find_later_uploads(const RemoteJob& job, const MetadataImage& image,
+                                                      const std::vector<SavedTopic>& catalog) {
+  std::vector<LaterUploads> partitions;
+  std::map<protocol::Uuid, UploadRelation> relations;
+  for (const SavedTopic& saved : catalog) {
+    if (saved.generation.unset() || image.tiering->ended.find(saved.generation) != nullptr) continue;
+    TRY(relations[saved.id], relation_of_topic(job, image, saved));
+    add_partitions_to_survey(job, image, saved, relations[saved.id], partitions);
+  }
+  for (const auto& topic : image.tiered) {
+    if (topic->settings->remote == nullptr || relations[topic->id] == UploadRelation::kContinues) continue;
+    add_partitions_to_survey(job, image, {topic->id, topic->name, topic->settings->remote->generation},
+                             UploadRelation::kContinues, partitions);
+  }
+  job.progress.partitions = std::ssize(partitions);
+  std::vector<ObjectResult<>> results(partitions.size());
+  for_each_on_threads(partitions.size(), job.threads, [&](std::size_t number) {
+    results[number] = survey_later_uploads(job, image, partitions[number]);
+    ++job.progress.partitions_done;
+  });
+  for (std::size_t number = 0; number < results.size(); ++number) {
+    if (results[number].has_error())
+      return Failure{fmt::format("{}-{}: {}", partitions[number].name, partitions[number].own.index,
+                                 results[number].error().message)};
+  }
+  return partitions;
+}
+
+RemotePartition continued_state(const LaterUploads& uploads) {
+  RemotePartition state = with_start(uploads.later, uploads.own.start);
+  state.swept_start = uploads.own.swept_start;
+  state.swept_sequence = uploads.own.swept_sequence;
+  return state;
+}
+
+ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const LaterUploads& uploads) {
+  const RemotePartition& own = uploads.own;
+  const protocol::Uuid random = job.new_id();
+  Manifest head{.upload = {uploads.sequence_max + 1, own.manifest.leader_epoch, kRestoreWriter,
+                           protocol::Reader(std::as_bytes(std::span(random.bytes))).u64(), job.wall_ms()},
+                .start = own.start,
+                .end = own.end,
+                .last_epoch = own.last_epoch,
+                .spanning = own.spanning};
+  std::vector<ManifestEntry> objects;
+  if (own.has_records()) {
+    const ManifestLoader load = caching_manifest_loader(job.store);
+    const UploadId& list = uploads.has_own_manifest ? own.manifest : uploads.later.manifest;
+    TRY(const ManifestTree tree, open_manifest_tree(uploads.folder, list, load));
+    TRY(objects, objects_of(tree));
+    head.start = std::clamp(tree.root->start, own.start, own.end);
+    std::erase_if(objects, [&](const ManifestEntry& each) { return each.end <= head.start || each.end > own.end; });
+    if ((objects.empty() ? head.start : objects.back().end) != own.end)
+      return object_error(ObjectErrorCause::kNotFound, "read", manifest_key(uploads.folder, own.manifest),
+                          fmt::format("it is lost; delete the records below offset {} to continue", own.end.value));
+  }
+  TRY(RemotePartition state, store_manifest_of(job.store, uploads.folder, own.index, head, objects));
+  state.swept_start = own.swept_start;
+  state.swept_sequence = std::min(own.swept_sequence, head.upload.sequence - kManifestsPerSweep);  // one is due at once
+  return state;
+}
+
+}  // namespace braid::broker

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "broker/tiering/admin/remote_job.h"
+#include "broker/tiering/catalog/catalog_format.h"
+#include "broker/tiering/manifest/remote_state.h"
+
+/// Finds what other writers have uploaded under this cluster's keys: a copy of the cluster, or the broker itself after
+/// the backup on which it now runs. These functions block.
+namespace braid::broker {
+
+/// How the uploads of a partition relate to this cluster.
+enum class UploadRelation : std::uint8_t {
+  kNone,              // there are none
+  kContinues,         // they continue its log
+  kConflicts,         // it has other records at their offsets, or cannot tell
+  kMissingPartition,  // its topic has fewer partitions
+  kMissingTopic,      // it has no topic with that name
+  kOtherGeneration,   // its topic with that name does not use their generation
+  kRestored,          // it has restored a copy of them
+};
+
+struct LaterUploads {
+  std::string name = {};  // of the topic
+  protocol::Uuid topic = {};
+  protocol::Uuid generation = {};
+  std::string folder = {};
+  RemotePartition own = {};  // as committed
+  UploadRelation relation = UploadRelation::kNone;
+  std::string reason = {};         // why they cannot be continued
+  RemotePartition later = {};      // of their newest manifest; only its id if that is unreadable
+  storage::Offset first = {};      // below it they have nothing that this cluster lacks
+  storage::Offset local_end = {};  // when the log was compared with them
+  std::int64_t sequence_max = 0;   // of all manifests in the folder
+  bool has_own_manifest = false;
+  std::vector<WriterId> writers = {};
+};
+
+/// Whether a running broker of this cluster has this writer id.
+bool is_running_writer(const MetadataImage& image, WriterId writer);
+
+/// One entry for each partition of the tiered topics, and of the topics in the cluster's catalog.
+Outcome<std::vector<LaterUploads>> find_later_uploads(const RemoteJob& job, const MetadataImage& image,
+                                                      const std::vector<SavedTopic>& catalog);
+
+/// The state with which a partition takes the uploads over.
+RemotePartition continued_state(const LaterUploads& uploads);
+/// Stores the partition's own list of objects above all other manifests, which the next sweep then deletes. If the
+/// other writer has deleted that list, it is recovered from the later one. Returns the state to commit.
+ObjectResult<RemotePartition> supersede_uploads(const RemoteJob& job, const LaterUploads& uploads);
+
+}  // namespace braid::broker

@@ -1,0 +1,159 @@
+"""A broker with tiered topics starts on an older copy of its data directories.
+
+Each fixtures/version_N.tar.xz holds the data directories and the bucket of a broker that was killed. Every later release must open them. It is written
+once, by the release that introduces that format version:
+
+    PYTHONPATH=compat-tests python3 compat-tests/tiering/backup_test.py write version_N
+"""
+
+import contextlib
+import os
+import pathlib
+import re
+import shlex
+import struct
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from harness.broker import Broker, eventually, run
+from harness.cluster import Cluster
+from harness.cluster_admin import Admin
+from harness.records_on_the_wire import record_batch
+from harness.server_process import HOST
+from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
+from harness.transaction_calls import Session
+
+FULL = bool(os.environ.get("BRAID_FULL"))
+FIXTURES = pathlib.Path(__file__).with_name("fixtures")
+CLUSTER = "the cluster's id"
+STORED = {"version_5": ("commitlog", ["a"]), "version_6": ("partition", ["a", "b"])}
+
+
+def write(port, topic, values):
+    for value in values:
+        assert Admin(port).produce(topic, batch=record_batch(1, value.encode())) == {0}
+
+
+def upload(port, topic, values):
+    Admin(port).create(topic, configs=TIERED)
+    write(port, topic, values)
+    await_remote_only(port, topic)
+
+
+def read(port, topic):
+    with contextlib.closing(Session(port)) as session:
+        return "".join(session.values(topic))
+
+
+def settings_in(root, layout=None, names=("a",), copy="data"):
+    given = {"cluster.id": CLUSTER, "log.dirs": ",".join(str(root / copy / name) for name in names), "commitlog.file.bytes": 1 << 20}
+    return tiering_settings(root / "bucket") | given | ({"storage.layout": layout} if layout else {})
+
+
+def write_fixture(name):
+    with tempfile.TemporaryDirectory(prefix="braid-") as directory:
+        root = pathlib.Path(directory)
+        with Broker(settings_in(root, *STORED[name])) as broker:
+            upload(broker.port, "t", "abc")
+            assert Admin(broker.port).configure(2, "t", {"remote.upload.ms": 1 << 40, "local.retention.bytes": -2}) == 0
+            write(broker.port, "t", "de")
+        subprocess.run(["tar", "-cJf", FIXTURES / f"{name}.tar.xz", "--owner=0", "--group=0", "--numeric-owner", "--exclude=reserve", "-C", root, "."],
+                       check=True)
+
+
+class Backups(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))
+
+    def start_on_backup(self, names):
+        """The backup has ab of the topic t. The bucket also has cd, and the topic late."""
+        with Broker(settings_in(self.root, names=names)) as broker:
+            upload(broker.port, "t", "ab")
+            self.assertEqual(broker.stop(), 0)
+            subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
+        with Broker(settings_in(self.root, names=names)) as broker:
+            upload(broker.port, "t", "cd")
+            upload(broker.port, "late", "x")
+            eventually(lambda: [each["end_offset"] for each in remote(broker.port, "list", "--from", CLUSTER)[1]["partitions"]] == [1, 4], "the catalog")
+        broker = self.enterContext(Broker(settings_in(self.root, names=names, copy="backup")))
+        eventually(lambda: "braid remote adopt" in broker.log(), "the error in the log")
+        return broker
+
+    def run_suggestion(self, port, refusal, purpose):
+        command, = re.findall(rf"{purpose}, run `braid (.*?)`", refusal.stderr)
+        ended = run(*shlex.split(command), "-b", f"{HOST}:{port}")
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+
+    def test_adoption_continues_the_later_uploads_once_the_later_topics_are_restored(self):
+        broker = self.start_on_backup(["a", "b"])
+        refusal = run("remote", "adopt", "-b", f"{HOST}:{broker.port}")
+        self.assertEqual(refusal.returncode, 1)
+        self.assertRegex(refusal.stdout, r"late +0 +0 +1 +conflict +this cluster lacks the topic\nt +0 +2 +4 +continue")
+        self.assertNotIn("has adopted", refusal.stdout)
+        self.run_suggestion(broker.port, refusal, "to keep the missing topics")
+        code, report = remote(broker.port, "adopt")
+        self.assertEqual((code, [(each["topic"], each["action"]) for each in report["uploads"]]), (0, [("late", "discard"), ("t", "continue")]))
+        upload(broker.port, "t", "e")
+        self.assertEqual((read(broker.port, "t"), read(broker.port, "late"), remote(broker.port, "verify")[0]), ("abcde", "x", 0))
+
+    def test_conflicting_uploads_can_be_saved_and_are_deleted_only_on_request(self):
+        broker = self.start_on_backup(["a"])
+        write(broker.port, "t", "CDE")
+        later = [path for path in bucket_files(self.root / "bucket") if path.suffix == ".records" and b"\2d\0" in path.read_bytes()]
+        refusal = run("remote", "adopt", "-b", f"{HOST}:{broker.port}")
+        self.assertRegex(refusal.stdout, r"t +0 +2 +4 +conflict +the local log has other records")
+        with Broker(tiering_settings(self.root / "bucket")) as other:
+            self.run_suggestion(other.port, refusal, "to save the conflicting records")
+            self.assertEqual(read(other.port, "t"), "abcd")
+        self.assertEqual([remote(broker.port, "adopt", "--discard", which)[0] for which in ("some", "conflicting")], [2, 0])
+        await_remote_only(broker.port, "t")
+        self.assertEqual((read(broker.port, "t"), len(later)), ("abCDE", 1))
+        self.assertEqual(remote(broker.port, "verify", "--from", CLUSTER)[1]["problems"], [])
+
+    @unittest.skipUnless(FULL, "it starts a cluster three times")
+    def test_a_cluster_on_older_metadata_names_the_later_uploads_and_keeps_its_own_records_when_it_discards_them(self):
+        with Cluster(1, settings_in(self.root)) as cluster:
+            broker = cluster.brokers[1]
+            eventually(lambda: Admin(broker.port).create("t", configs=TIERED) == 0, "feature level 4")
+            upload(broker.port, "t", "ab")
+            self.assertEqual(broker.stop(), 0)
+            subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
+            broker.start()
+            broker.await_ready()
+            upload(broker.port, "t", "cd")
+            self.assertEqual(broker.stop(), 0)
+            broker.settings.update(settings_in(self.root, copy="backup") | {"cluster.etcd.prefix": "/restored"})
+            self.assertEqual(broker.run("restore-metadata").returncode, 0)
+            broker.start()
+            eventually(lambda: "braid remote adopt" in broker.log(), "the error in the log")
+            code, report = remote(broker.port, "adopt")
+            self.assertEqual((code, [(each["start_offset"], each["end_offset"], each["action"]) for each in report["uploads"]]), (1, [(2, 4, "conflict")]))
+            self.assertEqual(remote(broker.port, "adopt", "--discard", "conflicting")[0], 0)
+            upload(broker.port, "t", "C")
+            self.assertEqual(read(broker.port, "t"), "abC")
+            eventually(lambda: remote(broker.port, "list", "--from", CLUSTER)[1]["partitions"][0]["end_offset"] == 3, "the discarded manifests to go")
+
+    def test_the_stored_directories_are_whole_and_keep_their_version_also_when_converted(self):
+        def version(directory):
+            return "version_%d" % struct.unpack_from(">8xI", (directory / "shard-0/identity").read_bytes())
+
+        for name, (layout, names) in STORED.items():
+            with self.subTest(name):
+                root = self.root / name
+                root.mkdir()
+                subprocess.run(["tar", "-xf", FIXTURES / f"{name}.tar.xz", "--no-same-owner", "-C", root], check=True)
+                with Broker(settings_in(root, layout, names)) as broker:
+                    self.assertEqual((read(broker.port, "t"), remote(broker.port, "verify")[0]), ("abcde", 0))
+                    self.assertEqual(broker.stop(), 0)
+                self.assertEqual((version(root / "data/a"), run("inspect", "verify", root / "data/a").returncode), (name, 0))
+                converted = run("convert", "--from", root / "data/a", "--to", root / "converted", "--layout", "partition" if layout == "commitlog" else "commitlog")
+                self.assertEqual((converted.returncode, version(root / "converted")), (0, name), converted.stderr)
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] == ["write"]:
+        write_fixture(sys.argv[2])
+    else:
+        unittest.main()
