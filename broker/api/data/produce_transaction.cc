@@ -6,6 +6,7 @@
 #include "broker/api/error_map.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/partition/producers/producer_entry.h"
+#include "broker/tiering/rules/spanning_outcome.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -32,6 +33,13 @@ void refuse_unverified(ProducePart& part, ErrorCode error, std::int16_t version)
 
 void expect_retry(PartitionRegistry& registry, Partition& partition, const ProducePart& part) {
   partition.producers().expect_retry(*ProducerBatch::of(protocol::RecordBatch(part.batch)), registry.lane().age_now());
+}
+
+bool awaits_remote_marker(const Partition& partition, std::int64_t producer_id) {
+  if (partition.remote() == nullptr) return false;
+  const ProducerEntry* const entry = partition.producers().find(protocol::ProducerId{producer_id});
+  return entry != nullptr && entry->transaction_first &&
+         has_remote_outcome(partition.remote(), producer_id, *entry->transaction_first);
 }
 
 }  // namespace
@@ -70,8 +78,9 @@ boost::asio::awaitable<void> ProduceRun::enlist() {
 
 ErrorCode ProduceRun::admit_transactional(const ProducePart& part) const {
   const protocol::RecordBatch batch(part.batch);
-  const ErrorCode error = part.guard ? to_kafka(part.guard->check(*part.partition, batch.producer_epoch()).error())
-                                     : ErrorCode::kNotLeaderOrFollower;
+  const ErrorCode error = part.guard && !awaits_remote_marker(*part.partition, batch.producer_id())
+                              ? to_kafka(part.guard->check(*part.partition, batch.producer_epoch()).error())
+                              : ErrorCode::kNotLeaderOrFollower;
   if (error == ErrorCode::kNotLeaderOrFollower) expect_retry(node_->registry, *part.partition, part);
   if (error != ErrorCode::kNone || head_.version < kImplicitAddFrom || batch.base_sequence() == 0) return error;
   // Every version 2 transaction begins with sequence 0, so a producer without an earlier batch has lost one.

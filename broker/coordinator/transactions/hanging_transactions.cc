@@ -14,7 +14,7 @@
 #include "broker/peer/peers.h"
 #include "broker/runtime/backoff.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/tiering/rules/spanning_outcome.h"
 
 namespace braid::broker {
 namespace {
@@ -27,13 +27,6 @@ bool has_local_transactions(const Partition& partition) {
   const MirrorState* const mirror = partition.settings().mirror.get();
   return partition.is_writable() && partition.producers().first_unstable_offset() &&
          (mirror == nullptr || !mirror->is_read_only());
-}
-
-/// Tiered storage then writes the marker, which may be a commit.
-bool has_remote_outcome(const Partition& partition, protocol::ProducerId producer, storage::Offset first) {
-  const RemotePartition* const remote = partition.remote();
-  return remote != nullptr && first < remote->end &&
-         std::ranges::count(remote->spanning, producer.value, &SpanningTransaction::producer_id) > 0;
 }
 
 /// `by_producer` has the index of each transaction of the check.
@@ -248,7 +241,7 @@ bool HangingTransactions::abort(const Suspect& suspect) {
       partition->leader_epoch() != suspect.leader_epoch)
     return false;
   const storage::Offset first = *entry->transaction_first;
-  if (has_remote_outcome(*partition, producer.id, first)) return false;
+  if (has_remote_outcome(partition->remote(), producer.id.value, first)) return false;
   TransactionTarget target{name.topic, name.index};
   // The marker keeps both epochs, so that it fences neither the producer nor its coordinator.
   if (!shared_.markers.try_append(

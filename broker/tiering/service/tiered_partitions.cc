@@ -241,7 +241,10 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
 
 void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
   Partition& partition = *tiered->partition;
-  if (!tiered->has_markers) tiered->has_markers = write_spanning_markers(partition, context_.lane.clock().wall_now());
+  // A later remote state can arrive within a leader epoch, when metadata is restored or uploads are adopted.
+  if (!tiered->has_markers ||
+      (partition.remote() != nullptr && partition.last_stable_offset() < partition.remote()->end))
+    tiered->has_markers = write_spanning_markers(partition, context_.lane.clock().wall_now());
   const TieringFacts facts = facts_of(topic, partition);
   partition.set_retained_from(local_deletion_end(&facts.remote, facts.settings));
   report_tier_gap(*tiered, facts.remote);

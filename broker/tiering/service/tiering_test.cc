@@ -280,7 +280,10 @@ TEST(Tiering, AnUploadStopsAtAnOpenTransactionAndRecordsTheOutcomeOfOneThatItSpl
   EXPECT_EQ(tiered.partition().view().end, Offset{4});  // the log has the marker, so no second one is written
 }
 
-TEST(Tiering, ATransactionThatTheRemoteLogKnowsAsCommittedIsNotAbortedAsHanging) {
+class TieringWithALostMarker : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(Restart, TieringWithALostMarker, testing::Bool());
+
+TEST_P(TieringWithALostMarker, TheTransactionIsCommittedAndNotAbortedAsHanging) {
   TieredNode tiered;
   tiered.create();
   append_directly(tiered, transactional_batch(7));
@@ -289,7 +292,7 @@ TEST(Tiering, ATransactionThatTheRemoteLogKnowsAsCommittedIsNotAbortedAsHanging)
   std::vector<MetadataRecord> records;
   append_remote_records(tiered.partition().topic().id, protocol::uuid_from_halves(4, 3), 0, states, records);
   tiered.commit(records);
-  tiered.restart();
+  if (GetParam()) tiered.restart();
   ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().last_stable_offset() == Offset{2}; }));
   EXPECT_TRUE(tiered.partition().producers().find_aborted(Offset{0}, Offset{2}).empty());
 }
