@@ -222,9 +222,11 @@ TEST(ObjectStoreUrl, AWrongUrlIsNamedWithoutItsPassword) {
   for (const std::string url : {"/data/bucket", "file://data", "gs://bucket", "https://bucket"})
     EXPECT_EQ(open_url(url).error().message,
               "remote.storage.url=" + url + ": must be s3://BUCKET/PREFIX or file:///PATH");
-  const std::string message = open_url("s3://id:hu/sh@bucket").error().message;
-  EXPECT_TRUE(message.starts_with("remote.storage.url: the URL must not contain '@'")) << message;
-  EXPECT_EQ(message.find("hu/sh"), std::string::npos);
+  for (const std::string url : {"s3://id:hu/sh@bucket", "s3://bucket?secret-access-key=hu/sh", "gs://b/p?key=hu/sh"}) {
+    const std::string message = open_url(url).error().message;
+    EXPECT_TRUE(message.starts_with("remote.storage.url: the URL must not contain '@' or '?'")) << message;
+    EXPECT_EQ(message.find("hu/sh"), std::string::npos);
+  }
 }
 
 TEST(ObjectStoreUrl, ADirectoryMayBeWrittenAsPythonAndJavaWriteIt) {

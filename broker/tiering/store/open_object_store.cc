@@ -63,10 +63,11 @@ Outcome<std::shared_ptr<ObjectStore>> open_object_store(const Config& config) {
   const std::string start = upper_case(url);
   if (start.starts_with("FILE:///") || (start.starts_with("FILE:/") && !start.starts_with("FILE://")))
     return open_directory_store(url);
-  // A secret key may contain slashes, so the '@' can be anywhere. problem_with() would print the secret.
-  if (url.find('@') != std::string_view::npos)
+  // A secret key may contain slashes, so the '@' can be anywhere. Other programs take keys in the query.
+  // problem_with() would print the secret.
+  if (url.find_first_of("@?") != std::string_view::npos)
     return Failure{key +
-                   ": the URL must not contain '@'; credentials belong in remote.storage.s3.access.key.id and "
+                   ": the URL must not contain '@' or '?'; credentials belong in remote.storage.s3.access.key.id and "
                    "remote.storage.s3.secret.access.key"};
   if (start.starts_with("S3://")) return open_s3_store(config);
   return Failure{problem_with(config, key, "must be s3://BUCKET/PREFIX or file:///PATH")};

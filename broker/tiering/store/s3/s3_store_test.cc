@@ -220,7 +220,7 @@ TEST(S3SettingsFromConfig, AWrongValueIsNamed) {
       {"url", "s3://", "must be s3://BUCKET"},
       {"url", "s3://localhost:9000/bucket", "a host belongs in remote.storage.s3.endpoint"},
       {"url", "s3://b/a/../c", "the prefix"},
-      {"url", "s3://b/a?region=x", "the prefix"},
+      {"s3.endpoint", "http://localhost/?key=hush", "endpoint: a query"},
       {"s3.endpoint", "localhost:9000", "must be an https:// or http:// URL"},
       {"s3.endpoint", "http://id:hush@localhost", "endpoint: a user name or password"},
       {"s3.region", "eu west", "must be a region"},

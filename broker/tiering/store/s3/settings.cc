@@ -93,9 +93,9 @@ class S3SettingsReader {
                      "must be s3://BUCKET or s3://BUCKET/PREFIX; a host belongs in remote.storage.s3.endpoint");
     path.remove_prefix(std::min(bucket.size() + 1, path.size()));
     if (path.ends_with('/')) path.remove_suffix(1);
-    if (!path.empty() && (!is_object_key(path) || path.size() > kObjectPrefixBytesMax || path.find('?') < path.size()))
+    if (!path.empty() && (!is_object_key(path) || path.size() > kObjectPrefixBytesMax))
       return problem(kS3UrlKey,
-                     "the prefix must have at most 300 ASCII characters and no '?', and no part of it may be empty or "
+                     "the prefix must have at most 300 ASCII characters, and no part of it may be empty or "
                      "start with a dot");
     if (!path.empty()) settings_.prefix = std::string(path) + "/";
     settings_.url = fmt::format("s3://{}{}{}", bucket, path.empty() ? "" : "/", path);
@@ -105,9 +105,11 @@ class S3SettingsReader {
   Outcome<> read_endpoint(const std::string& bucket) {
     const std::string aws = aws_service_url("s3", settings_.region);
     const AwsSetting endpoint = setting(kS3EndpointKey, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, aws);
+    if (endpoint.value.find('?') != std::string::npos)  // problem() would print a key in the query
+      return Failure{endpoint.origin + ": a query in the URL is not supported"};
     TRY(settings_.server, parse_aws_url(endpoint));
     HttpUrl& server = settings_.server;
-    if (server.target.find_first_of("?%") != std::string::npos) return endpoint.problem("must not contain '?' or '%'");
+    if (server.target.find('%') != std::string::npos) return endpoint.problem("must not contain '%'");
     settings_.bucket_path = server.target.substr(0, server.target.find_last_not_of('/') + 1);
 
     const bool fits_certificate = bucket.find_first_not_of(kS3HostCharacters) == std::string::npos;
