@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 
@@ -35,7 +36,8 @@ def versitygw_program() -> pathlib.Path:
 def conda_program(package: str, name: str) -> pathlib.Path:
     with fetched.folder("conda-" + package.replace("=", "-")) as (place, stale):
         if stale:
-            fetched.needs("micromamba", "micromamba")
+            if shutil.which("micromamba") is None:
+                raise fetched.NotRun(f"{package} comes from conda-forge, which needs micromamba")
             fetched.run(["micromamba", "create", "-y", "-p", place / "prefix", "--override-channels", "-c", "conda-forge", package])
     return pathlib.Path(place, "prefix/bin", name)
 
@@ -64,6 +66,10 @@ class Versitygw(S3Server):
     def __init__(self, directory: pathlib.Path) -> None:
         super().__init__(directory, versitygw_program())
         (directory / "data" / BUCKET).mkdir(parents=True)
+        try:
+            os.setxattr(directory, "user.test", b"1")
+        except OSError as error:
+            raise fetched.NotRun(f"versitygw needs a file system with extended attributes: {error}") from None
 
     def command(self) -> list[str]:
         return [self.program, f"{HOST}:{self.port}", REGION, ACCESS_KEY, SECRET_KEY, str(self.directory / "data")]

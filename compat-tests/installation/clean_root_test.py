@@ -20,8 +20,8 @@ from system_files import Build, Packages, called_programs, imported_modules
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOT_RUN = 77
 # Debian's versions are too old for some clients, so ./dev test uses the machine's own, and skips their tests if there are none.
-# It also skips the check with promtool until ./dev full has installed that.
-OPTIONAL_PROGRAMS = {"go", "node", "npm", "cargo", "promtool"}
+# It also skips the check with promtool until ./dev full has installed that. Debian has no micromamba, without which MinIO and Garage are skipped.
+OPTIONAL_PROGRAMS = {"go", "node", "npm", "cargo", "promtool", "micromamba"}
 # These run in a virtual environment with packages from PyPI.
 DRIVERS = ROOT / "compat-tests/clients/drivers"
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.

@@ -17,6 +17,7 @@ import pathlib
 import random
 import re
 import subprocess
+import sys
 import tempfile
 import threading
 import unittest
@@ -40,6 +41,7 @@ NO_KEYS = {S3 + "access.key.id": None, S3 + "secret.access.key": None}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOPIC_METRIC = "kafka_server_brokertopicmetrics_remote"
 READER_METRIC = "org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreader"
+MISSING_SERVERS = []
 
 
 class CredentialHandler(http.server.BaseHTTPRequestHandler):
@@ -101,6 +103,7 @@ class OnServer:
         try:
             cls.server = cls.kind(pathlib.Path(directory, "s3"))
         except fetched.NotRun as missing:
+            MISSING_SERVERS.append(f"{cls.kind.__name__} did not run: {missing}")
             raise unittest.SkipTest(str(missing)) from None
         cls.addClassCleanup(cls.server.close)
         cls.server.start()
@@ -345,4 +348,8 @@ if FULL:
 
 
 if __name__ == "__main__":
-    unittest.main()
+    if not unittest.main(exit=False).result.wasSuccessful():
+        sys.exit(1)
+    if MISSING_SERVERS:
+        print("\n".join(MISSING_SERVERS))
+        sys.exit(77)
