@@ -6,6 +6,7 @@
 
 #include "protocol/base/check.h"
 #include "protocol/messages/01_fetch.h"
+#include "protocol/records/record_scanner.h"
 #include "protocol/testing/test_batches.h"
 
 namespace braid::broker {
@@ -20,7 +21,15 @@ std::vector<std::string> values_in(protocol::ByteView records) {
   while (!records.empty()) {
     const protocol::RecordBatch batch(records);
     const std::size_t size = protocol::kBatchPrefixBytes + static_cast<std::size_t>(batch.batch_length());
-    for (const auto& record : protocol::read_owned(records.first(size))) values.push_back(record.value.value_or("-"));
+    if (batch.record_count() == batch.last_offset_delta() + 1) {
+      for (const auto& record : protocol::read_owned(records.first(size))) values.push_back(record.value.value_or("-"));
+    } else {  // a view or compaction has removed records
+      const auto take = [&](const protocol::Record& record, protocol::ByteView /*encoded*/) {
+        values.emplace_back(record.value ? protocol::as_text(*record.value) : "-");
+        return true;
+      };
+      EXPECT_TRUE(protocol::RecordScanner().for_each(protocol::RecordBatch(records.first(size)), take).has_value());
+    }
     records = records.subspan(size);
   }
   return values;

@@ -3,9 +3,11 @@
 import contextlib
 import json
 import os
+import pathlib
 import random
 import shutil
 import sys
+import tempfile
 import time
 import unittest
 
@@ -14,6 +16,7 @@ from harness.broker import PATIENCE_SECONDS
 from harness.cluster import Cluster
 from harness.cluster_admin import Admin
 from harness.telemetry_calls import Instance, counter, gauge, payload, subscribe
+from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import GROUP, Session
 
 NOT_RUN = 77
@@ -58,8 +61,8 @@ class Pages(unittest.TestCase):
         self.browser.get("about:blank")
         self.assertEqual([line for line in self.browser.get_log("browser") if line["level"] == "SEVERE" and line["source"] != "network"], [])
 
-    def start(self, layout="commitlog"):
-        self.broker = self.enterContext(ExploredBroker({"storage.layout": layout}))
+    def start(self, layout="commitlog", settings=None):
+        self.broker = self.enterContext(ExploredBroker({"storage.layout": layout} | (settings or {})))
         self.emulate(1280, "light")
         return self.broker
 
@@ -116,6 +119,18 @@ class Pages(unittest.TestCase):
         self.open("partitions?topic=later")
         self.expect("schedule for due")
         self.expect(f"later-0\t3\t{time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(NOW // 1000 + 3600))}.000\t0 ms", "schedule")
+
+    def test_a_tiered_topic_shows_its_tiers_and_its_remote_records(self):
+        broker = self.start(settings=tiering_settings(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="braid-")))))
+        broker.create("events", 2, {key: str(value) for key, value in TIERED.items()})
+        broker.produce("events", 0, batch([(b"key", b"old", b"new")] * 3))
+        await_remote_only(broker.port, "events")
+        self.open("partitions?topic=events")
+        self.expect("1\tnone\t0 B\tnone\t0")
+        self.expect("0\t0 to 2\t")
+        self.expect("Local size", "tiers")
+        self.open("trace?topic=events&partition=0&offset=1")
+        self.expect("The batch has left the local log", "remote_trace")
 
     def test_segments_topics_and_search_on_the_partition_layout(self):
         fill_shop(self.start("partition"))

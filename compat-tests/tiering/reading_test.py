@@ -58,7 +58,7 @@ class RemoteReads(unittest.TestCase):
         return special_offsets(self.session, topic)
 
     def api(self, target):
-        status, text = get(self.broker, f"/api/{target}")
+        status, text = get(self.broker, f"/api/v1/{target}")
         return status, json.loads(text)
 
     def consume(self, topic, count):
@@ -82,6 +82,7 @@ class RemoteReads(unittest.TestCase):
         self.write(3, 40)
         self.configure(TIERED)
         self.hold_uploads()
+        self.assertEqual(self.special_offsets(), (0, 40, 40, 39, -1))
         self.write(40, 45)
         self.assertEqual(self.special_offsets(), (0, 45, 40, 39, 40))
         self.assertEqual(self.session.offset_at("t", timestamp=START_MS + 7), 7)
@@ -143,6 +144,21 @@ class RemoteReads(unittest.TestCase):
         eventually(lambda: progress(self.session, "s") == {("t", 0): (3, 0)}, "the group's progress")
         self.assertEqual([(each["offset"], each["value"]) for each in dead_letters(self.session, "dlq.t")], [("1", "1")])
 
+        # A dead letter waits for an object that is missing, instead of losing its value.
+        self.configure(HOLD_UPLOADS)
+        earlier = set(bucket_files(self.bucket))
+        self.write(3, 4)
+        self.assertEqual(eventually(lambda: values_of(member.fetch()), "a delivery"), {3: "3"})
+        self.configure(TIERED)
+        await_remote_only(self.broker.port, "t")
+        (stored,) = [path for path in bucket_files(self.bucket) if path.suffix == ".records" and path not in earlier]
+        away = stored.rename(self.bucket.with_name("away"))
+        self.assertEqual(member.acknowledge((3, 3, REJECT)), 0)
+        eventually(lambda: scrape(self.broker).value("kafka_server_brokertopicmetrics_remotefetcherrors_total", topic="t") > 2, "several attempts")
+        away.rename(stored)
+        eventually(lambda: progress(self.session, "s") == {("t", 0): (4, 0)}, "the group's progress")
+        self.assertEqual([each["value"] for each in dead_letters(self.session, "dlq.t")], ["1", "3"])
+
     def test_a_lost_store_or_object_skips_nothing_and_is_named(self):
         def fetch():
             found = partition_calls.fetch(self.broker.port, "t", 0)
@@ -159,6 +175,9 @@ class RemoteReads(unittest.TestCase):
         self.restart({"remote.fetch.max.wait.ms": 20})
         away = self.bucket.rename(self.bucket.with_name("away"))
         self.assertEqual(fetch(), (0, b""))
+        reset = ("group", "reset-offsets", "g", "--topic", "t", "-b", f"127.0.0.1:{self.broker.port}", "--format", "json")
+        self.assertEqual(json.loads(run(*reset, "--to-earliest").stdout)["offsets"][0]["new_offset"], 0)
+        self.assertEqual(run(*reset, "--to-datetime", "2001-01-01T00:00:00Z", "--timeout", "0.3").returncode, 1)
         (stored,) = [path.relative_to(away) for path in bucket_files(away) if path.suffix == ".records"]
         content = (away / stored).read_bytes()
         (away / stored).unlink()

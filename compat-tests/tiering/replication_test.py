@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 from harness import cluster_calls, partition_calls
-from harness.broker import TEST_DEFAULTS, eventually
+from harness.broker import TEST_DEFAULTS, eventually, run
 from harness.cluster import Cluster, ClusterBroker
 from harness.cluster_admin import Admin
 from harness.config_calls import TOPIC
@@ -17,8 +17,12 @@ from harness.tiered_topics import TIERED, await_remote_only, bucket_files, speci
 from harness.transaction_calls import Producer, Session
 
 FULL = bool(os.environ.get("BRAID_FULL"))
-UNCLEAN = 1
+UNCLEAN, NOT_LEADER = 1, 6
 ONE_COORDINATOR = {"transaction.state.log.num.partitions": 1, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+
+
+def outcome(fetched):
+    return fetched.error, fetched.records
 
 
 class TieringCase(unittest.TestCase):
@@ -39,7 +43,7 @@ class TieringCase(unittest.TestCase):
 class Replicas(TieringCase):
     def test_a_new_replica_needs_no_bucket_and_serves_the_whole_log(self):
         modes = ("sync", "async", "majority")
-        with Cluster(3, tiering_settings(self.bucket), {2: {"storage.layout": "partition"}}) as cluster:
+        with Cluster(3, tiering_settings(self.bucket) | {"remote.fetch.max.wait.ms": 20}, {2: {"storage.layout": "partition"}}) as cluster:
             first, second, third = cluster.brokers.values()
             for mode in modes:
                 eventually(lambda name=mode: cluster_calls.create(first, name, [1, 2], TIERED | {"replication.mode": name}) == 0, "feature level 4")
@@ -51,6 +55,7 @@ class Replicas(TieringCase):
 
             away = self.bucket.rename(self.directory / "away")
             for mode in modes:
+                self.assertIn(outcome(partition_calls.fetch(second.port, mode, 0)), [(0, b""), (NOT_LEADER, b"")], "a follower during an outage")
                 self.write(first, mode, "d")
                 self.assertEqual(Admin(first.port).reassign(mode, [3]), 0)
             for mode in modes:
@@ -66,6 +71,19 @@ class Replicas(TieringCase):
                 self.assertEqual(self.session(third).values(mode), list("cd"))
                 self.assertEqual(Admin(third.port).delete(mode), 0)
             eventually(lambda: not bucket_files(self.bucket), "the bucket to be empty")
+
+    @unittest.skipUnless(FULL, "it starts a cluster of its own")
+    def test_a_follower_serves_the_remote_records_to_its_rack(self):
+        selector = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
+        with Cluster(2, tiering_settings(self.bucket) | selector | {"broker.rack": "rack{id}"}) as cluster:
+            leader, follower = cluster.brokers.values()
+            eventually(lambda: cluster_calls.create(leader, "t", [1, 2], TIERED) == 0, "feature level 4")
+            self.write(leader, "t", "a")
+            for broker in (leader, follower):
+                await_remote_only(broker.port, "t")
+            self.assertEqual(partition_calls.fetch(leader.port, "t", 0, "rack2").preferred_replica, 2)
+            records = eventually(lambda: partition_calls.fetch(leader.port, "t", 0).records, "the leader's records")
+            eventually(lambda: outcome(partition_calls.fetch(follower.port, "t", 0, "rack2")) == (0, records), "the follower's records")
 
     def test_an_unclean_leader_restarts_at_the_remote_end_and_completes_its_transactions(self):
         with Cluster(3, tiering_settings(self.bucket) | ONE_COORDINATOR) as cluster:
@@ -85,6 +103,7 @@ class Replicas(TieringCase):
             leader.kill()
             follower.start()
             eventually(lambda: Admin(other.port).elect(UNCLEAN, "t") == 0, "an unclean election")
+            eventually(lambda: partition_calls.list_offset(follower.port, "t")[:2] == (0, 3), "the marker")
             self.write(follower, "t", "c")
             batches = self.session(follower).batches("t")
             self.assertEqual([(each.end, each.marker) for each in batches], [(1, None), (2, None), (3, "commit"), (4, None)])
@@ -93,6 +112,7 @@ class Replicas(TieringCase):
             leader.start()
             cluster_calls.await_isr(follower, "t", [1, 2])
 
+    @unittest.skipUnless(FULL, "it starts a cluster of its own")
     def test_a_broker_with_another_store_uploads_nothing(self):
         with Cluster(1, tiering_settings(self.bucket)) as cluster:
             first = cluster.brokers[1]
@@ -129,10 +149,10 @@ class Replicas(TieringCase):
 
 
 class Mirrors(TieringCase):
-    def start(self, name, settings):
+    def start(self, name, settings, tiered=True):
         broker = ClusterBroker(self.directory / name, 1)
         self.addCleanup(broker.close)
-        broker.settings.update(TEST_DEFAULTS | tiering_settings(self.bucket) | settings)
+        broker.settings.update(TEST_DEFAULTS | (tiering_settings(self.bucket) if tiered else {}) | settings)
         broker.start()
         return broker
 
@@ -150,6 +170,29 @@ class Mirrors(TieringCase):
         self.write(source, "t", "e")
         eventually(lambda: partition_calls.list_offset(mirror.port, "t", partition_calls.EARLIEST)[:2] == (0, 3), "the source's log start")
         eventually(lambda: self.session(mirror).values("t") == list("de"), "the last record")
+        promoted = run("mirror", "promote", "t", "-b", mirror.address)
+        self.assertEqual(promoted.returncode, 0, promoted.stderr)
+        self.write(mirror, "t", "f")
+        await_remote_only(mirror.port, "t")
+        self.assertEqual(self.session(mirror).values("t"), list("def"))
+
+    @unittest.skipUnless(FULL, "the mirror waits for several empty responses")
+    def test_a_mirror_skips_nothing_while_the_store_of_its_source_is_down(self):
+        source = self.start("source", {})
+        for topic in ("cut", "whole"):
+            self.assertEqual(Admin(source.port).create(topic, configs=TIERED), 0)
+            eventually(lambda name=topic: Admin(source.port).produce(name, batch=record_batch(3)) == {0}, "the batch")
+            await_remote_only(source.port, topic)
+        self.assertEqual(partition_calls.delete_records(source.port, "cut", 1), (0, 1))
+        away = self.bucket.rename(self.directory / "away")
+        self.write(source, "whole", "d")
+        mirror = self.start("mirror", {"mirror.bootstrap.servers": source.address, "mirror.refresh.interval.ms": 100}, tiered=False)
+        eventually(lambda: "the source cannot read the remote records of cut" in run("mirror", "status", "-b", mirror.address).stdout, "the cause")
+        eventually(lambda: partition_calls.list_offset(mirror.port, "whole")[:2] == (0, 0), "the empty copy")
+        away.rename(self.bucket)
+        for topic, start, end in (("cut", 1, 3), ("whole", 0, 4)):
+            eventually(lambda name=topic, offset=end: partition_calls.list_offset(mirror.port, name)[:2] == (0, offset), "the copy")
+            self.assertEqual(self.session(mirror).fetch(topic, offset=start).records[0][0], start)
 
 
 if __name__ == "__main__":

@@ -149,7 +149,7 @@ export async function partitionsPage(query, broker) {
     stats({
       Partitions: partitionCount(summary),
       Offsets: count(summary.offsets),
-      Size: size(summary.size_bytes),
+      [page.items.some((item) => item.tiering) ? "Local size" : "Size"]: size(summary.size_bytes),
       ...summary.traffic && { "Records in": rate(summary, "records_in"), "Bytes in": rate(summary, "bytes_in"), "Bytes out": rate(summary, "bytes_out") },
     }),
     scheduleCard(summary, page.items),
