@@ -137,7 +137,7 @@ class Backups(unittest.TestCase):
 
     def test_the_stored_directories_are_whole_and_keep_their_version_also_when_converted(self):
         def version(directory):
-            return "version_%d" % struct.unpack_from(">8xI", (directory / "shard-0/identity").read_bytes())
+            return f"version_{struct.unpack_from('>8xI', (directory / 'shard-0/identity').read_bytes())[0]}"
 
         for name, (layout, names) in STORED.items():
             with self.subTest(name):
@@ -148,7 +148,8 @@ class Backups(unittest.TestCase):
                     self.assertEqual((read(broker.port, "t"), remote(broker.port, "verify")[0]), ("abcde", 0))
                     self.assertEqual(broker.stop(), 0)
                 self.assertEqual((version(root / "data/a"), run("inspect", "verify", root / "data/a").returncode), (name, 0))
-                converted = run("convert", "--from", root / "data/a", "--to", root / "converted", "--layout", "partition" if layout == "commitlog" else "commitlog")
+                other = "partition" if layout == "commitlog" else "commitlog"
+                converted = run("convert", "--from", root / "data/a", "--to", root / "converted", "--layout", other)
                 self.assertEqual((converted.returncode, version(root / "converted")), (0, name), converted.stderr)
 
 

@@ -189,7 +189,7 @@ class Restore(unittest.TestCase):
         with Broker(self.settings | {"log.dirs": self.bucket.with_name("data")}) as broker:
             command = [PROGRAM, "remote", "restore", "-b", f"{HOST}:{broker.port}", "--from", SOURCE, "payments"]
             with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=clean_environment()) as restoring:
-                self.assertTrue(any("of 2 partitions, 0.0 of 0.0 MiB" in line for line in restoring.stderr))
+                self.assertTrue(any("copying: 1 of 2 partitions, 0.0 of 0.0 MiB" in line for line in restoring.stderr))
                 restoring.send_signal(signal.SIGINT)
                 self.assertIn("Repeat the command to continue", restoring.stderr.read())
                 self.assertEqual(restoring.wait(), 130)

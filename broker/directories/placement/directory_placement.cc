@@ -149,12 +149,7 @@ void DirectoryPlacement::update(const MetadataChange& change) {
   for (const TopicChange& topic : change.topics)
     if (topic.after != nullptr) registry_.set_settings(topic.after->id, topic.after->settings);
   const bool was_idle = pending_.empty();
-  if (!metadata_.clustered()) {
-    for (Partition* const behind : find_logs_below_remote_end(registry_, change)) {
-      add_pending({behind->topic().id, behind->place().index});
-      registry_.close(*behind);  // it continues the remote log when it is opened again
-    }
-  }
+  for (const Key& key : close_logs_below_remote_end(registry_, change)) add_pending(key);
   for (const Key& key : changed_partitions(change)) {
     Partition* const partition = find(key);
     if (is_assigned_in(change.after, key) ? partition != nullptr

@@ -33,17 +33,21 @@ protocol::Result<void> continue_remote_log(HostedStore& store, storage::Partitio
   return protocol::ok();
 }
 
-std::vector<Partition*> find_logs_below_remote_end(PartitionRegistry& registry, const MetadataChange& change) {
-  std::vector<Partition*> found;
+std::vector<std::pair<storage::TopicId, std::int32_t>> close_logs_below_remote_end(PartitionRegistry& registry,
+                                                                                   const MetadataChange& change) {
+  std::vector<std::pair<storage::TopicId, std::int32_t>> closed;
+  if (change.after.clustered()) return closed;
   for (const auto& [before, after] : change.topics) {
     const RemoteTopic* const remote = after != nullptr ? after->settings->remote.get() : nullptr;
     if (remote == nullptr || before == nullptr || before->settings->remote.get() == remote) continue;
     for (const auto& state : remote->partitions) {
       Partition* const partition = registry.find(after->id, state->index);
-      if (partition != nullptr && partition->view().end < state->end) found.push_back(partition);
+      if (partition == nullptr || partition->view().end >= state->end) continue;
+      registry.close(*partition);
+      closed.emplace_back(after->id, state->index);
     }
   }
-  return found;
+  return closed;
 }
 
 }  // namespace braid::broker

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "protocol/base/result.h"
@@ -9,7 +10,6 @@
 namespace braid::broker {
 
 class HostedStore;
-class Partition;
 class PartitionRegistry;
 struct MetadataChange;
 struct TopicImage;
@@ -19,7 +19,9 @@ struct TopicImage;
 protocol::Result<void> continue_remote_log(HostedStore& store, storage::PartitionId stored, const TopicImage& topic,
                                            std::int32_t index);
 
-/// The open partitions whose logs the change leaves below the remote end, as `braid remote adopt` can.
-std::vector<Partition*> find_logs_below_remote_end(PartitionRegistry& registry, const MetadataChange& change);
+/// On a single broker: closes the partitions whose logs the change leaves below the remote end, as `braid remote adopt`
+/// can. Returns them, so that they are opened again.
+std::vector<std::pair<storage::TopicId, std::int32_t>> close_logs_below_remote_end(PartitionRegistry& registry,
+                                                                                   const MetadataChange& change);
 
 }  // namespace braid::broker

@@ -186,8 +186,7 @@ class Adoption {
   }
 
   Outcome<> prepare_states() {
-    job_.progress.partitions = std::ssize(steps_);
-    job_.progress.partitions_done = 0;
+    job_.progress.begin_stage("adopting", std::ssize(steps_));
     std::vector<ObjectResult<>> results(steps_.size());
     for_each_on_threads(steps_.size(), job_.threads, [&](std::size_t number) {
       results[number] = prepare_state(steps_[number]);

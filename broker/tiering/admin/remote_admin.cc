@@ -212,6 +212,7 @@ boost::asio::awaitable<RemoteResponse> RemoteAdmin::respond(RemoteRequest reques
   job->asked_at = lane_.clock().now();
   const protocol::Instant deadline = job->asked_at + std::chrono::milliseconds(kRemoteJobWaitMs);
   while (!job->is_done && lane_.clock().now() < deadline) co_await delay(kRemoteJobTick);
+  response.stage = job->progress.stage.load();
   response.partitions = job->progress.partitions;
   response.partitions_done = job->progress.partitions_done;
   response.bytes = job->progress.bytes;

@@ -46,6 +46,14 @@ class JobCluster {
 
 /// Any thread.
 struct JobProgress {
+  /// `name` is a literal.
+  void begin_stage(const char* name, std::int64_t partition_count) {
+    partitions_done = 0;
+    partitions = partition_count;
+    stage = name;
+  }
+
+  std::atomic<const char*> stage{"checking"};
   std::atomic<std::int64_t> partitions{0};
   std::atomic<std::int64_t> partitions_done{0};
   std::atomic<std::int64_t> bytes{0};

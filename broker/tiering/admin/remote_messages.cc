@@ -96,6 +96,7 @@ protocol::Bytes encode_remote_response(const RemoteResponse& response) {
   const Data data{response.error_code,
                   std::string_view(response.error_message).substr(0, INT16_MAX),
                   response.is_done,
+                  response.stage,
                   response.partitions,
                   response.partitions_done,
                   response.bytes,
@@ -120,6 +121,7 @@ protocol::Result<RemoteResponse> decode_remote_response(protocol::ByteView body)
                           data.is_done,         data.partitions,
                           data.partitions_done, data.batch_bytes,
                           data.batch_bytes_done};
+  response.stage = data.stage;
   RemoteReport& report = response.report;
   report.tables = std::move(tables.get_object());
   report.warnings.assign(data.warnings.begin(), data.warnings.end());

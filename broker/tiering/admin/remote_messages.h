@@ -66,6 +66,7 @@ struct RemoteResponse {
   std::int64_t bytes = 0;
   std::int64_t bytes_done = 0;
   RemoteReport report = {};
+  std::string stage = {};  // what the counts are of
 };
 
 protocol::Bytes encode_remote_request(const RemoteRequest& request);

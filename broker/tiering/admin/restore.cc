@@ -41,6 +41,8 @@ struct TopicRestore {
   std::vector<RemotePartition> states = {};
   Outcome<> outcome = {};
   bool has_begun = false;
+  std::vector<SavedRestore> entries = {};  // of this and all other attempts
+  std::vector<Outcome<>> views = {};       // in the order of the source's, once the topic exists
 
   bool is_pending() const { return stage == Stage::kPlanned && outcome.has_value(); }
   bool has_source(const SavedRestore& other) const {
@@ -59,17 +61,18 @@ class Restore {
   Outcome<RemoteReport> run() {
     TRY(image_, job_.cluster.image());
     TRY_DO(select_topics());
-    TRY(entries_, to_outcome(journal_.load_entries()));
+    TRY_DO(load_entries());
     for (TopicRestore& topic : topics_) topic.outcome = plan(topic);
-    for_each_partition([&](TopicRestore& topic, std::int32_t index) { return survey(topic, index); });
+    for_each_partition("checking", [&](TopicRestore& topic, std::int32_t index) { return survey(topic, index); });
     if (!job_.request.is_dry_run) {
-      for (TopicRestore& topic : topics_)
+      for_each_topic("preparing", [&](TopicRestore& topic) {
         if (topic.is_pending()) topic.outcome = begin(topic);
-      for_each_partition([&](TopicRestore& topic, std::int32_t index) { return copy(topic, index); });
-      for (TopicRestore& topic : topics_) {
+      });
+      for_each_partition("copying", [&](TopicRestore& topic, std::int32_t index) { return copy(topic, index); });
+      for_each_topic("creating", [&](TopicRestore& topic) {
         if (topic.is_pending()) topic.outcome = create(topic);
         if (topic.stage != TopicRestore::Stage::kPlanned) topic.outcome = complete(topic);
-      }
+      });
     }
     for (TopicRestore& topic : topics_) add_to_report(topic);
     report_.groups = plan_restored_offsets(catalogs_, targets_);
@@ -114,6 +117,17 @@ class Restore {
     return {};
   }
 
+  Outcome<> load_entries() {
+    TRY(std::vector<SavedRestore> entries, to_outcome(journal_.load_entries()));
+    std::map<protocol::Uuid, TopicRestore*> by_source;
+    for (TopicRestore& topic : topics_) by_source[topic.record.source_topic] = &topic;
+    for (SavedRestore& entry : entries) {
+      TopicRestore* const topic = by_source[entry.source_topic];
+      if (topic != nullptr && topic->has_source(entry)) topic->entries.push_back(std::move(entry));
+    }
+    return {};
+  }
+
   Outcome<> plan(TopicRestore& topic) {
     if (const TopicImage* const existing = image_->find(topic.record.name)) return recognize(topic, *existing);
     topic.wanted = plan_restored_topic(topic.source, job_.request, *image_, report_.warnings);
@@ -131,15 +145,24 @@ class Restore {
     return {};
   }
 
+  /// The steps run on several threads, and each changes only its topic.
+  void for_each_topic(const char* stage, const std::function<void(TopicRestore&)>& step) {
+    job_.progress.begin_stage(stage, 0);
+    for (const TopicRestore& topic : topics_) job_.progress.partitions += topic.source.topic->partition_count;
+    for_each_on_threads(topics_.size(), job_.threads, [&](std::size_t number) {
+      step(topics_[number]);
+      job_.progress.partitions_done += topics_[number].source.topic->partition_count;
+    });
+  }
+
   /// Runs a step for all partitions of the pending topics. The first error of a topic ends it.
-  void for_each_partition(const PartitionStep& step) {
+  void for_each_partition(const char* stage, const PartitionStep& step) {
     std::vector<std::pair<std::size_t, std::int32_t>> partitions;
     for (std::size_t number = 0; number < topics_.size(); ++number) {
       for (std::int32_t index = 0; topics_[number].is_pending() && index < std::ssize(topics_[number].states); ++index)
         partitions.emplace_back(number, index);
     }
-    job_.progress.partitions = std::ssize(partitions);
-    job_.progress.partitions_done = 0;
+    job_.progress.begin_stage(stage, std::ssize(partitions));
     std::vector<std::atomic<bool>> has_failed(topics_.size());
     for_each_on_threads(partitions.size(), job_.threads, [&](std::size_t next) {
       const auto [number, index] = partitions[next];
@@ -164,8 +187,8 @@ class Restore {
 
   /// Continues an unfinished copy of the same records, or starts one.
   Outcome<> begin(TopicRestore& topic) {
-    for (const SavedRestore& entry : entries_) {
-      if (topic.has_begun || !topic.has_source(entry) || entry.source_generation != topic.record.source_generation ||
+    for (const SavedRestore& entry : topic.entries) {
+      if (topic.has_begun || entry.source_generation != topic.record.source_generation ||
           restored_topic_error(*image_, {entry.topic, entry.generation}))
         continue;
       TRY(topic.has_begun, to_outcome(journal_.has_claim(entry)));
@@ -174,7 +197,7 @@ class Restore {
     if (!topic.has_begun) {
       topic.record.topic = job_.new_id();
       topic.record.generation = job_.new_id();
-      entries_.push_back(topic.record);
+      topic.entries.push_back(topic.record);
       topic.has_begun = true;
       if (const ObjectResult<> begun = journal_.begin(topic.record); begun.has_error()) return begun.error().failure();
     }
@@ -231,15 +254,9 @@ class Restore {
     for (const SavedTopic* const view : topic.source.views) {
       const TopicImage* const existing = image_->find(view->name);
       const bool exists = existing != nullptr && image_->stored_topic(*existing).id == topic.record.topic;
-      const Outcome<> created = exists ? Outcome<>() : job_.cluster.create_topic({view->name, -1, -1, view->configs});
-      if (created.has_value()) {
-        targets_[view->id] = {view->name, &topic.record.partitions};
-      } else {
-        report_.problems.push_back(fmt::format("view '{}': {}", view->name, created.error().message));
-      }
+      topic.views.push_back(exists ? Outcome<>() : job_.cluster.create_topic({view->name, -1, -1, view->configs}));
     }
-    for (const SavedRestore& entry : entries_)
-      if (topic.has_source(entry)) TRY_DO(close_restore_entry(job_, journal_, entry));
+    for (const SavedRestore& entry : topic.entries) TRY_DO(close_restore_entry(job_, journal_, entry));
     return {};
   }
 
@@ -258,6 +275,14 @@ class Restore {
     if (topic.is_pending() || topic.stage == TopicRestore::Stage::kRestored)
       warn_of_restored_records(topic.wanted, topic.states, *image_, job_.wall_ms(), report_.warnings);
     targets_[topic.record.source_topic] = {name, &topic.record.partitions};
+    for (std::size_t number = 0; number < topic.views.size(); ++number) {
+      const SavedTopic& view = *topic.source.views[number];
+      if (topic.views[number].has_value()) {
+        targets_[view.id] = {view.name, &topic.record.partitions};
+      } else {
+        report_.problems.push_back(fmt::format("view '{}': {}", view.name, topic.views[number].error().message));
+      }
+    }
     boost::json::object row = source_topic_row(topic.source);
     row["status"] = topic.status();
     report_.table("topics").push_back(std::move(row));
@@ -273,10 +298,9 @@ class Restore {
   const RestoreJournal journal_;
   std::shared_ptr<const MetadataImage> image_;
   std::vector<Catalog> catalogs_;
-  std::vector<SavedRestore> entries_;
   std::vector<TopicRestore> topics_;
   std::map<protocol::Uuid, OffsetTarget> targets_;
-  std::size_t partitions_with_objects_ = 0;
+  std::atomic<std::size_t> partitions_with_objects_{0};
   std::atomic<std::size_t> unlisted_partitions_{0};
   LargeCopies large_copies_{kLargeCopiesMax};
   RemoteReport report_;

@@ -42,7 +42,8 @@ Outcome<RemoteResponse> call_remote_once(ClientSession& session, const RemoteReq
 std::string remote_progress_text(const RemoteResponse& progress) {
   constexpr double kMiB = 1 << 20;
   if (progress.partitions == 0) return "waiting for the object store";
-  std::string text = fmt::format("{} of {} partitions", progress.partitions_done, progress.partitions);
+  std::string text =
+      fmt::format("{}: {} of {} partitions", excerpt(progress.stage), progress.partitions_done, progress.partitions);
   if (progress.bytes > 0)
     text += fmt::format(", {:.1f} of {:.1f} MiB", static_cast<double>(progress.bytes_done) / kMiB,
                         static_cast<double>(std::max(progress.bytes, progress.bytes_done)) / kMiB);
