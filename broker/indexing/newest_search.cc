@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <span>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "broker/indexing/record_finder.h"
 #include "broker/indexing/record_search.h"
 #include "broker/partition/read/visibility.h"
+#include "broker/tiering/read/remote_reader.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -27,6 +29,8 @@ constexpr std::int64_t kBackwardStepGrowth = 4;
 constexpr std::int64_t kBackwardStepOffsetsMax = std::int64_t{1} << 40;
 /// Reads of a selected record, which fail while its segment is being replaced.
 constexpr int kSelectedReadsMax = 3;
+/// Partitions whose newest remote records are requested before their turn.
+constexpr std::size_t kPrefetchedPartitionsMax = 32;
 
 struct TimedMatch {
   std::int64_t offset = 0;
@@ -54,7 +58,7 @@ class NewestRun {
  public:
   NewestRun(Indexer& indexer, const RecordSearch& search, const TopicImage& topic, const TopicImage& stored,
             const NewestRange& range)
-      : finder_(indexer, search, topic, stored), limit_(range.limit) {
+      : finder_(indexer, search, topic, stored), remote_(indexer.registry().remote_reader()), limit_(range.limit) {
     const std::int32_t last = std::min(search.partition_last, stored.partition_count - 1);
     for (std::int32_t index = search.from.partition; index <= last; ++index) {
       const auto own = [place = cursors_.size()](const PartitionOffsets& offsets) -> std::int64_t {
@@ -90,8 +94,9 @@ class NewestRun {
 
   /// The first step in each partition ignores the deadline, so that every page makes progress.
   boost::asio::awaitable<Result<void>> merge() {
-    for (BackwardCursor& cursor : cursors_) {
-      const Result<Visit> stepped = co_await step_back(cursor, finder_.now());
+    for (std::span<BackwardCursor> rest = cursors_; !rest.empty(); rest = rest.subspan(1)) {
+      prefetch(rest.first(std::min(rest.size(), kPrefetchedPartitionsMax)));
+      const Result<Visit> stepped = co_await step_back(rest.front(), finder_.now());
       if (stepped.has_error()) co_return stepped.error();
     }
     const protocol::Instant deadline = finder_.now() + kScanTimeMax;
@@ -108,6 +113,17 @@ class NewestRun {
       if (*stepped == Visit::kStop) break;
     }
     co_return protocol::ok();
+  }
+
+  /// A remote read takes several requests in a row, and each call starts the next one. The scan reports any error.
+  void prefetch(std::span<const BackwardCursor> cursors) {
+    for (const BackwardCursor& cursor : cursors) {
+      const Partition* const partition = cursor.is_done() ? nullptr : finder_.partition(cursor.index);
+      const Offset last{cursor.end - 1};
+      if (partition == nullptr || !is_remote(*partition, last)) continue;
+      storage::ReadBudget budget{kScanReadBytes};
+      remote_->read(*partition, {{last, Offset{cursor.end}, kScanReadBytes}, Offset{cursor.end}}, budget);
+    }
   }
 
   /// Scans the offsets just below the cursor. Returns kStop, and leaves the cursor, if the scan was interrupted.
@@ -176,6 +192,7 @@ class NewestRun {
   }
 
   RecordFinder finder_;
+  RemoteReader* const remote_;
   const std::size_t limit_;
   std::vector<BackwardCursor> cursors_;
   std::map<Place, std::size_t> selected_;  // with the position in the results

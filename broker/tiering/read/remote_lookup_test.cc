@@ -170,6 +170,25 @@ TEST(RemoteLookup, SearchesScanTheRemoteRecordsAndKnowTheirTransactions) {
   EXPECT_EQ(search(log.node(), {.topic = "t", .since = 13}, true), (Offsets{8, 7, 6, 3}));
 }
 
+TEST(RemoteLookup, TheNewestRecordsOfManyPartitionsAreRequestedTogether) {
+  constexpr std::int32_t kPartitions = 6;
+  ManualTiering log({}, kPartitions);
+  for (std::int32_t index = 0; index < kPartitions; ++index) {
+    log.append({10 + index}, -1, index);
+    log.move_all({.partition = index});
+  }
+  log.bucket().set_stalled(true);
+  const RecordSearch wanted{.topic = "t", .found = [](auto, const auto&, const auto&) { return true; }};
+  const NewestRange range{.limit = kPartitions};
+  std::optional<NewestPage> page;
+  spawn(log.node().node().lane.loop(),
+        keep_page(search_newest_records(log.node().node().indexer, wanted, range), page));
+  EXPECT_TRUE(log.eventually([&] { return page || log.bucket().stalled_calls() >= kPartitions; }));
+  log.bucket().set_stalled(false);
+  ASSERT_TRUE(log.eventually([&] { return page.has_value(); }));
+  EXPECT_EQ(page->found.records.size(), std::size_t{kPartitions});
+}
+
 /// Consumers read while records are appended, uploaded, trimmed and expired, and while the store fails.
 class TieredReadModel {
  public:
