@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import email.message
 import enum
 import http.client
 import http.server
@@ -34,7 +35,7 @@ class Fault(enum.Enum):
     HANG = enum.auto()  # until the client gives up
 
 
-def botocore_signature(method: str, target: str, headers: http.client.HTTPMessage) -> str:
+def botocore_signature(method: str, target: str, headers: email.message.Message) -> str:
     """Decodes the target and lets botocore encode it again, so that a wrong encoding is noticed too."""
     names = headers["Authorization"].split("SignedHeaders=")[1].split(",")[0].split(";")
     path, _, query = target.partition("?")
@@ -111,7 +112,7 @@ class S3Proxy(http.server.ThreadingHTTPServer):
         self._lock = threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
-    def admit(self, method: str, target: str, headers: http.client.HTTPMessage) -> Fault:
+    def admit(self, method: str, target: str, headers: email.message.Message) -> Fault:
         with self._lock:
             if not headers["Authorization"].endswith("Signature=" + botocore_signature(method, target, headers)):
                 self.wrong_signatures.append(f"{method} {target}")

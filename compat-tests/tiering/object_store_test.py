@@ -2,7 +2,8 @@
 
 The tests with a broker cover wrong settings, outages, the renewal of credentials, and the metrics.
 
-It uses versitygw behind the fault proxy. BRAID_FULL adds MinIO, Garage and listings of several pages. BRAID_UNIT_TESTS is the program with the contract test.
+It uses versitygw behind the fault proxy. BRAID_FULL adds MinIO, Garage, the contract over TLS, and slower tests.
+BRAID_UNIT_TESTS is the program with the contract test.
 """
 
 import collections
@@ -209,13 +210,14 @@ class OnServer:
 class OnVersitygw(OnServer, unittest.TestCase):
     kind = s3_servers.Versitygw
 
+    @unittest.skipUnless(FULL, "only in ./dev full")
     def test_a_private_authority_is_trusted_only_if_it_is_named(self):
         with S3Proxy(self.server.port, SERVER.store) as proxy:
             settings = {S3 + "endpoint": proxy.url}
             self.assertRegex(self.probe(settings), "rejected: .*certificate was rejected.*ssl.truststore.location")
             self.assertEqual(self.probe(settings, {"AWS_CA_BUNDLE": str(AUTHORITY.certificate_file)}), "")
             trusting = settings | {S3 + "ssl.truststore.location": AUTHORITY.certificate_file}
-            self.assertEqual(self.contract("*ObjectStoreContract*" if FULL else "*ALargeObject*", trusting), "")
+            self.assertEqual(self.contract("*ObjectStoreContract*", trusting), "")
 
     def test_credentials_come_from_each_source(self):
         _, settings = self.enterContext(credential_mock())
@@ -244,6 +246,7 @@ class OnVersitygw(OnServer, unittest.TestCase):
                     await_recovery(broker)
                     self.assertEqual(batches(broker), written)
 
+    @unittest.skipUnless(FULL, "only in ./dev full")
     def test_a_broker_renews_its_credentials(self):
         mock, settings = self.enterContext(credential_mock())
         token = file_with("pod")
