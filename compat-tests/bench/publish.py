@@ -34,11 +34,12 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "share-groups": ["share --cases backlog --records 2000000 --jvm-warm-up 30", "share --cases idle --no-kafka --seconds 5"],
     "tags": ["tags --records 4000000"],
     "schedule": ["schedule --cases lateness,burst", "schedule --cases waiting,failover,idle"],
+    "tiering": ["tiering --cases write --seconds 10", "tiering --cases replay --mib 1024", "tiering --cases idle --seconds 10", "tiering --cases replica"],
     "clusters": ["cluster throughput failover --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB --jvm-warm-up 45",
                  "cluster paused --only braid --seconds 2 --warm-up 0.5",
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
 }
-WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "clusters")
+WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "tiering", "clusters")
 
 
 def program_revision() -> str:

@@ -11,7 +11,7 @@ import unittest
 from bench import publish
 from harness.broker import PROGRAM
 
-UNPUBLISHED = ("broker", "retention", "schedule", "tiering", "transactions")
+UNPUBLISHED = ("broker", "retention", "schedule", "transactions")
 
 
 class Smoke(unittest.TestCase):

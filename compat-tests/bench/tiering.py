@@ -135,7 +135,7 @@ def seconds_until_in_sync(cluster: Deployment, topic: str) -> float:
 
 def replica(run: Run) -> None:
     def local_mib(topic: str) -> float:
-        return max(cluster.admin(node).stored(topic).get(0, {}).get("partition_size", 0) for node in cluster.brokers) / MIB
+        return max(int(cluster.admin(node).stored(topic).get(0, {}).get("partition_size", 0)) for node in cluster.brokers) / MIB
 
     options = run.options
     with s3_server(run) as server, tiering_broker(run, server.url, NO_FSYNC, 2) as cluster, contextlib.ExitStack() as stack:
