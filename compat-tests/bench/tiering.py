@@ -24,7 +24,7 @@ from harness.records_on_the_wire import record_batch
 from harness.s3_proxy import Fault, S3Proxy
 from harness.server_process import HOST, wait_until
 
-SMOKE = "--mib 8 --remote-mib 8 --local-mib 2 --object-mib 1 --idle-partitions 10 --seconds 0.5 --override remote.log.manager.task.interval.ms=50"
+SMOKE = "--mib 8 --remote-mib 8 --local-mib 2 --object-mib 1 --idle-partitions 10 --seconds 3 --override remote.log.manager.task.interval.ms=50"
 SERVERS = {"versitygw": s3_servers.Versitygw, "minio": s3_servers.Minio}
 SETTINGS = {"remote.log.storage.system.enable": "true", "http.listener": f"{HOST}:0", "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 1000,
             "log.cleaner.grace.ms": 0}
