@@ -165,6 +165,8 @@ bool TieredNode::saves_topics() {
     const auto saved = decode_saved_topics(bucket_->find(keys.front()).value_or(protocol::Bytes()));
     const auto is_current = [&](const SavedTopic& each) {
       const TopicImage* const topic = image->find(each.id);
+      for (std::int32_t index = 0; topic != nullptr && index < topic->partition_count; ++index)
+        if (remote_state_of(*topic, index).manifest.empty() == each.has_uploads(index)) return false;
       return topic != nullptr && topic->configs == each.configs && topic->partition_count == each.partition_count &&
              (topic->settings->remote == nullptr || topic->settings->remote->generation == each.generation);
     };

@@ -148,6 +148,7 @@ class Backups(unittest.TestCase):
                     self.assertEqual((read(broker.port, "t"), remote(broker.port, "verify")[0]), ("abcde", 0))
                     self.assertEqual(broker.stop(), 0)
                 self.assertEqual((version(root / "data/a"), run("inspect", "verify", root / "data/a").returncode), (name, 0))
+                self.assertIn("only local records are searched", run("inspect", "find", root / "data/a", "--topic", "t", "--key", "k").stderr)
                 other = "partition" if layout == "commitlog" else "commitlog"
                 converted = run("convert", "--from", root / "data/a", "--to", root / "converted", "--layout", other)
                 self.assertEqual((converted.returncode, version(root / "converted")), (0, name), converted.stderr)

@@ -257,6 +257,8 @@ class Restore(unittest.TestCase):
             code, report = remote(broker.port, "restore", "--from", SOURCE, "--all", "--abandon")
             self.assertEqual((code, [each["topic"] for each in report["abandoned"]]), (0, ["payments"]))
             eventually(lambda: bucket_files(self.bucket) == bucket_files(self.bucket / SOURCE), "the copies to be deleted")
+            code, report = remote(broker.port, "restore", "--from", SOURCE, "--all", "--skip-lost")
+            self.assertEqual((code, [damaged.name in each for each in report["warnings"]].count(True)), (0, 1))
             self.assertIn("with the id '-random'", remote(broker.port, "list", "--from", "-random")[1]["error"])
             for arguments in (("restore", "--all"), ("restore", "--from", SOURCE), ("restore", "--from", SOURCE, "--all", "t"), ("list", "t")):
                 self.assertEqual(remote(broker.port, *arguments)[0], 2, arguments)

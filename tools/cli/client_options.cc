@@ -333,6 +333,8 @@ void describe_remote_restore(CLI::App& command, RemoteRequest& request) {
              take_integer<std::int16_t>(request.replication_factor, 1));
   add_pairs(command, "--config", "override a key of the topics",
             [&request](const std::string& key, std::string value) { request.configs[key] = std::move(value); });
+  command.add_flag("--skip-lost", request.skips_lost,
+                   "go on without missing or damaged objects, and name their offsets");
   command.add_flag("--dry-run", request.is_dry_run, "only show what would be done");
   command.add_flag_callback(
       "--abandon", [&request] { request.action = RemoteRequest::Action::kAbandon; },

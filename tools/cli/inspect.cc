@@ -29,6 +29,7 @@
 #include "storage/inspect/rebuild_shard.h"
 #include "storage/inspect/stored_topic.h"
 #include "storage/inspect/verify_shard.h"
+#include "storage/layout/directory_record.h"
 #include "tools/cli/directory_list.h"
 #include "tools/cli/exit_code.h"
 #include "tools/cli/inspect_groups.h"
@@ -250,9 +251,17 @@ int run_set_aside(const InspectOptions& options) {
   return output.flush() && out.summary().findings == 0 ? kExitOk : kExitFailure;
 }
 
+bool has_tiered_topics(const std::string& directory) {
+  const auto files = storage::open_posix_file_system(directory + "/shard-0");
+  return files.has_value() && storage::has_tiered_format(**files);
+}
+
 int run_on_each(InspectOptions options) {
   if (options.subject == Subject::kSetAside) return run_set_aside(options);
   std::vector<std::string> paths = split_directory_list(options.path);
+  const bool seeks_records = options.subject == Subject::kFind || options.subject == Subject::kWhere;
+  if (seeks_records && std::ranges::any_of(paths, has_tiered_topics))
+    complain("only local records are searched; a tiered topic has its older ones in the object store");
   if (paths.size() == 1) return run(options);
   std::erase_if(paths, [&](const std::string& path) { return !concerns(options, path); });
   if (paths.empty()) {

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/config/value.h"
+#include "broker/logging/log.h"
 #include "broker/metadata/tiering_records.h"
 #include "broker/mirror/status/finding.h"
 #include "broker/tiering/admin/later_uploads.h"
@@ -78,6 +80,25 @@ bool is_as_surveyed(JobCluster& cluster, const MetadataImage& image, const Adopt
          cluster.log_end(uploads.topic, uploads.own.index) == uploads.local_end;
 }
 
+/// For each limit of retention that is lower in this cluster than in the catalog, the command that restores it.
+std::vector<std::string> commands_to_keep_retention(const SavedTopics& saved, const MetadataImage& image) {
+  std::vector<std::string> commands;
+  for (const SavedTopic& each : saved.topics) {
+    const TopicImage* const topic = image.find(each.id);
+    if (topic == nullptr || topic->settings->tiering == nullptr) continue;
+    for (const char* const key : {"retention.ms", "retention.bytes"}) {
+      const OwnConfigs& source = each.configs.contains(key) ? each.configs : saved.defaults;
+      const std::optional<std::int64_t> later = source.contains(key) ? parse_integer(source.at(key)) : std::nullopt;
+      const auto text = value_in_force(*find_resource_key(ConfigResource::kTopic, key), topic->configs, *image.broker);
+      const std::int64_t own = parse_integer(text.value_or("")).value_or(-1);
+      if (later && own >= 0 && (*later < 0 || *later > own))
+        commands.push_back(fmt::format("braid topic alter --config {}={} {}{}", key, *later,
+                                       topic->name.starts_with('-') ? "-- " : "", topic->name));
+    }
+  }
+  return commands;
+}
+
 class Adoption {
  public:
   explicit Adoption(const RemoteJob& job) : job_(job) {}
@@ -91,13 +112,13 @@ class Adoption {
     report_.table("adopted_writers");
     boost::json::array& rows = report_.table("uploads");
     for (const AdoptionStep& step : steps_) rows.push_back(adoption_row(step));
-    if (has_action(AdoptionAction::kRefuse)) {
-      explain_refusal();
-      return std::move(report_);
-    }
+    if (has_action(AdoptionAction::kRefuse)) explain_refusal();
+    add_other_losses();
+    if (!report_.problems.empty()) return std::move(report_);
     if (!job_.request.is_dry_run) {
       TRY_DO(prepare_states());
       TRY_DO(commit_states());
+      log_discarded();
     }
     TRY_DO(adopt_writers());
     add_warnings();
@@ -119,6 +140,7 @@ class Adoption {
       if (loaded.has_error()) report_.warnings.push_back("topics may be left behind: " + loaded.error().message);
       if (loaded.has_value()) saved = *std::move(loaded);
     }
+    retention_commands_ = commands_to_keep_retention(saved, *image_);
     TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
     for (LaterUploads& each : partitions) {
       if (each.relation == UploadRelation::kNone) {
@@ -166,6 +188,36 @@ class Adoption {
           fmt::format("to save the conflicting records, run `{}` on a new broker with the same remote.storage.url",
                       restore_command(elsewhere)));
     problems.emplace_back("then repeat this command. With `--discard conflicting`, it deletes what still conflicts");
+  }
+
+  /// Each refuses the adoption, unless the request discards.
+  void add_other_losses() {
+    const bool is_accepted = job_.request.discard != RemoteRequest::Discard::kNothing;
+    std::vector<std::string>& lines = is_accepted ? report_.warnings : report_.problems;
+    for (const std::string& command : retention_commands_)
+      lines.push_back(
+          fmt::format("a topic's retention is shorter than when the bucket was last written, so uploaded "
+                      "records may be deleted. To keep them, run `{}`",
+                      command));
+    if (!unlisted_.empty())
+      lines.push_back(fmt::format(
+          "this store lacks the remote records of {} partitions, such as {}, whose uploads stay stopped. Correct "
+          "remote.storage.url, copy the objects here, or delete those records. `braid remote verify` names them all",
+          unlisted_.size(), unlisted_.front()));
+    if (!report_.problems.empty() && !has_action(AdoptionAction::kRefuse))
+      report_.problems.emplace_back("nothing was adopted; `--discard conflicting` accepts this");
+  }
+
+  void log_discarded() const {
+    for (const AdoptionStep& step : steps_) {
+      if (step.action != AdoptionAction::kDiscard) continue;
+      log(LogLevel::kWarning, "tiering", "discarding uploads on the request of `braid remote adopt`",
+          {{"topic", step.uploads.name},
+           {"partition", std::to_string(step.uploads.own.index)},
+           {"start_offset", std::to_string(step.uploads.first.value)},
+           {"end_offset", std::to_string(step.uploads.later.end.value)},
+           {"reason", adoption_reason(step.uploads)}});
+    }
   }
 
   ObjectResult<> prepare_state(AdoptionStep& step) const {
@@ -278,10 +330,6 @@ class Adoption {
           "were not uploaded are lost, and new ones reuse their offsets");
     if (has_action(AdoptionAction::kDiscard))
       warnings.emplace_back("the discarded uploads are deleted from the bucket");
-    if (!unlisted_.empty())
-      warnings.push_back(fmt::format(
-          "this store lacks the remote records of {} partitions, such as {}. `braid remote verify` names them all",
-          unlisted_.size(), unlisted_.front()));
     if (report_.table("adopted_writers").empty()) return;
     if (std::ranges::any_of(image_->tiering->ended, [](const auto& ended) { return !ended->topic.unset(); }))
       warnings.emplace_back("what these writers have added to topics that this cluster has deleted is deleted too");
@@ -294,6 +342,7 @@ class Adoption {
   std::vector<AdoptionStep> steps_;  // those of a generation are adjacent
   std::set<WriterId> writers_;
   std::vector<std::string> unlisted_;  // the partitions whose committed manifest is missing
+  std::vector<std::string> retention_commands_;
   RemoteReport report_;
 };
 

@@ -1,15 +1,29 @@
 #include "broker/tiering/admin/bucket_reports.h"
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/metadata/tiering_records.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/admin/stored_partition.h"
 
 namespace braid::broker {
 namespace {
+
+Outcome<std::string> own_store_folder(const RemoteJob& job) {
+  TRY(const auto image, job.cluster.image());
+  return store_folder(job.cluster_id, image->tiering->store.id);
+}
+
+/// What `--from` takes for this catalog.
+std::string source_id_of(const Catalog& catalog) {
+  const std::string& folder = catalog.cluster_folder;
+  return folder == cluster_folder(catalog.saved.cluster_id) ? catalog.saved.cluster_id
+                                                            : folder.substr(0, folder.size() - 1);
+}
 
 void add_stored_partitions(const RemoteJob& job, const std::vector<SourceTopic>& topics, RemoteReport& report) {
   std::vector<std::vector<SavedRange>> ranges;
@@ -24,7 +38,7 @@ void add_stored_partitions(const RemoteJob& job, const std::vector<SourceTopic>&
   std::vector<std::string> errors(topics.size());
   for_each_on_threads(partitions.size(), job.threads, [&](std::size_t next) {
     const auto [number, index] = partitions[next];
-    const ObjectResult<RemotePartition> state = load_partition_state(job.store, topics[number].folder(index), index);
+    const ObjectResult<RemotePartition> state = load_source_partition(job.store, topics[number], index);
     if (state.has_value()) ranges[number][static_cast<std::size_t>(index)] = saved_range_of(*state);
     if (state.has_error() && !has_failed[number].exchange(true)) errors[number] = state.error().message;
     ++job.progress.partitions_done;
@@ -38,12 +52,11 @@ void add_stored_partitions(const RemoteJob& job, const std::vector<SourceTopic>&
 }
 
 Outcome<> add_listed_cluster(const RemoteJob& job, const std::vector<Catalog>& catalogs, RemoteReport& report) {
-  if (catalogs.empty()) return {};
   TRY(const std::vector<SourceTopic> topics, select_source_topics(catalogs, job.request.topics));
-  const std::string& id = catalogs.front().saved.cluster_id;
+  TRY(const std::string own_folder, own_store_folder(job));
   report.table("clusters")
-      .push_back(boost::json::object{{"cluster", id},
-                                     {"this_cluster", id == job.cluster_id},
+      .push_back(boost::json::object{{"cluster", source_id_of(catalogs.front())},
+                                     {"this_cluster", catalogs.front().store_folder == own_folder},
                                      {"topics", topics.size()},
                                      {"changed_at", catalogs.front().saved_ms}});
   for (const SourceTopic& source : topics) report.table("topics").push_back(source_topic_row(source));
@@ -55,15 +68,28 @@ Outcome<> add_listed_cluster(const RemoteJob& job, const std::vector<Catalog>& c
 
 Outcome<std::vector<Catalog>> load_source_catalogs(const RemoteJob& job, const std::string& cluster_id,
                                                    CatalogParts parts) {
-  const std::string folder = cluster_folder(cluster_id);
   std::vector<Catalog> catalogs;
-  if (is_object_key(folder + "any")) {
+  for (const std::string& folder : {cluster_folder(cluster_id), cluster_id + '/'}) {  // a copy may have any name
+    if (!catalogs.empty() || cluster_id.empty() || !is_object_key(folder + "any")) continue;
     TRY(catalogs, to_outcome(load_catalogs(job.store, folder, parts)));
   }
   if (catalogs.empty())
     return Failure{fmt::format("{} has no tiered topics of a cluster with the id '{}'; see `braid remote list`",
                                job.store.url(), excerpt(cluster_id))};
+  TRY(const std::string own_folder, own_store_folder(job));
+  std::ranges::stable_partition(catalogs, [&](const Catalog& each) { return each.store_folder != own_folder; });
   return catalogs;
+}
+
+ObjectResult<RemotePartition> load_source_partition(ObjectStore& store, const SourceTopic& source, std::int32_t index) {
+  TRY(RemotePartition state, load_partition_state(store, source.folder(index), index));
+  if (state.manifest.empty() && source.topic->has_uploads(index)) return lost_manifests_error(source.folder(index));
+  return state;
+}
+
+ObjectError lost_manifests_error(const std::string& folder) {
+  return object_error(ObjectErrorCause::kNotFound, "list", folder,
+                      "the partition had uploads, but its manifests are lost");
 }
 
 ObjectResult<bool> has_any_object(ObjectStore& store, const std::string& folder) {
@@ -76,7 +102,7 @@ boost::json::object source_topic_row(const SourceTopic& source) {
   for (const SavedTopic* const view : source.views) views.emplace_back(view->name);
   boost::json::object configs;
   for (const auto& [key, value] : source.topic->configs) configs[key] = value;
-  return {{"cluster", source.catalog->saved.cluster_id},
+  return {{"cluster", source_id_of(*source.catalog)},
           {"topic", source.topic->name},
           {"topic_id", protocol::to_text(source.topic->id)},
           {"partitions", source.topic->partition_count},
@@ -106,8 +132,11 @@ Outcome<RemoteReport> list_bucket(const RemoteJob& job) {
     for (const std::string& folder : top.folders) {
       if (!is_object_key(folder + "any")) continue;
       const ObjectResult<std::vector<Catalog>> catalogs = load_catalogs(job.store, folder, CatalogParts::kTopics);
-      if (catalogs.has_error()) report.problems.push_back(catalogs.error().message);
-      if (catalogs.has_value()) TRY_DO(add_listed_cluster(job, *catalogs, report));
+      if (catalogs.has_error()) {
+        report.problems.push_back(catalogs.error().message);
+        continue;
+      }
+      for (const Catalog& each : *catalogs) TRY_DO(add_listed_cluster(job, {each}, report));
     }
   }
   const RestoreJournal journal(job.store, job.cluster_id);

@@ -1,5 +1,6 @@
 #include "broker/tiering/admin/partition_copy.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <atomic>
 #include <span>
@@ -44,6 +45,17 @@ ManifestEntry restored_entry(ManifestEntry object) {
   return object;
 }
 
+/// The range shrinks to the objects that are left. The id depends on them, so that no key gets two contents.
+Manifest head_of_remains(Manifest head, const std::vector<ManifestEntry>& objects) {
+  constexpr std::uint64_t kMultiplier = 0x9e3779b97f4a7c15;
+  head.start = objects.empty() ? head.end : std::max(head.start, objects.front().begin);
+  if (objects.empty() || objects.back().end != head.end) head.spanning.clear();
+  ++head.upload.random;
+  for (const ManifestEntry& object : objects)
+    head.upload.random = head.upload.random * kMultiplier + static_cast<std::uint64_t>(object.end.value);
+  return head;
+}
+
 ObjectResult<> copy_verified_object(ObjectStore& store, const std::string& from, const std::string& to,
                                     const ObjectSummary& summary) {
   TRY(const ObjectPart whole, store.get(from, {0, summary.size_bytes()}));
@@ -61,8 +73,9 @@ class PartitionCopier {
     RemotePartition state{.index = copy_.index};
     const auto copy_tree = [&](const ManifestTree& tree) -> ObjectResult<> {
       TRY(const std::vector<ManifestEntry> objects, objects_of(tree));
-      TRY_DO(copy_objects(tree, objects));
-      TRY(state, store_manifest(*tree.root, objects));
+      TRY(std::vector<ManifestEntry> copied, copy_objects(tree, objects));
+      const Manifest head = copied.size() == objects.size() ? *tree.root : head_of_remains(*tree.root, copied);
+      TRY(state, store_manifest(head, std::move(copied)));
       return {};
     };
     TRY_DO(use_manifest(store_, copy_.from, newest_manifest(store_, copy_.from), copy_tree));
@@ -70,7 +83,9 @@ class PartitionCopier {
   }
 
  private:
-  ObjectResult<> copy_objects(const ManifestTree& tree, const std::vector<ManifestEntry>& objects) {
+  /// Returns those that are not lost.
+  ObjectResult<std::vector<ManifestEntry>> copy_objects(const ManifestTree& tree,
+                                                        const std::vector<ManifestEntry>& objects) {
     TRY(const ObjectPage present, list_objects(store_, {copy_.to, false}, kRemoteJobListedKeysMax));
     progress_.bytes_done -= counted_bytes_.exchange(0);
     std::vector<ObjectResult<>> results(objects.size());
@@ -81,7 +96,7 @@ class PartitionCopier {
       const ListedObject wanted{key_in_folder(copy_.to, restored_entry(object).name()), object.summary().size_bytes()};
       const auto found = std::ranges::lower_bound(present.objects, wanted.key, {}, &ListedObject::key);
       if (found == present.objects.end() || *found != wanted) results[number] = copy_one(tree, object, wanted.key);
-      if (results[number].has_error()) {
+      if (results[number].has_error() && !is_skipped(results[number].error())) {
         has_failed = true;
         return;
       }
@@ -89,9 +104,20 @@ class PartitionCopier {
       progress_.bytes_done += object.bytes;
     });
     for (const ObjectResult<>& result : results)
-      if (result.has_error()) return result;
-    return {};
+      if (result.has_error() && !is_skipped(result.error())) return result.error();
+    std::vector<ManifestEntry> copied;
+    for (std::size_t number = 0; number < objects.size(); ++number) {
+      if (results[number].has_value()) {
+        copied.push_back(objects[number]);
+      } else {
+        copy_.losses->push_back(fmt::format("the offsets {} to {} are lost: {}", objects[number].begin.value,
+                                            objects[number].end.value - 1, results[number].error().message));
+      }
+    }
+    return copied;
   }
+
+  bool is_skipped(const ObjectError& error) const { return copy_.losses != nullptr && is_object_loss(error); }
 
   ObjectResult<> copy_one(const ManifestTree& tree, const ManifestEntry& object, const std::string& to) {
     const bool is_large = object.summary().size_bytes() > kSmallObjectBytesMax;

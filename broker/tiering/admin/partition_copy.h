@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <semaphore>
 #include <string>
+#include <vector>
 
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/remote_job.h"
@@ -16,7 +17,13 @@ struct RemotePartitionCopy {
   std::string to = {};
   std::int32_t index = 0;
   std::size_t threads = 1;
+  std::vector<std::string>* losses = nullptr;  // if given, lost objects are described here and left out
 };
+
+/// Whether repeating the read cannot help.
+inline bool is_object_loss(const ObjectError& error) {
+  return error.not_found() || error.cause == ObjectErrorCause::kDamaged;
+}
 
 /// The threads of one job share it.
 using LargeCopies = std::counting_semaphore<kLargeCopiesMax>;

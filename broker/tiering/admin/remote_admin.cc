@@ -142,7 +142,7 @@ Outcome<RemoteReport> run_remote_job(const RemoteJob& job) {
 void log_remote_job(const RemoteRequest& request) {
   using Action = RemoteRequest::Action;
   if (request.is_dry_run || request.action == Action::kList || request.action == Action::kVerify) return;
-  if (request.action == Action::kAdopt) return log(LogLevel::kWarning, "tiering", "adopting the object store");
+  if (request.action == Action::kAdopt) return log(LogLevel::kWarning, "tiering", "running `braid remote adopt`");
   log(LogLevel::kInfo, "tiering",
       request.action == Action::kRestore ? "restoring topics from the object store" : "abandoning unfinished restores",
       {{"source", request.source}});
@@ -173,6 +173,7 @@ class RemoteAdmin::RunningJob {
   Outcome<RemoteReport> result;
   protocol::Instant asked_at;
   bool has_expired = false;
+  bool has_responded = false;  // the result is kept for the lease, in case that response is lost
 };
 
 RemoteAdmin::RemoteAdmin(PartitionRegistry& registry, MetadataLog& metadata, Topics& topics,
@@ -193,6 +194,8 @@ boost::asio::awaitable<RemoteResponse> RemoteAdmin::respond(RemoteRequest reques
   RemoteResponse response;
   const protocol::Uuid id = request.job;
   if (!jobs_.contains(id)) {
+    if (jobs_.size() >= kRemoteJobsMax)
+      std::erase_if(jobs_, [](const auto& each) { return each.second->has_responded; });
     if (jobs_.size() >= kRemoteJobsMax) {
       response.error_code = protocol::ErrorCode::kThrottlingQuotaExceeded;
       response.error_message = "The broker is running too many commands of `braid remote`.";
@@ -219,12 +222,15 @@ boost::asio::awaitable<RemoteResponse> RemoteAdmin::respond(RemoteRequest reques
   response.bytes_done = job->progress.bytes_done;
   const auto listed = jobs_.find(id);
   if (!job->is_done || listed == jobs_.end() || listed->second != job) co_return response;
-  jobs_.erase(listed);
   // The command has come back after a pause, and its next request starts the job again.
-  if (job->has_expired) co_return response;
+  if (job->has_expired) {
+    jobs_.erase(listed);
+    co_return response;
+  }
+  job->has_responded = true;
   response.is_done = true;
   if (job->result.has_value()) {
-    response.report = *std::move(job->result);
+    response.report = *job->result;
   } else {
     response.error_code = protocol::ErrorCode::kUnknownServerError;
     response.error_message = job->result.error().message;

@@ -4,56 +4,21 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 #include <string>
 #include <vector>
 
 #include "broker/metadata/tiering_records.h"
 #include "broker/runtime/random_uuid.h"
-#include "broker/testing/tiered_node.h"
-#include "broker/tiering/admin/stored_partition.h"
+#include "broker/testing/remote_jobs.h"
 #include "broker/tiering/catalog/catalog.h"
-#include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/service/tiering_status.h"
-#include "broker/transport/request_frame.h"
 #include "protocol/messages/08_offset_commit.h"
-#include "protocol/wire/reader.h"
 
 namespace braid::broker::remote_admin_test {
 namespace {
 
 using Action = RemoteRequest::Action;
-
-protocol::Bytes remote_frame(const RemoteRequest& request) {
-  const protocol::Bytes frame = frame_request(kRemoteApiKey, 0, encode_remote_request(request));
-  return {frame.begin() + sizeof(std::int32_t), frame.end()};
-}
-
-RemoteResponse run_job(TieredNode& tiered, RemoteRequest request) {
-  constexpr std::size_t kHeadBytes = 8;  // the size and the correlation id
-  request.job = random_uuid();
-  while (true) {
-    const Completion completion = tiered.node().exchange(remote_frame(request));
-    const protocol::Bytes frame = joined(std::get<Reply>(completion));
-    RemoteResponse response = decode_remote_response(protocol::ByteView(frame).subspan(kHeadBytes)).value();
-    if (response.is_done || response.error_code != protocol::ErrorCode::kNone) return response;
-  }
-}
-
-/// Everything that the command would print.
-std::string text_of(const RemoteResponse& response) {
-  std::string text = response.error_message + boost::json::serialize(response.report.tables);
-  for (const std::string& each : response.report.warnings) text += "\nwarning: " + each;
-  for (const std::string& each : response.report.problems) text += "\nproblem: " + each;
-  return text;
-}
-
-testing::AssertionResult mentions(const RemoteResponse& response, const std::string& part) {
-  const std::string text = text_of(response);
-  if (text.find(part) != std::string::npos) return testing::AssertionSuccess();
-  return testing::AssertionFailure() << "no " << part << " in " << text;
-}
 
 void commit_offset(TieredNode& tiered, const std::string& group, const std::string& topic, std::int64_t offset) {
   using Request = protocol::OffsetCommitRequest;
@@ -190,13 +155,89 @@ TEST_F(RemoteAdminTest, RefusalsAndLossesAreExplained) {
   EXPECT_TRUE(mentions(restore({.replication_factor = 3}), "problem: topic 't'"));
   EXPECT_TRUE(mentions(restore({.is_dry_run = true, .configs = {{"retention.ms", "0"}}}), "--config retention.ms=-1"));
   EXPECT_TRUE(mentions(run_job(target, {Action::kAdopt}), "nothing to adopt"));
-  for (const std::string& key : target.bucket().keys(manifests_folder(source.folder()))) target.bucket().erase(key);
-  EXPECT_TRUE(mentions(restore({.is_dry_run = true}), "objects but no manifest"));
-  EXPECT_TRUE(mentions(run_job(target, {Action::kVerify, source_id()}), "objects but no manifest"));
   create_topic(target.node(), "t");
   EXPECT_TRUE(mentions(restore(), "another topic with that name"));
   target.bucket().begin_outage(ObjectErrorCause::kCredentials);
   EXPECT_NE(restore().error_code, protocol::ErrorCode::kNone);
+}
+
+TEST_F(RemoteAdminTest, ALostPartitionIsAProblemUnlessItIsSkipped) {
+  copy_bucket();
+  for (const std::string& key : target.bucket().keys(source.folder())) target.bucket().erase(key);
+  for (const Action action : {Action::kList, Action::kVerify, Action::kRestore}) {
+    const RemoteResponse response = run_job(target, {action, source_id()});
+    ASSERT_EQ(response.report.problems.size(), 1U);
+    EXPECT_TRUE(mentions(response, "its manifests are lost"));
+  }
+  EXPECT_FALSE(has_topic("t"));
+  EXPECT_TRUE(mentions(restore({.skips_lost = true}), "warning: t-0: it begins empty"));
+  EXPECT_TRUE(has_topic("t"));
+}
+
+TEST_F(RemoteAdminTest, LostObjectsCanBeSkippedAndTheirOffsetsAreNamed) {
+  for (int each = 0; each < 4; ++each) {
+    source.append(1);
+    ASSERT_TRUE(source.uploads_all());
+  }
+  copy_bucket();
+  for (const ManifestEntry& object : source.objects()) {
+    const std::string key = key_in_folder(source.folder(), object.name());
+    if (object.end.value <= 40 || object.begin.value == 43) target.bucket().erase(key);
+    if (object.begin.value == 41) target.bucket().damage(key, 100);
+  }
+  EXPECT_TRUE(mentions(restore(), "--skip-lost restores the rest"));
+  const RemoteResponse response = restore({.skips_lost = true});
+  for (const char* const part : {"t-0: the offsets 0 to", "t-0: the offsets 41 to 41 are lost", "43 to 43 are lost",
+                                 R"("start_offset":40,"end_offset":43,"objects":2)", "lacks records below offset 42"})
+    EXPECT_TRUE(mentions(response, part));
+  target.append(1);
+  ASSERT_TRUE(target.uploads_all());
+  EXPECT_EQ(target.remote().end.value, 44);
+}
+
+TEST_F(RemoteAdminTest, AFolderThatWasCopiedUnderAnotherNameIsListedAndRestoredByThatName) {
+  for (const std::string& key : source.bucket().keys(cluster_folder(source_id())))
+    if (auto content = source.bucket().find(key))
+      target.bucket().set("copy.2026" + key.substr(key.find('/')), *std::move(content));
+  EXPECT_TRUE(mentions(run_job(target, {}), R"({"cluster":"copy.2026","this_cluster":false)"));
+  EXPECT_EQ(run_job(target, {Action::kRestore, "copy.2026"}).report.problems, std::vector<std::string>());
+  EXPECT_EQ(target.remote().end.value, 40);
+}
+
+TEST_F(RemoteAdminTest, AClusterWithTheSameIdListsAndVerifiesTheTopicsThatItWouldRestore) {
+  TieredNode successor{TestNode::Settings{{"cluster.id", source_id()}}};
+  successor.create();
+  successor.append(1);
+  ASSERT_TRUE(successor.uploads_all() && successor.saves_topics());
+  for (const std::string& key : source.bucket().keys())
+    if (auto content = source.bucket().find(key)) successor.bucket().set(key, *std::move(content));
+  const RemoteResponse all = run_job(successor, {});
+  EXPECT_TRUE(mentions(all, R"("this_cluster":false)"));
+  EXPECT_TRUE(mentions(all, R"("this_cluster":true)"));
+  EXPECT_TRUE(mentions(run_job(successor, {Action::kList, source_id()}), R"("end_offset":40)"));
+  successor.bucket().erase(first_object());
+  EXPECT_TRUE(mentions(run_job(successor, {Action::kVerify, source_id()}), first_object()));
+}
+
+TEST_F(RemoteAdminTest, AnOptionThatARepeatedRestoreCannotApplyIsAProblem) {
+  copy_bucket();
+  for (int each = 0; each < 2; ++each)
+    EXPECT_EQ(restore({.configs = {{"retention.bytes", "999999"}}}).report.problems, std::vector<std::string>());
+  EXPECT_TRUE(mentions(restore({.configs = {{"retention.bytes", "-1"}}}), "--config retention.bytes has no effect"));
+  EXPECT_TRUE(mentions(restore({.replication_factor = 2}), "--replication-factor has no effect"));
+}
+
+TEST_F(RemoteAdminTest, ARepeatedRequestGetsTheReportOfTheFinishedJob) {
+  copy_bucket();
+  const RemoteRequest request{.action = Action::kRestore, .source = source_id(), .job = random_uuid()};
+  for (int each = 0; each < 2; ++each) EXPECT_TRUE(mentions(run_job(target, request), R"("status":"restored"})"));
+}
+
+TEST_F(RemoteAdminTest, AStoreWithoutTheRemoteRecordsIsAdoptedOnlyOnRequest) {
+  source.restart(std::make_shared<MemoryBucket>());
+  EXPECT_TRUE(mentions(run_job(source, {Action::kAdopt}), "problem: this store lacks the remote records of 1 part"));
+  const RemoteResponse accepted = run_job(source, {.action = Action::kAdopt, .discard = RemoteRequest::Discard::kAll});
+  EXPECT_EQ(accepted.report.problems, std::vector<std::string>());
 }
 
 TEST_F(RemoteAdminTest, VerifyNamesAMissingObjectOfTheOwnCluster) {
@@ -244,198 +285,6 @@ TEST_F(RemoteAdminTest, AStalledJobReportsProgressAndDoesNotDelayShutdown) {
   target.restart();
   target.bucket().set_stalled(false);
   EXPECT_TRUE(mentions(restore(), R"("status":"restored")"));
-}
-
-/// A broker whose topic t has the offsets [0, 10) in the bucket, and [10, 12) only in its log, when it is backed up.
-class AdoptionOnBackup : public testing::TestWithParam<const char*> {
- protected:
-  using Discard = RemoteRequest::Discard;
-
-  void SetUp() override {
-    tiered.create({{"local.retention.bytes", "0"}});
-    tiered.append(10, 20);
-    ASSERT_TRUE(tiered.uploads_all());
-    pause_uploads();
-    tiered.append(2, 20);
-    ASSERT_TRUE(tiered.saves_topics());
-    tiered.back_up();
-  }
-
-  void pause_uploads() {
-    ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "3600000"}, {"local.retention.bytes", "-2"}}).ok());
-  }
-  void resume_uploads() { ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}, {"local.retention.bytes", "0"}}).ok()); }
-  void upload_separately(std::int64_t count) {
-    resume_uploads();
-    for (std::int64_t each = 0; each < count; ++each) {
-      tiered.append(1, 20);
-      ASSERT_TRUE(tiered.uploads_all());
-    }
-  }
-  bool stops() {
-    return tiered.eventually([&] { return tiered.node().node().tiering.status().foreign_writers > 0; });
-  }
-  RemoteResponse adopt(Discard discard = Discard::kNothing) {
-    return run_job(tiered, {.action = Action::kAdopt, .discard = discard});
-  }
-  std::string cluster_id() { return tiered.node().node().metadata.state().cluster_id(); }
-
-  /// Uploads the rest. The bucket then holds one intact batch for each offset, and those from `long_from` on are long.
-  void expect_history(std::int64_t end, std::int64_t long_from) {
-    resume_uploads();
-    ASSERT_TRUE(tiered.uploads_all());
-    EXPECT_EQ(tiered.node().node().tiering.status().foreign_writers, 0U);
-    EXPECT_EQ(run_job(tiered, {Action::kVerify}).report.problems, std::vector<std::string>());
-    EXPECT_TRUE(mentions(run_job(tiered, {Action::kList, cluster_id(), {"t"}}),
-                         R"("start_offset":0,"end_offset":)" + std::to_string(end) + ","));
-    std::int64_t next = 0;
-    for (const ManifestEntry& object : tiered.objects()) {
-      const protocol::Bytes content = *tiered.bucket().find(key_in_folder(tiered.folder(), object.name()));
-      for (auto rest = protocol::ByteView(content).first(static_cast<std::size_t>(object.bytes)); !rest.empty();
-           ++next) {
-        protocol::Reader head(rest);
-        EXPECT_EQ(head.i64(), next);
-        const std::size_t size = 12 + static_cast<std::size_t>(head.i32());
-        EXPECT_EQ(size > 1000, next >= long_from) << next;
-        rest = rest.subspan(size);
-      }
-    }
-    EXPECT_EQ(next, end);
-  }
-
-  TieredNode tiered{TestNode::Settings{{"storage.layout", GetParam()}}};
-};
-
-INSTANTIATE_TEST_SUITE_P(Layouts, AdoptionOnBackup, testing::Values("commitlog", "partition"));
-
-TEST_P(AdoptionOnBackup, ContinuesTheLaterUploadsAfterTheirWriterHasDeletedTheOldManifest) {
-  const std::string old_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
-  upload_separately(kManifestsPerSweep);
-  ASSERT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(old_manifest); }));
-  tiered.restart();
-  upload_separately(2);
-  tiered.restart_on_backup();
-  const std::string row = R"("start_offset":10,"end_offset":30,"action":"continue")";
-  EXPECT_TRUE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), row));
-  EXPECT_EQ(tiered.partition().view().end.value, 12);
-  EXPECT_TRUE(mentions(adopt(), row));
-  tiered.append(1);
-  EXPECT_TRUE(mentions(adopt(), R"("adopted_writers":[],"uploads":[])"));
-  tiered.restart();
-  expect_history(31, 30);
-}
-
-TEST_P(AdoptionOnBackup, AnUploadOfRecordsThatTheLogHasStopsNothing) {
-  resume_uploads();
-  ASSERT_TRUE(tiered.uploads_all());
-  tiered.restart_on_backup();
-  tiered.append(2);
-  expect_history(14, 12);
-}
-
-TEST_P(AdoptionOnBackup, LocalRecordsBeyondTheLaterUploadsAreKept) {
-  resume_uploads();
-  ASSERT_TRUE(tiered.uploads_all());
-  tiered.restart_on_backup();
-  tiered.append(2);
-  EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":12,"action":"continue")"));
-  expect_history(14, 12);
-}
-
-TEST_P(AdoptionOnBackup, ASingleLaterUploadIsNotTakenForTheLeftoverOfACrash) {
-  const std::int64_t sequence = tiered.remote().manifest.sequence;
-  tiered.append(3, 20);
-  upload_separately(0);
-  ASSERT_TRUE(tiered.uploads_all());
-  ASSERT_EQ(tiered.remote().manifest.sequence, sequence + 1);
-  tiered.restart_on_backup();
-  tiered.append(4);
-  resume_uploads();
-  ASSERT_TRUE(stops());
-  EXPECT_EQ(tiered.remote().end.value, 10);
-}
-
-TEST_P(AdoptionOnBackup, AConflictChangesNothingUntilItIsDiscarded) {
-  const std::string old_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
-  upload_separately(kManifestsPerSweep);
-  ASSERT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(old_manifest); }));
-  const std::string later_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
-  tiered.restart_on_backup();
-  tiered.append(1);
-  resume_uploads();
-  ASSERT_TRUE(stops());
-  const std::vector<std::string> keys = tiered.bucket().keys(tiered.folder());
-  const RemoteResponse refusal = adopt();
-  EXPECT_TRUE(mentions(refusal, R"("start_offset":10,"end_offset":28,"action":"conflict")"));
-  EXPECT_TRUE(mentions(refusal, "`braid remote restore --from test-cluster t` on a new broker"));
-  tiered.idle();
-  EXPECT_EQ(tiered.bucket().keys(tiered.folder()), keys);
-  EXPECT_TRUE(stops());
-  EXPECT_TRUE(mentions(adopt(Discard::kConflicting), R"("end_offset":28,"action":"discard")"));
-  expect_history(13, 12);
-  EXPECT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(later_manifest); }));
-}
-
-TEST_P(AdoptionOnBackup, DiscardingAllAlsoRejectsUploadsThatWouldContinueTheLog) {
-  upload_separately(3);
-  tiered.restart_on_backup();
-  EXPECT_TRUE(mentions(adopt(Discard::kAll), R"("end_offset":15,"action":"discard")"));
-  tiered.append(5);
-  expect_history(17, 12);
-}
-
-TEST_P(AdoptionOnBackup, UploadsThatDoNotDescendFromTheCommittedOnesAreNotContinued) {
-  MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
-  std::vector<ManifestEntry> objects = tiered.objects();
-  objects.back().upload.writer = 77;
-  const Manifest head{.upload = {.sequence = 99, .writer = 77}};
-  ASSERT_TRUE(store_manifest_of(store, tiered.folder(), 0, head, objects).has_value());
-  EXPECT_TRUE(
-      mentions(adopt(), R"("start_offset":0,"end_offset":10,"action":"conflict","reason":"this cluster has up)"));
-}
-
-TEST_P(AdoptionOnBackup, ATopicWithoutAnUploadInTheBackupTakesTheLaterGeneration) {
-  tiered.create({}, "u");
-  tiered.back_up();
-  tiered.append(3, 20, "u");
-  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
-  const std::string folder = tiered.folder("u");
-  tiered.restart_on_backup();
-  EXPECT_TRUE(mentions(adopt(), R"("end_offset":3,"action":"continue")"));
-  tiered.append(1, 20, "u");
-  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
-  EXPECT_EQ(tiered.folder("u"), folder);
-  EXPECT_EQ(tiered.remote("u").end.value, 4);
-}
-
-TEST_P(AdoptionOnBackup, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {
-  const auto grow = [&] { tiered.commit(records_of_topic(topic_of(tiered.node(), "t")->id, "t", 2, {})); };
-  grow();
-  resume_uploads();
-  tiered.create({}, "kept");
-  tiered.create({}, "unwanted");
-  for (const auto& [topic, index] : {std::pair("t", 1), std::pair("kept", 0), std::pair("unwanted", 0)}) {
-    tiered.append(3, 20, topic, index);
-    ASSERT_TRUE(tiered.uploads_all(topic, index));
-  }
-  ASSERT_TRUE(tiered.uploads_all() && tiered.saves_topics());
-  const std::vector<std::string> folders{tiered.folder("kept"), tiered.folder("unwanted")};
-  tiered.restart_on_backup();
-  ASSERT_TRUE(stops());
-  const RemoteResponse refusal = adopt();
-  EXPECT_TRUE(mentions(refusal, "`braid topic alter --partitions 2 t`"));
-  EXPECT_TRUE(mentions(refusal, "run `braid remote restore --from test-cluster kept unwanted`"));
-  grow();
-  EXPECT_TRUE(mentions(run_job(tiered, {Action::kRestore, cluster_id(), {"t"}}), "cannot restore its own topics"));
-  EXPECT_TRUE(mentions(run_job(tiered, {Action::kRestore, cluster_id(), {"kept"}}), R"("status":"restored")"));
-  EXPECT_TRUE(mentions(adopt(), "run `braid remote restore --from test-cluster unwanted`"));
-  EXPECT_EQ(adopt(Discard::kConflicting).report.problems, std::vector<std::string>());
-  EXPECT_EQ(tiered.partition("t", 1).view().end.value, 3);
-  EXPECT_EQ(tiered.remote("kept").end.value, 3);
-  for (const std::string& folder : folders)
-    EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(folder).empty(); })) << folder;
-  EXPECT_TRUE(tiered.saves_topics());
-  expect_history(12, 12);
 }
 
 }  // namespace

@@ -52,7 +52,8 @@ protocol::Bytes encode_remote_request(const RemoteRequest& request) {
                                          request.replication_factor,
                                          configs,
                                          request.retry_ms,
-                                         static_cast<std::int8_t>(request.discard)};
+                                         static_cast<std::int8_t>(request.discard),
+                                         request.skips_lost};
   return protocol::encode_to_bytes(data, 0);
 }
 
@@ -70,7 +71,8 @@ protocol::Result<RemoteRequest> decode_remote_request(protocol::ByteView body) {
                         .replication_factor = data.replication_factor,
                         .retry_ms = std::clamp<std::int64_t>(data.retry_ms, 0, kRemoteJobRetryMsMax),
                         .job = data.job,
-                        .discard = static_cast<RemoteRequest::Discard>(data.discard)};
+                        .discard = static_cast<RemoteRequest::Discard>(data.discard),
+                        .skips_lost = data.skips_lost};
   request.topics.assign(data.topics.begin(), data.topics.end());
   for (const auto& each : data.configs) request.configs.emplace(each.key, each.value);
   return request;

@@ -31,6 +31,7 @@ struct RemoteRequest {
   std::int64_t retry_ms = 0;  // how long a request to the store is repeated
   protocol::Uuid job = {};
   Discard discard = Discard::kNothing;
+  bool skips_lost = false;  // a restore goes on without what is missing or damaged
 };
 
 struct RestoredOffset {

@@ -41,8 +41,9 @@ struct TopicRestore {
   std::vector<RemotePartition> states = {};
   Outcome<> outcome = {};
   bool has_begun = false;
-  std::vector<SavedRestore> entries = {};  // of this and all other attempts
-  std::vector<Outcome<>> views = {};       // in the order of the source's, once the topic exists
+  std::vector<SavedRestore> entries = {};             // of this and all other attempts
+  std::vector<std::vector<std::string>> losses = {};  // by partition
+  std::vector<Outcome<>> views = {};                  // in the order of the source's, once the topic exists
 
   bool is_pending() const { return stage == Stage::kPlanned && outcome.has_value(); }
   bool has_source(const SavedRestore& other) const {
@@ -129,10 +130,18 @@ class Restore {
   }
 
   Outcome<> plan(TopicRestore& topic) {
-    if (const TopicImage* const existing = image_->find(topic.record.name)) return recognize(topic, *existing);
+    if (const TopicImage* const existing = image_->find(topic.record.name)) {
+      TRY_DO(recognize(topic, *existing));
+      if (const std::optional<std::string> option = find_unapplied_option(job_.request, *existing, *image_))
+        report_.problems.push_back(fmt::format(
+            "topic '{}' was restored before, so {} has no effect. Alter the topic, or delete it and restore it again",
+            topic.record.name, *option));
+      return {};
+    }
     topic.wanted = plan_restored_topic(topic.source, job_.request, *image_, report_.warnings);
     TRY_DO(job_.cluster.check_topic(topic.wanted));
     topic.states.resize(static_cast<std::size_t>(topic.wanted.partition_count));
+    topic.losses.resize(topic.states.size());
     return {};
   }
 
@@ -167,7 +176,11 @@ class Restore {
     for_each_on_threads(partitions.size(), job_.threads, [&](std::size_t next) {
       const auto [number, index] = partitions[next];
       const ObjectResult<> done = has_failed[number] ? ObjectResult<>() : step(topics_[number], index);
-      if (done.has_error() && !has_failed[number].exchange(true)) topics_[number].outcome = done.error().failure();
+      if (done.has_error() && !has_failed[number].exchange(true)) {
+        Failure failure = done.error().failure();
+        if (is_object_loss(done.error())) failure.message += "; --skip-lost restores the rest";
+        topics_[number].outcome = std::move(failure);
+      }
       ++job_.progress.partitions_done;
     });
   }
@@ -177,11 +190,22 @@ class Restore {
     state.index = index;
     const std::string folder = topic.source.folder(index);
     if (folder.empty()) return {};
-    TRY(state, load_partition_state(job_.store, folder, index));
-    if (state.manifest.empty()) {
-      TRY(const bool has_objects, has_any_object(job_.store, folder));
-      if (has_objects) ++unlisted_partitions_;
-    }
+    ObjectResult<RemotePartition> loaded = load_source_partition(job_.store, topic.source, index);
+    if (loaded.has_error()) return skip_partition(topic, index, loaded.error());
+    state = *std::move(loaded);
+    if (!state.manifest.empty()) return {};
+    TRY(const bool has_objects, has_any_object(job_.store, folder));
+    if (has_objects)
+      topic.losses[static_cast<std::size_t>(index)].emplace_back(
+          "it has objects but no manifest, and begins empty; its first upload was not finished");
+    return {};
+  }
+
+  /// Returns the error, unless the request accepts the loss.
+  ObjectResult<> skip_partition(TopicRestore& topic, std::int32_t index, const ObjectError& error) const {
+    if (!job_.request.skips_lost || !is_object_loss(error)) return error;
+    topic.states[static_cast<std::size_t>(index)] = {.index = index};
+    topic.losses[static_cast<std::size_t>(index)].push_back("it begins empty: " + error.message);
     return {};
   }
 
@@ -211,10 +235,13 @@ class Restore {
   ObjectResult<> copy(TopicRestore& topic, std::int32_t index) {
     RemotePartition& state = topic.states[static_cast<std::size_t>(index)];
     if (state.manifest.empty()) return {};
-    const RemotePartitionCopy wanted{topic.source.folder(index),
-                                     partition_folder(journal_.folder_of(topic.record), index), index,
-                                     job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads)};
-    TRY(state, copy_partition(job_.store, wanted, large_copies_, job_.progress));
+    const RemotePartitionCopy wanted{
+        topic.source.folder(index), partition_folder(journal_.folder_of(topic.record), index), index,
+        job_.threads / std::clamp<std::size_t>(partitions_with_objects_, 1, job_.threads),
+        job_.request.skips_lost ? &topic.losses[static_cast<std::size_t>(index)] : nullptr};
+    ObjectResult<RemotePartition> copied = copy_partition(job_.store, wanted, large_copies_, job_.progress);
+    if (copied.has_error()) return skip_partition(topic, index, copied.error());
+    state = *std::move(copied);
     if (state.manifest.empty())
       return object_error(ObjectErrorCause::kNotFound, "list", wanted.from, "the source has deleted the partition");
     return {};
@@ -287,11 +314,9 @@ class Restore {
     row["status"] = topic.status();
     report_.table("topics").push_back(std::move(row));
     add_partition_rows(name, topic.record.partitions, report_.table("partitions"));
-    if (const std::size_t count = unlisted_partitions_.exchange(0); count > 0)
-      report_.warnings.push_back(fmt::format(
-          "{} partitions have objects but no manifest, and begin empty. Their first upload was not finished, or their "
-          "manifests are lost",
-          count));
+    for (std::size_t index = 0; index < topic.losses.size(); ++index)
+      for (const std::string& loss : topic.losses[index])
+        report_.warnings.push_back(fmt::format("{}-{}: {}", name, index, loss));
   }
 
   const RemoteJob& job_;
@@ -301,7 +326,6 @@ class Restore {
   std::vector<TopicRestore> topics_;
   std::map<protocol::Uuid, OffsetTarget> targets_;
   std::atomic<std::size_t> partitions_with_objects_{0};
-  std::atomic<std::size_t> unlisted_partitions_{0};
   LargeCopies large_copies_{kLargeCopiesMax};
   RemoteReport report_;
 };

@@ -53,7 +53,9 @@ OwnConfigs restored_configs(const SourceTopic& source, const MetadataImage& imag
 
 std::string SourceTopic::folder(std::int32_t partition) const {
   if (topic->generation.unset()) return {};
-  return partition_folder(generation_folder(catalog->saved.cluster_id, topic->id, topic->generation), partition);
+  const std::string& cluster_id = catalog->saved.cluster_id;
+  std::string folder = generation_folder(cluster_id, topic->id, topic->generation);
+  return partition_folder(folder.replace(0, cluster_folder(cluster_id).size(), catalog->cluster_folder), partition);
 }
 
 Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog>& catalogs,
@@ -97,6 +99,17 @@ NewTopic plan_restored_topic(const SourceTopic& source, const RemoteRequest& req
   return topic;
 }
 
+std::optional<std::string> find_unapplied_option(const RemoteRequest& request, const TopicImage& existing,
+                                                 const MetadataImage& image) {
+  for (const auto& [key, value] : request.configs) {
+    const auto own = existing.configs.find(key);
+    if (own == existing.configs.end() || own->second != trimmed(value)) return "--config " + excerpt(key);
+  }
+  const auto factor = static_cast<std::int64_t>(replication_factor_of(image, existing));
+  if (request.replication_factor > 0 && request.replication_factor != factor) return "--replication-factor";
+  return std::nullopt;
+}
+
 void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePartition>& states,
                               const MetadataImage& image, std::int64_t now_ms, std::vector<std::string>& warnings) {
   const std::int64_t retention_ms = parse_integer(restored_value(topic, "retention.ms", image)).value_or(-1);
@@ -106,12 +119,13 @@ void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePar
   if (std::ranges::any_of(states, has_expired))
     warnings.push_back(fmt::format(
         "topic '{}' has records older than its retention.ms of {}, which this cluster deletes from the copy. To keep "
-        "them, restore the topic with --config retention.ms=-1",
+        "them, restore the topic with --config retention.ms=-1, after deleting it here if it exists",
         topic.name, retention_ms));
   for (const RemotePartition& state : states) {
     if (state.gap_end > state.start)
-      warnings.push_back(fmt::format("{}-{} lacks records below offset {}, which the source had lost", topic.name,
-                                     state.index, state.gap_end.value));
+      warnings.push_back(
+          fmt::format("{}-{} lacks records below offset {}, and its consumers stop there until those below are deleted",
+                      topic.name, state.index, state.gap_end.value));
     if (state.spanning.size() >= kSpanningInMetadataMax)
       warnings.push_back(fmt::format("{}-{} ends inside many transactions, and only {} of them get their markers",
                                      topic.name, state.index, kSpanningInMetadataMax));

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,10 @@ Outcome<std::vector<SourceTopic>> select_source_topics(const std::vector<Catalog
 /// delete its records.
 NewTopic plan_restored_topic(const SourceTopic& source, const RemoteRequest& request, const MetadataImage& image,
                              std::vector<std::string>& warnings);
+
+/// An option of the request that a topic from an earlier restore does not have.
+std::optional<std::string> find_unapplied_option(const RemoteRequest& request, const TopicImage& existing,
+                                                 const MetadataImage& image);
 
 /// Says what is missing from, or will soon be deleted from, a topic that begins with these states.
 void warn_of_restored_records(const NewTopic& topic, const std::vector<RemotePartition>& states,

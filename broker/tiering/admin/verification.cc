@@ -20,6 +20,7 @@ struct PartitionCheck {
   std::string folder = {};
   FindManifest find = {};
   storage::Offset start = {};  // the committed one, if it is known
+  bool had_uploads = false;
   std::int64_t objects = 0;
   std::int64_t bytes = 0;
   std::vector<std::string> problems = {};
@@ -71,8 +72,12 @@ Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteR
   for (const SourceTopic& source : topics) {
     for (std::int32_t index = 0; !source.topic->generation.unset() && index < source.topic->partition_count; ++index) {
       const std::string folder = source.folder(index);
-      plan.partitions.push_back({plan.topics.size(), fmt::format("{}-{}", source.topic->name, index), folder,
-                                 newest_manifest(job.store, folder)});
+      plan.partitions.push_back({plan.topics.size(),
+                                 fmt::format("{}-{}", source.topic->name, index),
+                                 folder,
+                                 newest_manifest(job.store, folder),
+                                 {},
+                                 source.topic->has_uploads(index)});
     }
     plan.topics.push_back(source.topic->name);
   }
@@ -118,6 +123,7 @@ void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck&
     has_manifest = true;
     return verify_listed_objects(job, tree, threads, intact, check);
   });
+  if (verified.has_value() && !has_manifest && check.had_uploads) verified = lost_manifests_error(check.folder);
   if (verified.has_value() && !has_manifest) {
     const ObjectResult<bool> has_objects = has_any_object(job.store, check.folder);
     if (has_objects.has_error()) verified = has_objects.error();

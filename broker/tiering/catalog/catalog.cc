@@ -70,7 +70,7 @@ ObjectResult<std::vector<Catalog>> load_catalogs_once(ObjectStore& store, const 
   for (const CatalogFile& topics : newest) {
     if (topics.section != kTopicsSection) continue;
     TRY(SavedTopics saved, load_saved_topics(store, topics.key));
-    catalogs.push_back({topics.store_folder, topics.upload.time_ms, std::move(saved)});
+    catalogs.push_back({cluster, topics.store_folder, topics.upload.time_ms, std::move(saved)});
     for (const CatalogFile& file : newest) {
       if (parts == CatalogParts::kTopics || file.section == kTopicsSection || file.store_folder != topics.store_folder)
         continue;

@@ -51,6 +51,7 @@ ObjectResult<> save_catalog_sections(ObjectStore& store, const std::string& fold
                                      const std::vector<CatalogSection>& sections);
 
 struct Catalog {
+  std::string cluster_folder = {};  // where it was found, which differs from the saved id's if the folder was renamed
   std::string store_folder = {};
   std::int64_t saved_ms = 0;  // when the topics were saved
   SavedTopics saved = {};

@@ -1,5 +1,6 @@
 #include "broker/tiering/catalog/catalog_format.h"
 
+#include <algorithm>
 #include <deque>
 
 #include "broker/config/value.h"
@@ -47,6 +48,10 @@ bool decode_catalog_file(std::uint32_t magic, protocol::ByteView bytes, protocol
 
 }  // namespace
 
+bool SavedTopic::has_uploads(std::int32_t partition) const {
+  return std::ranges::binary_search(uploaded_partitions, partition);
+}
+
 std::string SavedTopic::view_source() const {
   const auto found = configs.find("view.source");
   return found == configs.end() ? std::string() : std::string(trimmed(found->second));
@@ -63,7 +68,8 @@ protocol::Bytes encode_saved_topics(const SavedTopics& saved) {
   for (const SavedTopic& topic : saved.topics) {
     auto& own = configs.emplace_back();
     for (const auto& [key, value] : topic.configs) own.push_back({key, value});
-    topics.push_back({topic.id, topic.name, topic.generation, topic.partition_count, topic.replication_factor, own});
+    topics.push_back({topic.id, topic.name, topic.generation, topic.partition_count, topic.replication_factor, own,
+                      topic.uploaded_partitions});
   }
   return encode_catalog_file(kSavedTopicsMagic, Data{saved.cluster_id, saved.producer_id_floor, defaults, topics});
 }
@@ -79,6 +85,8 @@ std::optional<SavedTopics> decode_saved_topics(protocol::ByteView bytes) {
     saved.topics.push_back(
         {each.id, std::string(each.name), each.generation, each.partition_count, each.replication_factor});
     for (const auto& own : each.configs) saved.topics.back().configs.emplace(own.key, own.value);
+    saved.topics.back().uploaded_partitions.assign(each.uploaded_partitions.begin(), each.uploaded_partitions.end());
+    if (!std::ranges::is_sorted(saved.topics.back().uploaded_partitions)) return std::nullopt;
   }
   return saved;
 }

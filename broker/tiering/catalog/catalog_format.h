@@ -21,7 +21,9 @@ struct SavedTopic {
   std::int32_t partition_count = 1;
   std::int16_t replication_factor = 1;
   OwnConfigs configs = {};
+  std::vector<std::int32_t> uploaded_partitions = {};  // those that must have a manifest, in ascending order
 
+  bool has_uploads(std::int32_t partition) const;
   /// Empty unless it is a view.
   std::string view_source() const;
   bool operator==(const SavedTopic&) const = default;

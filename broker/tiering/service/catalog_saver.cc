@@ -37,6 +37,9 @@ SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& stat
       saved.topics.push_back(
           {topic->id, topic->name, remote != nullptr ? remote->generation : protocol::Uuid{}, topic->partition_count,
            static_cast<std::int16_t>(replication_factor_of(image, image.stored_topic(*topic))), topic->configs});
+      if (remote == nullptr) continue;
+      for (const auto& partition : remote->partitions)
+        if (!partition->manifest.empty()) saved.topics.back().uploaded_partitions.push_back(partition->index);
     }
   }
   return saved;

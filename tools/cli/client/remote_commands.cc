@@ -203,7 +203,8 @@ Outcome<RemoteReport> run_restore_job(ClientSession& session, const RemoteReques
   if (std::ranges::any_of(report.groups, &RestoredGroup::is_share))
     report.warnings.emplace_back(
         "share groups get only their start offsets, so they deliver all later records again, with new delivery counts");
-  report.warnings.emplace_back("the source's objects stay in the bucket, and the restored topics do not need them");
+  if (report.problems.empty() && !request.skips_lost && !request.is_dry_run)
+    report.warnings.emplace_back("the source's objects stay in the bucket, and the restored topics do not need them");
   return report;
 }
 

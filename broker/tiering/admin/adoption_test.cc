@@ -1,0 +1,228 @@
+// `braid remote adopt` on a node that runs on a backup of its data directory.
+#include <gtest/gtest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/tiering_records.h"
+#include "broker/testing/remote_jobs.h"
+#include "broker/tiering/admin/stored_partition.h"
+#include "broker/tiering/rules/limits.h"
+#include "broker/tiering/service/tiering.h"
+#include "broker/tiering/service/tiering_status.h"
+#include "protocol/wire/reader.h"
+
+namespace braid::broker::adoption_test {
+namespace {
+
+using Action = RemoteRequest::Action;
+
+/// A broker whose topic t has the offsets [0, 10) in the bucket, and [10, 12) only in its log, when it is backed up.
+class AdoptionOnBackup : public testing::TestWithParam<const char*> {
+ protected:
+  using Discard = RemoteRequest::Discard;
+
+  void SetUp() override {
+    tiered.create({{"local.retention.bytes", "0"}});
+    tiered.append(10, 20);
+    ASSERT_TRUE(tiered.uploads_all());
+    pause_uploads();
+    tiered.append(2, 20);
+    ASSERT_TRUE(tiered.saves_topics());
+    tiered.back_up();
+  }
+
+  void pause_uploads() {
+    ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "3600000"}, {"local.retention.bytes", "-2"}}).ok());
+  }
+  void resume_uploads() { ASSERT_TRUE(tiered.alter({{"remote.upload.ms", "0"}, {"local.retention.bytes", "0"}}).ok()); }
+  void upload_separately(std::int64_t count) {
+    resume_uploads();
+    for (std::int64_t each = 0; each < count; ++each) {
+      tiered.append(1, 20);
+      ASSERT_TRUE(tiered.uploads_all());
+    }
+  }
+  bool stops() {
+    return tiered.eventually([&] { return tiered.node().node().tiering.status().foreign_writers > 0; });
+  }
+  RemoteResponse adopt(Discard discard = Discard::kNothing) {
+    return run_job(tiered, {.action = Action::kAdopt, .discard = discard});
+  }
+  std::string cluster_id() { return tiered.node().node().metadata.state().cluster_id(); }
+
+  /// Uploads the rest. The bucket then holds one intact batch for each offset, and those from `long_from` on are long.
+  void expect_history(std::int64_t end, std::int64_t long_from) {
+    resume_uploads();
+    ASSERT_TRUE(tiered.uploads_all());
+    EXPECT_EQ(tiered.node().node().tiering.status().foreign_writers, 0U);
+    EXPECT_EQ(run_job(tiered, {Action::kVerify}).report.problems, std::vector<std::string>());
+    EXPECT_TRUE(mentions(run_job(tiered, {Action::kList, cluster_id(), {"t"}}),
+                         R"("start_offset":0,"end_offset":)" + std::to_string(end) + ","));
+    std::int64_t next = 0;
+    for (const ManifestEntry& object : tiered.objects()) {
+      const protocol::Bytes content = *tiered.bucket().find(key_in_folder(tiered.folder(), object.name()));
+      for (auto rest = protocol::ByteView(content).first(static_cast<std::size_t>(object.bytes)); !rest.empty();
+           ++next) {
+        protocol::Reader head(rest);
+        EXPECT_EQ(head.i64(), next);
+        const std::size_t size = 12 + static_cast<std::size_t>(head.i32());
+        EXPECT_EQ(size > 1000, next >= long_from) << next;
+        rest = rest.subspan(size);
+      }
+    }
+    EXPECT_EQ(next, end);
+  }
+
+  TieredNode tiered{TestNode::Settings{{"storage.layout", GetParam()}}};
+};
+
+INSTANTIATE_TEST_SUITE_P(Layouts, AdoptionOnBackup, testing::Values("commitlog", "partition"));
+
+TEST_P(AdoptionOnBackup, ContinuesTheLaterUploadsAfterTheirWriterHasDeletedTheOldManifest) {
+  const std::string old_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
+  upload_separately(kManifestsPerSweep);
+  ASSERT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(old_manifest); }));
+  tiered.restart();
+  upload_separately(2);
+  tiered.restart_on_backup();
+  const std::string row = R"("start_offset":10,"end_offset":30,"action":"continue")";
+  EXPECT_TRUE(mentions(run_job(tiered, {.action = Action::kAdopt, .is_dry_run = true}), row));
+  EXPECT_EQ(tiered.partition().view().end.value, 12);
+  EXPECT_TRUE(mentions(adopt(), row));
+  tiered.append(1);
+  EXPECT_TRUE(mentions(adopt(), R"("adopted_writers":[],"uploads":[])"));
+  tiered.restart();
+  expect_history(31, 30);
+}
+
+TEST_P(AdoptionOnBackup, AShorterRetentionThanTheLaterOneIsAConflict) {
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "999999"}}).ok());
+  tiered.back_up();
+  tiered.restart();
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "-1"}}).ok());
+  ASSERT_TRUE(tiered.saves_topics());
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  EXPECT_TRUE(mentions(adopt(), "run `braid topic alter --config retention.bytes=-1 t`"));
+  EXPECT_TRUE(stops());
+  ASSERT_TRUE(tiered.alter({{"retention.bytes", "-1"}}).ok());
+  EXPECT_EQ(adopt().report.problems, std::vector<std::string>());
+}
+
+TEST_P(AdoptionOnBackup, AnUploadOfRecordsThatTheLogHasStopsNothing) {
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  tiered.restart_on_backup();
+  tiered.append(2);
+  expect_history(14, 12);
+}
+
+TEST_P(AdoptionOnBackup, LocalRecordsBeyondTheLaterUploadsAreKept) {
+  resume_uploads();
+  ASSERT_TRUE(tiered.uploads_all());
+  tiered.restart_on_backup();
+  tiered.append(2);
+  EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":12,"action":"continue")"));
+  expect_history(14, 12);
+}
+
+TEST_P(AdoptionOnBackup, ASingleLaterUploadIsNotTakenForTheLeftoverOfACrash) {
+  const std::int64_t sequence = tiered.remote().manifest.sequence;
+  tiered.append(3, 20);
+  upload_separately(0);
+  ASSERT_TRUE(tiered.uploads_all());
+  ASSERT_EQ(tiered.remote().manifest.sequence, sequence + 1);
+  tiered.restart_on_backup();
+  tiered.append(4);
+  resume_uploads();
+  ASSERT_TRUE(stops());
+  EXPECT_EQ(tiered.remote().end.value, 10);
+}
+
+TEST_P(AdoptionOnBackup, AConflictChangesNothingUntilItIsDiscarded) {
+  const std::string old_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
+  upload_separately(kManifestsPerSweep);
+  ASSERT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(old_manifest); }));
+  const std::string later_manifest = manifest_key(tiered.folder(), tiered.remote().manifest);
+  tiered.restart_on_backup();
+  tiered.append(1);
+  resume_uploads();
+  ASSERT_TRUE(stops());
+  const std::vector<std::string> keys = tiered.bucket().keys(tiered.folder());
+  const RemoteResponse refusal = adopt();
+  EXPECT_TRUE(mentions(refusal, R"("start_offset":10,"end_offset":28,"action":"conflict")"));
+  EXPECT_TRUE(mentions(refusal, "`braid remote restore --from test-cluster t` on a new broker"));
+  tiered.idle();
+  EXPECT_EQ(tiered.bucket().keys(tiered.folder()), keys);
+  EXPECT_TRUE(stops());
+  EXPECT_TRUE(mentions(adopt(Discard::kConflicting), R"("end_offset":28,"action":"discard")"));
+  expect_history(13, 12);
+  EXPECT_TRUE(tiered.eventually([&] { return !tiered.bucket().find(later_manifest); }));
+}
+
+TEST_P(AdoptionOnBackup, DiscardingAllAlsoRejectsUploadsThatWouldContinueTheLog) {
+  upload_separately(3);
+  tiered.restart_on_backup();
+  EXPECT_TRUE(mentions(adopt(Discard::kAll), R"("end_offset":15,"action":"discard")"));
+  tiered.append(5);
+  expect_history(17, 12);
+}
+
+TEST_P(AdoptionOnBackup, UploadsThatDoNotDescendFromTheCommittedOnesAreNotContinued) {
+  MemoryObjectStore store(std::shared_ptr<MemoryBucket>(std::shared_ptr<void>(), &tiered.bucket()));
+  std::vector<ManifestEntry> objects = tiered.objects();
+  objects.back().upload.writer = 77;
+  const Manifest head{.upload = {.sequence = 99, .writer = 77}};
+  ASSERT_TRUE(store_manifest_of(store, tiered.folder(), 0, head, objects).has_value());
+  EXPECT_TRUE(
+      mentions(adopt(), R"("start_offset":0,"end_offset":10,"action":"conflict","reason":"this cluster has up)"));
+}
+
+TEST_P(AdoptionOnBackup, ATopicWithoutAnUploadInTheBackupTakesTheLaterGeneration) {
+  tiered.create({}, "u");
+  tiered.back_up();
+  tiered.append(3, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  const std::string folder = tiered.folder("u");
+  tiered.restart_on_backup();
+  EXPECT_TRUE(mentions(adopt(), R"("end_offset":3,"action":"continue")"));
+  tiered.append(1, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  EXPECT_EQ(tiered.folder("u"), folder);
+  EXPECT_EQ(tiered.remote("u").end.value, 4);
+}
+
+TEST_P(AdoptionOnBackup, LaterTopicsAndPartitionsAreNamedAndCanBeKept) {
+  const auto grow = [&] { tiered.commit(records_of_topic(topic_of(tiered.node(), "t")->id, "t", 2, {})); };
+  grow();
+  resume_uploads();
+  tiered.create({}, "kept");
+  tiered.create({}, "unwanted");
+  for (const auto& [topic, index] : {std::pair("t", 1), std::pair("kept", 0), std::pair("unwanted", 0)}) {
+    tiered.append(3, 20, topic, index);
+    ASSERT_TRUE(tiered.uploads_all(topic, index));
+  }
+  ASSERT_TRUE(tiered.uploads_all() && tiered.saves_topics());
+  const std::vector<std::string> folders{tiered.folder("kept"), tiered.folder("unwanted")};
+  tiered.restart_on_backup();
+  ASSERT_TRUE(stops());
+  const RemoteResponse refusal = adopt();
+  EXPECT_TRUE(mentions(refusal, "`braid topic alter --partitions 2 t`"));
+  EXPECT_TRUE(mentions(refusal, "run `braid remote restore --from test-cluster kept unwanted`"));
+  grow();
+  EXPECT_TRUE(mentions(run_job(tiered, {Action::kRestore, cluster_id(), {"t"}}), "cannot restore its own topics"));
+  EXPECT_TRUE(mentions(run_job(tiered, {Action::kRestore, cluster_id(), {"kept"}}), R"("status":"restored")"));
+  EXPECT_TRUE(mentions(adopt(), "run `braid remote restore --from test-cluster unwanted`"));
+  EXPECT_EQ(adopt(Discard::kConflicting).report.problems, std::vector<std::string>());
+  EXPECT_EQ(tiered.partition("t", 1).view().end.value, 3);
+  EXPECT_EQ(tiered.remote("kept").end.value, 3);
+  for (const std::string& folder : folders)
+    EXPECT_TRUE(tiered.eventually([&] { return tiered.bucket().keys(folder).empty(); })) << folder;
+  EXPECT_TRUE(tiered.saves_topics());
+  expect_history(12, 12);
+}
+
+}  // namespace
+}  // namespace braid::broker::adoption_test
