@@ -167,7 +167,7 @@ TEST(RemoteFetch, LocalPartitionsAndShutdownDoNotWaitForAStalledStore) {  // fau
 }
 
 TEST(RemoteFetch, AnOutageGivesEmptyResponsesAndItsEndWakesTheFetch) {
-  ManualTiering log({{"remote.fetch.max.wait.ms", "20"}});
+  ManualTiering log(TestNode::Settings{{"remote.fetch.max.wait.ms", "20"}});
   append_singly(log, 3);
   log.move_all({.end = 2});
   for (const ObjectErrorCause cause : {ObjectErrorCause::kUnavailable, ObjectErrorCause::kCredentials}) {
@@ -186,7 +186,7 @@ TEST(RemoteFetch, AnOutageGivesEmptyResponsesAndItsEndWakesTheFetch) {
 }
 
 TEST(RemoteFetch, ASessionKeepsAPartitionThatAnOutageHasLeftEmpty) {
-  ManualTiering log({{"remote.fetch.max.wait.ms", "5"}});
+  ManualTiering log(TestNode::Settings{{"remote.fetch.max.wait.ms", "5"}});
   append_singly(log, 2);
   log.move_all({});
   log.bucket().begin_outage();
@@ -244,7 +244,7 @@ TEST(RemoteFetch, AShareGroupWaitsOutAnOutageAndContinuesAfterGaps) {  // fault 
 
 TEST(RemoteFetch, NoKindOfAwaitedLoadHasToWaitForAllOthers) {
   using Kind = RemoteLoader::Kind;
-  ManualTiering log({{"remote.log.reader.threads", "1"}});
+  ManualTiering log(TestNode::Settings{{"remote.log.reader.threads", "1"}});
   Node& node = log.node().node();
   std::string order;  // the only thread writes it
   RemoteLoader loader(node.registry, std::make_shared<MemoryObjectStore>(), 1 << 20,

@@ -139,7 +139,7 @@ TEST(RemoteLookup, EpochsThatEndedInTheBucketAreKnown) {
 }
 
 TEST(RemoteLookup, AnEpochInAStalledBucketDoesNotHoldUpTheConnection) {
-  ManualTiering log({{"remote.list.offsets.request.timeout.ms", "600000"}});
+  ManualTiering log(TestNode::Settings{{"remote.list.offsets.request.timeout.ms", "600000"}});
   for (const std::int32_t epoch : {0, 1, 2}) {
     log.begin_epoch(epoch);
     log.append({1});
@@ -199,7 +199,7 @@ class TieredReadModel {
     log_.bucket().set_fault_plan([faults = std::mt19937(seed), own = std::this_thread::get_id()](
                                      ObjectCall call, const std::string& /*key*/) mutable {
       if (call != ObjectCall::kGet || std::this_thread::get_id() == own) return ObjectFault::kNone;
-      const unsigned draw = faults() % 20;
+      const auto draw = faults() % 20;
       return draw < 2 ? ObjectFault::kUnavailable : draw == 2 ? ObjectFault::kDamage : ObjectFault::kNone;
     });
   }
