@@ -21,8 +21,8 @@ def tiering_settings(bucket: pathlib.Path, interval_ms: int = 20) -> dict[str, o
 
 
 def bucket_files(bucket: pathlib.Path) -> list[pathlib.Path]:
-    """Without the store's temporary files."""
-    return [pathlib.Path(folder, name) for folder, _, names in os.walk(bucket) for name in names if not name.startswith(".")]
+    """Without the incomplete files, which a killed broker leaves for some hours."""
+    return [pathlib.Path(folder, name) for folder, _, names in os.walk(bucket) if os.path.basename(folder) != ".incomplete" for name in names]
 
 
 def await_remote_only(port: int, topic: str, index: int = 0) -> None:

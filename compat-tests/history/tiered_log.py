@@ -67,4 +67,7 @@ class TieredLog:
         assert any(path.suffix == ".records" for path in bucket_files(self._bucket)), "nothing was uploaded"
         self._session.call(None, "delete_topics", 3, topic_names=list(TOPICS), timeout_ms=60_000)
         self._session.close()
-        eventually(lambda: not bucket_files(self._bucket), "the bucket to be empty")
+        try:
+            eventually(lambda: not bucket_files(self._bucket), "the bucket to be empty")
+        finally:
+            print("left in the bucket:", [str(path.relative_to(self._bucket)) for path in self._bucket.rglob("*") if path.is_file()][:20])
