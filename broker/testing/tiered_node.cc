@@ -148,7 +148,10 @@ bool TieredNode::eventually(const std::function<bool()>& condition) {
   const protocol::Clock& clock = node().node().clock;
   const protocol::Instant deadline = clock.now() + std::chrono::minutes(1);
   bool holds = false;
-  node().run_until([&] { return (holds = condition()) || clock.now() > deadline; });
+  node().run_until([&] {
+    holds = condition();
+    return holds || clock.now() > deadline;
+  });
   return holds;
 }
 

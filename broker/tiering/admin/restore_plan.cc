@@ -105,7 +105,7 @@ std::optional<std::string> find_unapplied_option(const RemoteRequest& request, c
     const auto own = existing.configs.find(key);
     if (own == existing.configs.end() || own->second != trimmed(value)) return "--config " + excerpt(key);
   }
-  const auto factor = static_cast<std::int64_t>(replication_factor_of(image, existing));
+  const std::int64_t factor = replication_factor_of(image, existing);
   if (request.replication_factor > 0 && request.replication_factor != factor) return "--replication-factor";
   return std::nullopt;
 }

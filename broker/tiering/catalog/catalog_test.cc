@@ -83,7 +83,7 @@ TEST_F(CatalogTest, EveryDamagedOrShortenedFileIsRefused) {
 TEST_F(CatalogTest, ASectionNeverGoesBackThroughFaultsAndABackwardClock) {
   save_topics("t", 1);
   ASSERT_TRUE(save(offsets_section(0, 0)).has_value());
-  std::mt19937 random(47);
+  std::mt19937 random(47);  // NOLINT(bugprone-random-generator-seed): the test is deterministic
   std::int64_t confirmed = 0;
   for (std::int64_t offset = 1; offset < 500; ++offset) {
     store.bucket().set_fault_plan([&](ObjectCall /*call*/, const std::string& /*key*/) {

@@ -25,8 +25,8 @@ CachedRange* RangeCache::find(std::string_view name, storage::Offset offset) {
 
 CachedRange& RangeCache::add(std::string name, storage::BatchOffsets offsets, std::size_t bytes,
                              protocol::Instant now) {
-  const auto added =
-      entries_.emplace(std::piecewise_construct, std::forward_as_tuple(std::move(name), offsets.end), std::tuple());
+  Entries::key_type key(std::move(name), offsets.end);
+  const auto added = entries_.emplace(std::piecewise_construct, std::forward_as_tuple(std::move(key)), std::tuple());
   CachedRange& entry = added->second;
   entry.name = added->first.first;
   entry.content = {offsets.base, offsets.end};

@@ -122,8 +122,8 @@ TEST(RemoteLookup, EpochsThatEndedInTheBucketAreKnown) {
     for (int each = 0; each < 3; ++each) log.append({std::int64_t{10} * epoch});
   }
   const auto all_ends = [&] {
-    std::vector<EpochAndEnd> ends;
-    for (std::int32_t epoch = 0; epoch < 10; ++epoch) ends.push_back(epoch_end(log.node(), epoch));
+    std::vector<EpochAndEnd> ends(10);
+    std::ranges::generate(ends, [&, epoch = 0]() mutable { return epoch_end(log.node(), epoch++); });
     return ends;
   };
   const std::vector<EpochAndEnd> expected = {{0, 3}, {0, 3},  {2, 6},  {3, 9},  {3, 9},

@@ -30,9 +30,11 @@ class ObjectStoreContract : public testing::TestWithParam<std::string> {
   void SetUp() override {
     Outcome<std::shared_ptr<ObjectStore>> opened = std::make_shared<MemoryObjectStore>();
     if (GetParam() == "directory") opened = open_url("file://" + directory.path());
-    if (GetParam() == "configured")
-      opened =
-          open_object_store(load_config({load_config_file(std::getenv("BRAID_OBJECT_STORE")).entries, {}, {}}).config);
+    if (GetParam() == "configured") {
+      const char* const path = std::getenv("BRAID_OBJECT_STORE");
+      if (path == nullptr) FAIL() << "BRAID_OBJECT_STORE is not set";
+      opened = open_object_store(load_config({load_config_file(path).entries, {}, {}}).config);
+    }
     ASSERT_TRUE(opened.has_value()) << opened.error().message;
     store = *opened;
     ASSERT_NE(store, nullptr);

@@ -38,7 +38,7 @@ bool is_aws_word(std::string_view text, std::string_view punctuation) {
 
 std::optional<boost::asio::ip::address> literal_address_of(const HttpUrl& url) {
   boost::system::error_code is_name;
-  const boost::asio::ip::address address = boost::asio::ip::make_address(url.address.host, is_name);
+  boost::asio::ip::address address = boost::asio::ip::make_address(url.address.host, is_name);
   if (is_name) return std::nullopt;
   return address;
 }
@@ -87,7 +87,7 @@ class S3SettingsReader {
   /// Returns the bucket.
   Outcome<std::string> read_url() {
     std::string_view path = config_.text(kS3UrlKey).substr(std::string_view("s3://").size());
-    const std::string bucket(path.substr(0, path.find('/')));
+    std::string bucket(path.substr(0, path.find('/')));
     if (!is_aws_word(bucket, "-_.") || bucket.starts_with('.'))
       return problem(kS3UrlKey,
                      "must be s3://BUCKET or s3://BUCKET/PREFIX; a host belongs in remote.storage.s3.endpoint");
