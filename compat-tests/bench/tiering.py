@@ -37,6 +37,7 @@ IDLE_SETTLING_SECONDS = 15  # the uploads' commits and deletions end within it
 def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add_names(parser, "--cases", CASES)
     parser.add_argument("--server", choices=SERVERS, default="versitygw", help="the S3 server (default: %(default)s)")
+    parser.add_argument("--bucket-in", type=pathlib.Path, help="a folder for the server's files; by default they share the broker's disk and delay its fsyncs")
     arguments.add(parser, "--seconds", arguments.positive, 20, "of each round of write and idle")
     arguments.add(parser, "--object-mib", arguments.count, 64, "remote.upload.bytes")
     arguments.add(parser, "--mib", arguments.count, 2048, "the size of the replay")
@@ -53,7 +54,7 @@ def download(options: argparse.Namespace) -> None:
 
 @contextlib.contextmanager
 def s3_server(run: Run) -> Iterator[s3_servers.S3Server]:
-    with tempfile.TemporaryDirectory(dir=run.lab.folder) as folder:
+    with tempfile.TemporaryDirectory(dir=run.options.bucket_in or run.lab.folder) as folder:
         server = SERVERS[run.options.server](pathlib.Path(folder, "s3"))
         with contextlib.closing(server):
             server.start()
@@ -142,6 +143,8 @@ def replica(run: Run) -> None:
         topic = stack.enter_context(Backlog(cluster, options.remote_mib + options.local_mib, f"--partitions 1 {tiered(run, options.local_mib)}")).topic
         wait_until(lambda: local_mib(topic) <= 1.5 * options.local_mib + options.object_mib, "the upload", driver.seconds_for(options.remote_mib), 0.5)
         run.settle()
+        if local_mib(topic) < options.local_mib / 2:
+            raise Failed("the broker has dropped its local records, as it does on a disk that is more than 80 % full")
         control = stack.enter_context(Backlog(cluster, max(round(local_mib(topic)), 1), "--partitions 1")).topic
         for name, each in run.rounds("replica", {"tiered": topic, UNTIERED: control}):
             table = run.results.table("a new replica", UNTIERED)
