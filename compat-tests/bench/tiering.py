@@ -81,7 +81,8 @@ def special_offsets(target: Deployment, topic: str, partitions: int, timestamp: 
 
 def write(run: Run) -> None:
     shape, seconds, uploaded = "--durable --no-verify --partitions 4", run.options.seconds, "kafka_server_brokertopicmetrics_remotecopybytes_total"
-    with s3_server(run) as server, tiering_broker(run, server.url) as target:
+    # By default, a new topic's first upload waits up to ten seconds for a commit.
+    with s3_server(run) as server, tiering_broker(run, server.url, {"remote.log.manager.task.interval.ms": 1000}) as target:
         rate = driver.bench(target, shape, min(seconds, 5))["produced"]["records_per_second"] / 2
         table = run.results.table("writes at half the maximum rate", UNTIERED)
         for name, configs in run.rounds("write", {"tiered": tiered(run), UNTIERED: ""}):
