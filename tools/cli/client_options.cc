@@ -320,6 +320,7 @@ void describe_remote_adopt(CLI::App& command, RemoteRequest& request) {
   command.footer(
       "A single broker that runs on a backup continues its later uploads. Without --discard, a conflict changes "
       "nothing.\n"
+      "--discard also accepts a shorter retention than the bucket's, and a store that lacks the remote records.\n"
       "First stop any copy of the cluster, or give it another remote.storage.url.");
 }
 

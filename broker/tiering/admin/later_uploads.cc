@@ -114,7 +114,7 @@ ObjectResult<> survey_later_uploads(const RemoteJob& job, const MetadataImage& i
     return {};
   }
   if (ObjectResult<> examined = examine_later_manifest(job, image, uploads); examined.has_error()) {
-    if (!examined.error().not_found() && examined.error().cause != ObjectErrorCause::kDamaged) return examined;
+    if (!is_object_loss(examined.error())) return examined;
     uploads.reason = examined.error().message;
   }
   if (uploads.relation == UploadRelation::kContinues && !uploads.reason.empty())

@@ -20,11 +20,6 @@ struct RemotePartitionCopy {
   std::vector<std::string>* losses = nullptr;  // if given, lost objects are described here and left out
 };
 
-/// Whether repeating the read cannot help.
-inline bool is_object_loss(const ObjectError& error) {
-  return error.not_found() || error.cause == ObjectErrorCause::kDamaged;
-}
-
 /// The threads of one job share it.
 using LargeCopies = std::counting_semaphore<kLargeCopiesMax>;
 

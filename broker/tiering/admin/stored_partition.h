@@ -11,6 +11,11 @@
 /// Reads a partition from the bucket alone, while its cluster may still be running. These functions block.
 namespace braid::broker {
 
+/// Whether repeating the read cannot help.
+inline bool is_object_loss(const ObjectError& error) {
+  return error.not_found() || error.cause == ObjectErrorCause::kDamaged;
+}
+
 /// Returns an empty id if the partition has no manifest.
 using FindManifest = std::function<ObjectResult<UploadId>()>;
 

@@ -109,7 +109,7 @@ ObjectResult<> verify_listed_objects(const RemoteJob& job, const ManifestTree& t
       continue;
     }
     const ObjectError& error = results[number].error();
-    if (!error.not_found() && error.cause != ObjectErrorCause::kDamaged) return error;
+    if (!is_object_loss(error)) return error;
     check.problems.push_back(error.message);
     if (error.not_found()) missing = error;
   }
@@ -134,7 +134,7 @@ void verify_partition(const RemoteJob& job, std::size_t threads, PartitionCheck&
   ++job.progress.partitions_done;
   if (verified.has_value()) return;
   const ObjectError& error = verified.error();
-  if (!error.not_found() && error.cause != ObjectErrorCause::kDamaged) {
+  if (!is_object_loss(error)) {
     check.outcome = error.failure();
   } else if (std::ranges::count(check.problems, error.message) == 0) {
     check.problems.push_back(error.message);
