@@ -22,7 +22,7 @@ from scripted_source import ScriptedSource
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOPIC, GROUP, CLUSTER = 2, 3, 4
-OFFSET_OUT_OF_RANGE = 1
+OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR = 1, 56
 READ, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 3, 7, 8, 10
 
 
@@ -249,6 +249,26 @@ class FromScript(MirrorCase):
         self.source.throttle_ms, self.source.versions["fetch"] = 0, 18  # as Braid announces it
         self.mirror.start()
         check("short-of-memory")
+
+    def test_a_first_copy_waits_until_a_tiered_source_can_read_its_first_batch(self):
+        self.start({})
+        self.mirror.kill()
+        self.source.versions["list_offsets"], self.source.log_start = 8, lambda: 1
+        self.mirror.start()
+        first = at(0, 1, keyed(("a", "deleted"), ("b", "kept")))
+        for topic, local_start in {"remote": {"offset": 2}, "unknown": {"error_code": KAFKA_STORAGE_ERROR}}.items():
+            lookups = []
+
+            def look_up(lookups=lookups, response=local_start):
+                lookups.append(response)
+                return response
+
+            def respond(asked, lookups=lookups):
+                return {"high_watermark": 2, "log_start_offset": 1, "records": first if len(lookups) > 1 and asked["fetch_offset"] < 2 else b""}
+
+            self.source.local_start, self.source.topics = look_up, {topic: respond}
+            self.await_status(topic, lambda row: row["lag"] == 0)
+            self.assertEqual(bounds(self.ours, topic), (1, 2))
 
     def test_a_huge_or_malformed_response_is_an_error_of_the_source(self):
         self.start({"orders": serving()})

@@ -16,6 +16,7 @@ from harness.wire import frame
 
 VERSIONS = {"api_versions": 0, "metadata": 8, "fetch": 12, "list_offsets": 5, "describe_configs": 2, "list_groups": 2}
 LEADER_EPOCH = 9
+EARLIEST_LOCAL = -4
 
 
 class TaggingCodec(Codec):
@@ -39,6 +40,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
         self.versions = dict(VERSIONS)  # the highest that it announces
         self.throttle_ms = 0
         self.log_start: Callable[[], int] = lambda: 0
+        self.local_start: Callable[[], Fields] = lambda: {"offset": self.log_start()}
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
     def close(self) -> None:
@@ -71,7 +73,10 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
                 "topics": [{"name": name, "partitions": [partition]} if name in self.topics else {"name": name, "error_code": 3} for name in names]}
 
     def list_offsets(self, request: Fields) -> Fields:
-        return {"topics": [{"name": topic["name"], "partitions": [{"offset": self.log_start()}]} for topic in request["topics"]]}
+        def offset(asked: Fields) -> Fields:
+            return self.local_start() if asked["timestamp"] == EARLIEST_LOCAL else {"offset": self.log_start()}
+
+        return {"topics": [{"name": topic["name"], "partitions": [offset(topic["partitions"][0])]} for topic in request["topics"]]}
 
     def describe_configs(self, request: Fields) -> Fields:
         return {"results": [{"resource_name": each["resource_name"],

@@ -280,11 +280,8 @@ TEST(Tiering, AnUploadStopsAtAnOpenTransactionAndRecordsTheOutcomeOfOneThatItSpl
   EXPECT_EQ(tiered.partition().view().end, Offset{4});  // the log has the marker, so no second one is written
 }
 
-class TieringWithALostMarker : public testing::TestWithParam<bool> {};
-INSTANTIATE_TEST_SUITE_P(Restart, TieringWithALostMarker, testing::Bool());
-
-TEST_P(TieringWithALostMarker, TheTransactionIsCommittedAndNotAbortedAsHanging) {
-  TieredNode tiered;
+/// The local log has producer 7's transaction open at offset 0, and the remote log knows that it was committed.
+void lose_commit_marker(TieredNode& tiered) {
   tiered.create();
   append_directly(tiered, transactional_batch(7));
   tiered.idle();
@@ -292,9 +289,27 @@ TEST_P(TieringWithALostMarker, TheTransactionIsCommittedAndNotAbortedAsHanging) 
   std::vector<MetadataRecord> records;
   append_remote_records(tiered.partition().topic().id, protocol::uuid_from_halves(4, 3), 0, states, records);
   tiered.commit(records);
+}
+
+class TieringWithALostMarker : public testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(Restart, TieringWithALostMarker, testing::Bool());
+
+TEST_P(TieringWithALostMarker, TheTransactionIsCommittedAndNotAbortedAsHanging) {
+  TieredNode tiered;
+  lose_commit_marker(tiered);
   if (GetParam()) tiered.restart();
   ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().last_stable_offset() == Offset{2}; }));
   EXPECT_TRUE(tiered.partition().producers().find_aborted(Offset{0}, Offset{2}).empty());
+}
+
+TEST(Tiering, AProducerCannotExtendATransactionWhoseMarkerIsLost) {
+  TieredNode tiered(TestNode::Settings{{"remote.log.manager.task.interval.ms", "1000"}});
+  lose_commit_marker(tiered);
+  const protocol::Bytes next =
+      batch_of_values({"y"}, {.producer_id = 7, .producer_epoch = 3, .base_sequence = 1, .transactional = true});
+  EXPECT_NE(produce(tiered.node(), next, {.transactional_id = "id"}).error, ErrorCode::kNone);
+  ASSERT_TRUE(tiered.eventually([&] { return tiered.partition().last_stable_offset() > Offset{0}; }));
+  EXPECT_EQ(tiered.partition().view().end, Offset{2});
 }
 
 TEST(Tiering, ALogThatEndsBelowTheRemoteEndRestartsThereAndGetsItsMarkers) {
