@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The long versions of everything: `./dev full [WORD ...]`, hours on two cores.
 
-It goes on where it was interrupted: a part that passed at this revision is not run again. WORD: the parts with one of them in their names, whether
+It goes on where it was interrupted: a part that passed with the same code and tests is not run again. WORD: the parts with one of them in their names, whether
 they passed or not. After each part it replaces that part's rows in docs/internals/test_results.md, which is committed with the change that it speaks for.
 
 BRAID_FUZZ_SECONDS is the time for each fuzz target (600), BRAID_FULL_SEEDS are the seeds of the conformance runs (1 2 3 4 5), BRAID_FULL_MIXES says how
@@ -9,18 +9,20 @@ many mixes of random requests Apache Kafka and Braid are asked (300).
 """
 
 import dataclasses
-import itertools
 import json
 import os
 import re
 import subprocess
 import sys
+from collections.abc import Sequence
 
+import results_page
 from fuzz import fuzz
 from steps import LOGS, ROOT, Outcome, close, last_line, say, step, tests_of
 
 ROWS = ROOT / "build/full"  # a file a part, with its last outcomes
-TABLE_HEAD = "| step | result | seconds | revision | detail |\n| --- | --- | --- | --- | --- |\n"
+CODE = (".", ":!docs", ":!*.md")
+PRODUCT = (*CODE, ":!compat-tests", ":!dev", ":!*_test.cc", ":!*_fuzz.cc", ":!*/testing/*", ":!storage/mutants")
 RELEASE = ROOT / "build/release"
 SYSTEM_PYTHON = "/usr/bin/python3"  # the interpreter that has python3-confluent-kafka
 
@@ -184,14 +186,13 @@ PARTS = {
 }
 
 
-def git(*words):
-    return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False)
+def last_commit(paths: Sequence[str]) -> str:
+    """The last commit that changed one of these paths."""
+    def git(*words: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["git", *words, "--", *paths], cwd=ROOT, capture_output=True, text=True, check=False)
 
-
-def current_revision():
-    """None of a tree with uncommitted changes stands for it."""
-    revision = git("rev-parse", "--short", "HEAD").stdout.strip() or "unknown"
-    return revision if git("diff", "--quiet", "HEAD", "--", ":!docs").returncode == 0 else f"{revision} with uncommitted changes"
+    commit = git("log", "-1", "--format=%h").stdout.strip() or "unknown"
+    return commit if git("diff", "--quiet", "HEAD").returncode == 0 else f"{commit} with uncommitted changes"
 
 
 def rows_of(part):
@@ -214,26 +215,9 @@ def run_part(part, revision):
     return outcomes
 
 
-def without_seeds(detail: str) -> str:
-    """Seeds only matter after a failure, and build/logs has them."""
-    return "; ".join(part for part in detail.split("; ") if not part.startswith("seed "))
-
-
-def with_rows(page: str, rows: list[tuple[str, Outcome]]) -> str:
-    """The page with these rows in its table of steps. A row replaces the one of the same name; the others stay."""
-    before, head, rest = page.partition(TABLE_HEAD)
-    assert head, "docs/internals/test_results.md has no table of steps"
-    old = list(itertools.takewhile(lambda line: line.startswith("|"), rest.splitlines(keepends=True)))
-    table = {line.split("|")[1].strip(): line for line in old}
-    for revision, outcome in rows:
-        table[outcome.name] = (f"| {outcome.name} | {outcome.passed} passed, {outcome.failed} failed, {outcome.skipped} not run | {outcome.seconds} | "
-                               f"{revision} | {without_seeds(outcome.detail).replace('|', '/')} |\n")
-    return before + head + "".join(table.values()) + rest[len("".join(old)):]
-
-
-def write_summary(part):
+def write_summary(outcomes: list[Outcome], commit: str) -> None:
     page = ROOT / "docs/internals/test_results.md"
-    page.write_text(with_rows(page.read_text(), rows_of(part)))
+    page.write_text(results_page.with_rows(page.read_text(), outcomes, commit))
     say(f"wrote {page.relative_to(ROOT)}")
 
 
@@ -241,15 +225,16 @@ def main(words):
     unknown = [word for word in words if not any(word in part for part in PARTS)]
     if unknown:
         return close([Outcome(" ".join(unknown), 0, 1, 0, 0, f"in the name of no part; there are {', '.join(PARTS)}")])
-    revision, outcomes = current_revision(), []
+    revision, product, outcomes = last_commit(CODE), last_commit(PRODUCT), []
     for part in PARTS:
         if words and not any(word in part for word in words):
             continue
         if not words and passed_before(part, revision):
             say(f"{part}: passed before at {revision}")
             continue
-        outcomes += run_part(part, revision)
-        write_summary(part)
+        latest = run_part(part, revision)
+        write_summary(latest, product)
+        outcomes += latest
     return close(outcomes)
 
 

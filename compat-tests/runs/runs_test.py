@@ -11,6 +11,7 @@ from unittest import mock
 
 import full
 import fuzz
+import results_page
 import steps
 import tally
 import test
@@ -71,10 +72,28 @@ class Steps(unittest.TestCase):
                 self.assertEqual(full.passed_before("lint", "abc"), expected)
         self.assertFalse(full.passed_before("fuzz", "abc"), "it never ran")
 
-    def test_a_result_replaces_its_row_and_keeps_the_rest_of_the_page(self):
-        page = full.with_rows(f"text\n{full.TABLE_HEAD}| a | old |\n| b | kept |\n\nmore\n", [("abc", steps.Outcome("a", 3, 1, 0, 7, "x|y; seed 12"))])
-        self.assertEqual(page, f"text\n{full.TABLE_HEAD}| a | 3 passed, 1 failed, 0 not run | 7 | abc | x/y |\n| b | kept |\n\nmore\n")
-        self.assertIn(full.TABLE_HEAD, (steps.ROOT / "docs/internals/test_results.md").read_text())
+
+class ResultsPage(unittest.TestCase):
+    @staticmethod
+    def page(commit, *rows):
+        return f"Measured at commit {commit}. Text.\n{results_page.TABLE_HEAD}" + "".join(f"| {row} |\n" for row in rows) + "\n| other | table |\n"
+
+    def test_a_result_replaces_its_row_and_the_page_names_the_commit_of_most_rows(self):
+        page = self.page("old", "a | passed | 1 | ", "b | passed | 2 | kept", "c | failed | 3 | ")
+        page = results_page.with_rows(page, [steps.Outcome("a", 3, 1, 0, 7, "x|y; seed 12")], "new")
+        self.assertEqual(page, self.page("old", "a | 3 passed, 1 failed at commit new | 7 | x/y", "b | passed | 2 | kept", "c | failed | 3 | "))
+        page = results_page.with_rows(page, [steps.Outcome("c", 0, 0, 1, 4, "OK")], "new")
+        self.assertEqual(page, self.page("new", "a | 3 passed, 1 failed | 7 | x/y", "b | passed at commit old | 2 | kept", "c | not run | 4 | "))
+
+    def test_repeated_counts_are_added(self):
+        self.assertEqual(results_page.counts("OK; 5 kills; 2 moves; sync: 3 faults; 6 kills; 1 cut, 2 writes; 3 cuts, 2 writes"),
+                         "11 kills; 2 moves; sync: 3 faults; 1 cut, 2 writes; 3 cuts, 2 writes")
+
+    def test_the_published_page_is_read_whole(self):
+        page = (steps.ROOT / "docs/internals/test_results.md").read_text()
+        changed = results_page.with_rows(page, [steps.Outcome("new", 1, 0, 0, 1, "")], "abc")
+        self.assertIn("| new | passed at commit abc | 1 |  |\n\n", changed)
+        self.assertEqual(changed.replace("| new | passed at commit abc | 1 |  |\n", ""), page)
 
 
 class Stages(unittest.TestCase):
