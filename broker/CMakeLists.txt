@@ -84,22 +84,18 @@ braid_embed(braid_explorer_assets
   kExplorerTransactions http/explorer/web/transactions.js)
 
 braid_unit(foundation logging runtime metrics transport client)
-braid_unit(configuration COLD config security/sasl)
-braid_unit(kerberos COLD security/kerberos)
-braid_unit(partitions partition/producers partition partition/read indexing)
-braid_unit(requests security/acl security/quota api api/data net)
+braid_unit(configuration COLD config security/kerberos security/sasl)
+braid_unit(requests security/acl security/quota partition/producers partition partition/read indexing api api/data net)
 braid_unit(copying peer replication/service
   mirror/status mirror/source mirror/runtime mirror/topics mirror/records mirror/groups mirror/transactions mirror/access mirror/check mirror)
 braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups coordinator/transactions api/groups api/transactions)
-braid_unit(shares share/state share/members share/delivery api/share)
-braid_unit(schedules schedule)
+braid_unit(delivery share/state share/members share/delivery schedule api/share)
 braid_unit(metadata cluster/model cluster/controller metadata directories/disks directories/placement directories)
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
-braid_unit(object_stores tiering/store/s3 tiering/store)
-braid_unit(tiering tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
-braid_unit(restores COLD tiering/catalog tiering/admin)
+braid_unit(tiering tiering/store/s3 tiering/store tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing)
-braid_unit(assembly COLD telemetry api/group_reports http http/explorer .)
+braid_unit(test_support COLD testing)
+braid_unit(assembly COLD tiering/catalog tiering/admin telemetry api/group_reports http http/explorer .)
 
 # The Kafka client, and what it shares with the broker to connect with TLS and SASL.
 set(foundation_folders logging runtime config metrics transport security/kerberos security/sasl client)

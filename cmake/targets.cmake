@@ -52,7 +52,7 @@ endif()
 
 # braid_merge_test_units(file ...): puts consecutive test files into translation units of a limited size, whatever their folders.
 function(braid_merge_test_units)
-  set(unit_bytes_max 160000)
+  set(unit_bytes_max 350000)
   set(total_bytes 0)
   foreach(file ${ARGN})
     math(EXPR unit "${total_bytes} / ${unit_bytes_max}")

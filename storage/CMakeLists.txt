@@ -15,10 +15,10 @@ braid_library(braid_storage_env_testing FOLDERS testing/env DEPS braid_storage_e
 braid_library(braid_storage_testing FOLDERS testing DEPS braid_storage braid_storage_env_testing)
 set_target_properties(braid_storage_env_testing braid_storage_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 
-braid_test(storage_env_test FOLDERS env testing/env DEPS braid_storage_env_testing)
-braid_test(commitlog_test FOLDERS . ${commitlog} consumequeue index DEPS braid_storage_testing braid_protocol_testing)
+braid_test(storage_env_test MERGED FOLDERS env testing/env DEPS braid_storage_env_testing)
+braid_test(commitlog_test MERGED FOLDERS . ${commitlog} consumequeue index DEPS braid_storage_testing braid_protocol_testing)
 braid_test(segment_test FOLDERS segment DEPS braid_storage_testing)
-braid_test(layout_test FOLDERS partition layout DEPS braid_storage_testing braid_protocol_testing)
+braid_test(layout_test MERGED FOLDERS partition layout DEPS braid_storage_testing braid_protocol_testing)
 braid_test(cleaner_test FOLDERS cleaner DEPS braid_storage_testing braid_protocol_testing)
 braid_test(inspect_test FOLDERS inspect DEPS braid_storage_testing braid_protocol_testing)
 braid_test(store_test OPTIMIZED FOLDERS testing DEPS braid_storage_testing)

@@ -1,6 +1,6 @@
 # The state machines are a library of their own, so that their simulation links nothing else of the broker.
 braid_library(braid_replication FOLDERS protocol machine DEPS braid_storage)
-braid_test(replication_test FOLDERS protocol machine DEPS braid_replication braid_protocol_testing)
+braid_test(replication_test MERGED FOLDERS protocol machine DEPS braid_replication braid_protocol_testing)
 braid_fuzzers(FOLDERS protocol SOURCES protocol/stream_codec.cc DEPS braid_wire)
 
 if(BRAID_TESTS)

@@ -32,7 +32,7 @@ HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=671
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
 # The static analyzer takes most of the time of a file: it follows fewer paths, and calls of small functions alone.
 QUICK = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000")]
-TESTS_PER_UNIT_MAX = 24
+TESTS_PER_UNIT_MAX = 48
 
 
 def format_findings(sources):
