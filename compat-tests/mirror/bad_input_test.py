@@ -23,6 +23,7 @@ from scripted_source import ScriptedSource
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR = 1, 56
+LATEST, EARLIEST_LOCAL = -1, -4
 READ, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 3, 7, 8, 10
 
 
@@ -266,9 +267,9 @@ class FromScript(MirrorCase):
             def respond(asked, lookups=lookups):
                 return {"high_watermark": 2, "log_start_offset": 1, "records": first if len(lookups) > 1 and asked["fetch_offset"] < 2 else b""}
 
-            self.source.local_start, self.source.topics = look_up, {topic: respond}
+            self.source.offsets, self.source.topics = {LATEST: lambda: {"offset": 2}, EARLIEST_LOCAL: look_up}, {topic: respond}
             self.await_status(topic, lambda row: row["lag"] == 0)
-            self.assertEqual(bounds(self.ours, topic), (1, 2))
+            wait_until(lambda name=topic: bounds(self.ours, name) == (1, 2), "the whole first batch, and the log start inside it")
 
     def test_a_huge_or_malformed_response_is_an_error_of_the_source(self):
         self.start({"orders": serving()})

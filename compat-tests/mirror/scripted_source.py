@@ -16,7 +16,6 @@ from harness.wire import frame
 
 VERSIONS = {"api_versions": 0, "metadata": 8, "fetch": 12, "list_offsets": 5, "describe_configs": 2, "list_groups": 2}
 LEADER_EPOCH = 9
-EARLIEST_LOCAL = -4
 
 
 class TaggingCodec(Codec):
@@ -40,7 +39,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
         self.versions = dict(VERSIONS)  # the highest that it announces
         self.throttle_ms = 0
         self.log_start: Callable[[], int] = lambda: 0
-        self.local_start: Callable[[], Fields] = lambda: {"offset": self.log_start()}
+        self.offsets: dict[int, Callable[[], Fields]] = {}  # the results of ListOffsets by timestamp; for any other it is the log start
         threading.Thread(target=self.serve_forever, args=[0.02], daemon=True).start()
 
     def close(self) -> None:
@@ -74,7 +73,7 @@ class ScriptedSource(socketserver.ThreadingTCPServer):
 
     def list_offsets(self, request: Fields) -> Fields:
         def offset(asked: Fields) -> Fields:
-            return self.local_start() if asked["timestamp"] == EARLIEST_LOCAL else {"offset": self.log_start()}
+            return self.offsets.get(asked["timestamp"], lambda: {"offset": self.log_start()})()
 
         return {"topics": [{"name": topic["name"], "partitions": [offset(topic["partitions"][0])]} for topic in request["topics"]]}
 
