@@ -1,6 +1,7 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
 group offsets, a streams group, a share group with back-off, a schedule topic, compaction, relocation, retention, tags, views, the key index,
-both ConsumeQueue formats, two data directories on each broker with moves between them, tiered storage, and mirroring from a source that is killed too.
+both ConsumeQueue formats, two data directories on each broker with moves between them, tiered storage, delegation tokens, client metrics,
+and mirroring from a source that is killed too.
 
 BRAID_SOAK_SECONDS is the time after which no further fault begins: 45, or 1800 with BRAID_FULL. BRAID_SEED repeats the random choices.
 """
@@ -23,6 +24,8 @@ if importlib.util.find_spec("confluent_kafka") is None:
     print("not run: confluent_kafka is missing: apt-get install python3-confluent-kafka")
     sys.exit(77)
 
+from client_services import SETTINGS as TOKEN_SETTINGS
+from client_services import ClientServices
 from compacted_table import CompactedTable
 from directory_moves import DirectoryMoves
 from harness import log_dirs
@@ -47,8 +50,8 @@ from transaction_workload import Workload
 
 SECONDS = int(os.environ.get("BRAID_SOAK_SECONDS") or (1800 if os.environ.get("BRAID_FULL") else 45))
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
-SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | {
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | TOKEN_SETTINGS | {
+    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL,LOGIN:SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
     "super.users": "User:ANONYMOUS;User:alice",
     "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
     "commitlog.file.bytes": 1 << 20, "commitlog.relocate.after.ms": 2000,
@@ -81,6 +84,7 @@ class Soak(unittest.TestCase):
             broker = self.cluster.add_broker(layout, start=False)
             broker.environment.update(self.disks[node_id].environment)
             broker.settings["log.dirs"] = log_dirs.joined(directories_of(broker))
+        self.services = ClientServices(self.cluster.brokers.values(), SEED, self.stopped)
         self.cluster.start_brokers()
         for broker in self.cluster.brokers.values():
             broker.await_ready()
@@ -191,17 +195,21 @@ class Soak(unittest.TestCase):
             table.check_replicas()
             tiered.check_replicas()
             self.source.check_replicas(self.ports)
+            self.services.check_brokers()
 
     def soak(self):
         table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
         tiered = TieredLog(self.ports, SEED, self.bucket)
+        self.services.subscribe()
         with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
-                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(6) as pool:
+                contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(7) as pool:
             writers = [pool.submit(table.run), pool.submit(self.source.run), pool.submit(self.write_expiring_records),
-                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run), pool.submit(tiered.run)]
+                       pool.submit(keep_rebalancing, self.ports, EXPIRING, 3, self.stopped), pool.submit(moves.run), pool.submit(tiered.run),
+                       pool.submit(self.services.run)]
             try:
                 count = self.inject_faults(workload, table, tiered, writers)
                 eventually(lambda: len(moves.completed) == len(LAYOUTS), "a completed move on every broker")
+                eventually(lambda: self.services.revocations, "a revoked token")
             finally:
                 table.stop()
                 tiered.stop()
@@ -221,7 +229,7 @@ class Soak(unittest.TestCase):
             eventually(lambda of=port: sum(each["partition_size"] for each in Admin(of).stored(EXPIRING).values()) == 0, "the large records to expire")
         print(f"counted: {count} faults, {len(workload.history.transactions)} transactions, {table.commits} commits to the compacted table, "
               f"{tiered.commits} to the tiered topics, {self.source.rounds} mirrored transactions, "
-              f"{moves.completed.total()} completed moves between directories")
+              f"{moves.completed.total()} completed moves between directories, {self.services.revocations} revoked tokens")
 
     def test_every_replica_serves_exactly_what_was_committed(self):
         print(f"BRAID_SEED={SEED}", flush=True)
