@@ -24,7 +24,9 @@ bool must_copy_whole(const PartitionState& state, BrokerId self, const ReplicaLo
   // Compaction has removed records in favour of later ones that are now truncated.
   if (common_end < follower.compacted_end) return true;
   if (state.purge_end >= 0) return common_end < std::min(storage::Offset{state.purge_end}, leader.end);
-  return follower.is_compacted && common_end < leader.end && (recovering || has_broker(state.adding, self));
+  // A new replica may find a log from an earlier assignment. Once it is in the ISR, it is like any other replica.
+  const bool is_new = has_broker(state.adding, self) && !has_broker(state.isr, self);
+  return follower.is_compacted && common_end < leader.end && (recovering || is_new);
 }
 
 bool must_keep_log(const PartitionState& state, BrokerId self, const ReplicaLogView& log, storage::Offset from,
