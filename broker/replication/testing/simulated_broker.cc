@@ -367,6 +367,9 @@ ReplicaLogs::Change SimulatedBroker::reset(const ReplicaKey& key, storage::Epoch
   check_discard(partition_of(key));
   const SimulatedLog& old = log(partition_of(key));
   if (old.start == old.end) kept_ends_[partition_of(key)] = {};  // it has no record to give up
+  // The leader has deleted all its records. Only in a log that is rewritten do they still stand for later ones.
+  const bool is_recovering = has_broker(world_.metadata[version_].partitions[partition_of(key)].recovering, id_);
+  if (next.start > old.end && !(is_recovering && rewrites_records(key))) kept_ends_[partition_of(key)] = {};
   const bool is_inside = next.start >= old.start && next.start <= old.end;
   TRY_DO(try_submit({is_inside ? Operation::kTrim : Operation::kRemove, partition_of(key), next}));
   return submit({Operation::kReset, partition_of(key), next});  // a crash may separate the two
@@ -415,7 +418,11 @@ void SimulatedBroker::role_changed(const ReplicaKey& key, const ReplicaDuty& dut
   Replica& replica = replicas_[partition];
   if (duty.leader_epoch != replica.duty.leader_epoch) replica.async_requests.clear();
   replica.duty = duty;
-  if (duty.writable) world_.checkers[partition].became_leader(log(partition), duty.leader_epoch, epoch_);
+  if (!duty.writable) return;
+  world_.checkers[partition].became_leader(log(partition), duty.leader_epoch, epoch_);
+  // If all replicas were recovering, the winner's producer state becomes the partition's, whatever it has skipped.
+  const bool is_lossy = world_.metadata[version_].lossy_epochs[partition] == duty.leader_epoch;
+  if (is_lossy && log(partition).lacks_producers) submit({Operation::kInstallProducers, partition});
 }
 
 void SimulatedBroker::watermarks_changed(const ReplicaKey& key, const ReplicaWatermarks& watermarks) {
@@ -427,9 +434,12 @@ void SimulatedBroker::watermarks_changed(const ReplicaKey& key, const ReplicaWat
   checker.exposed(log(partition), old, watermarks.high_watermark);
   checker.require(watermarks.high_watermark <= std::max(disk_.written().logs[partition].end, log(partition).start),
                   "a high watermark passed records that cannot be read yet");
-  checker.require(
-      watermarks.high_watermark >= old || has_broker(state.recovering, id_) || log(partition).batches.empty(),
-      "a high watermark fell");
+  // A copy whose installation is resumed after a restart may start below the old log, of which nothing was readable.
+  const bool exposed_records =
+      std::exchange(replicas_[partition].exposes_records, watermarks.high_watermark > log(partition).start);
+  checker.require(watermarks.high_watermark >= old || has_broker(state.recovering, id_) ||
+                      log(partition).batches.empty() || !exposed_records,
+                  "a high watermark fell");
 }
 
 }  // namespace braid::broker

@@ -71,6 +71,7 @@ class SimulatedBroker final : ReplicaLogs, ReplicatorHost, BrokerStatuses, Simul
     std::deque<std::pair<storage::LogPosition, SimulatedBatch>> async_requests;
     bool leader_lacks_committed = false;  // according to its last StreamOpen
     bool lacked_space = false;
+    bool exposes_records = false;  // its high watermark was above its log start when it last changed
   };
   struct Read {
     std::uint64_t id = 0;
