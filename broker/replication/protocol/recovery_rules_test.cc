@@ -25,7 +25,7 @@ TEST(RecoveryRules, OnlyALogThatMayHaveMissedADeletionIsCopiedWhole) {
       {"unknown purge end, intact", {}, compacted, false},
       {"unknown purge end, recovering", {.recovering = {1}}, compacted, true},
       {"unknown purge end, being added", {.adding = {1}}, compacted, true},
-      {"unknown purge end, being added and in the ISR", {.isr = {1}, .adding = {1}}, compacted, false},
+      {"unknown purge end, being added and in the ISR", {.adding = {1}, .isr = {1}}, compacted, false},
       {"unknown purge end, not compacted", {.recovering = {1}}, {.end = Offset{50}}, false},
       {"truncated after compaction", {.purge_end = 0}, {.end = Offset{70}, .compacted_end = Offset{60}}, true},
       {"the rest of an interrupted reset", {.recovering = {1}, .purge_end = 0}, {Offset{40}, Offset{50}}, true},
