@@ -1,8 +1,11 @@
-# Writes OUT with the current commit, only when it changed, so that nothing is rebuilt without need.
+# Writes OUT with the last commit that changed the program's sources, so that commits of tests, documents and results keep the revision.
+# The file is only written when it changes, so that nothing is rebuilt without need.
 # Called at build time: cmake -DSOURCE=... -DVERSION=... -DOUT=... -P revision.cmake
-execute_process(COMMAND git rev-parse --short=12 HEAD WORKING_DIRECTORY ${SOURCE}
+set(sources CMakeLists.txt CMakePresets.json cmake protocol storage broker tools packaging
+  ":!*_test.*" ":!*_fuzz.cc" ":!*/testing/*" ":!storage/mutants" ":!*.md")
+execute_process(COMMAND git log -1 --format=%h --abbrev=12 -- ${sources} WORKING_DIRECTORY ${SOURCE}
   OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET RESULT_VARIABLE failed)
-if(failed)
+if(failed OR NOT revision)
   set(revision unknown)
 endif()
 set(text "#pragma once

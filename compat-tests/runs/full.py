@@ -14,15 +14,13 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Sequence
 
 import results_page
 from fuzz import fuzz
-from steps import LOGS, ROOT, Outcome, close, last_line, say, step, tests_of
+from harness.revision import program_revision
+from steps import LOGS, NOT_BUILT, ROOT, Outcome, build, close, last_line, say, step, tests_of
 
 ROWS = ROOT / "build/full"  # a file a part, with its last outcomes
-CODE = (".", ":!docs", ":!*.md")
-PRODUCT = (*CODE, ":!compat-tests", ":!dev", ":!*_test.cc", ":!*_fuzz.cc", ":!*/testing/*", ":!storage/mutants")
 RELEASE = ROOT / "build/release"
 SYSTEM_PYTHON = "/usr/bin/python3"  # the interpreter that has python3-confluent-kafka
 
@@ -186,10 +184,10 @@ PARTS = {
 }
 
 
-def last_commit(paths: Sequence[str]) -> str:
-    """The last commit that changed one of these paths."""
+def current_revision() -> str:
+    """The last commit that changed code or tests."""
     def git(*words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["git", *words, "--", *paths], cwd=ROOT, capture_output=True, text=True, check=False)
+        return subprocess.run(["git", *words, "--", ".", ":!docs", ":!*.md"], cwd=ROOT, capture_output=True, text=True, check=False)
 
     commit = git("log", "-1", "--format=%h").stdout.strip() or "unknown"
     return commit if git("diff", "--quiet", "HEAD").returncode == 0 else f"{commit} with uncommitted changes"
@@ -225,7 +223,9 @@ def main(words):
     unknown = [word for word in words if not any(word in part for part in PARTS)]
     if unknown:
         return close([Outcome(" ".join(unknown), 0, 1, 0, 0, f"in the name of no part; there are {', '.join(PARTS)}")])
-    revision, product, outcomes = last_commit(CODE), last_commit(PRODUCT), []
+    if not build("release", "all", "-DBRAID_TESTS=ON"):  # most parts run its programs
+        return close([Outcome("release build", 0, 1, 0, 0, NOT_BUILT)])
+    revision, commit, outcomes = current_revision(), program_revision(), []
     for part in PARTS:
         if words and not any(word in part for word in words):
             continue
@@ -233,7 +233,7 @@ def main(words):
             say(f"{part}: passed before at {revision}")
             continue
         latest = run_part(part, revision)
-        write_summary(latest, product)
+        write_summary(latest, commit)
         outcomes += latest
     return close(outcomes)
 

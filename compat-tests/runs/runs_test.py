@@ -129,6 +129,10 @@ class Words(unittest.TestCase):
         for words in (["kils"], ["lint", "kils"]):
             self.assertRegex(self.refused(full.main, words), "FAILED: kils: .* lint")
 
+    def test_no_part_runs_on_an_outdated_build(self):
+        with mock.patch.object(full, "build", return_value=False):
+            self.assertIn("FAILED: release build", self.refused(full.main, ["lint"]))
+
     def test_fuzzing_wants_a_time_and_targets_that_exist(self):
         for seconds in ("", "0", "-1", "1.5", "10s", "records_fuzz"):
             self.assertIn(f"'{seconds}' is no number of seconds", self.refused(lambda *words: steps.close(fuzz.fuzz(*words)), seconds))

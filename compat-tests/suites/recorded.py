@@ -2,11 +2,9 @@
 
 import dataclasses
 import pathlib
-import re
-import subprocess
 from collections.abc import Iterable, Mapping
 
-from harness import broker
+from harness.revision import program_revision
 from suite import Result
 
 TABLE = pathlib.Path(__file__).with_name("braid.tsv")
@@ -24,15 +22,7 @@ class Row:
 
 
 def revision() -> str:
-    """The commit that the program under test was built from. A + means this tree's commit, with uncommitted changes to the broker."""
-    def git(*words: str) -> str:
-        return subprocess.run(["git", *words], capture_output=True, text=True, cwd=ROOT, check=False).stdout
-
-    found = re.search(r"\(commit (\w{7})", broker.run("--version").stdout)
-    if not found:
-        return "unknown"
-    is_changed = git("rev-parse", "HEAD").startswith(found[1]) and git("status", "--porcelain", "broker", "protocol", "storage")
-    return found[1] + ("+" if is_changed else "")
+    return program_revision(7)
 
 
 def load() -> list[Row]:
