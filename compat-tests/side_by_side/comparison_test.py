@@ -67,6 +67,17 @@ class Requests(unittest.TestCase):
         self.assertNotEqual(symbols.asked("topic_id#2"), symbols.asked("topic_id#3"))
         self.assertIn("0000000000000000" + "0005", symbols.asked(records(producer="producer_id#1", epoch=5)))
 
+    def test_do_not_get_a_second_name_for_an_unknown_id_that_was_echoed(self):
+        symbols = Symbols()
+        symbols.told("fetch", {"topic_id": symbols.asked("topic_id#3")})
+        self.assertNotEqual(symbols.asked("topic_id#1"), symbols.asked("topic_id#3"))
+
+    def test_cannot_name_an_internal_topic_by_its_id(self):
+        symbols = Symbols()
+        symbols.told("metadata", {"topics": [{"name": "__consumer_offsets", "topic_id": THIRD, "is_internal": True},
+                                             {"name": "a", "topic_id": OTHER, "is_internal": False}]})
+        self.assertEqual(symbols.asked("topic_id#1"), OTHER)
+
     def test_of_a_seed_are_the_same_again(self):
         self.assertEqual([step.calls[0].api for step in steps_of(7, 50)], [step.calls[0].api for step in steps_of(7, 50)])
 

@@ -83,10 +83,13 @@ class Symbols:
     def __init__(self):
         self._values = {}  # "topic_id#1" → the id
         self._names = {}  # (kind, id) → "topic_id#1"
+        self._unknown_topics: set[str] = set()  # ids that requests made up; naming their echo would give one id two names
 
     def told(self, api, answer, field=""):
         """An answer as both brokers should tell it."""
         if isinstance(answer, dict):
+            if answer.get("is_internal") and answer.get("topic_id") not in NONE:  # without a name, no request can read or delete it by its id
+                answer = {name: value for name, value in answer.items() if name != "topic_id"}
             return {name: self.told(api, value, name) for name, value in answer.items()}
         if isinstance(answer, list):
             if field == "partitions" and api.startswith(("consumer_group_", "share_group_", "streams_group_")):  # a set of numbers
@@ -96,6 +99,8 @@ class Symbols:
             if field in UNORDERED.get(api, ()):
                 return {label: self.told(api, value) for label, value in self._labelled(answer)}
             return [self.told(api, value, field) for value in (sorted(answer, key=self._of_member) if field == "members" else answer)]
+        if field == "topic_id" and answer in self._unknown_topics:
+            return answer
         if field in KINDS and answer not in NONE or (field == "producer_id" and answer == 0):
             return self._name(KINDS[field], answer)
         if TEXTS.fullmatch(field) and answer:
@@ -122,7 +127,11 @@ class Symbols:
         kind, _, number = request.rpartition("#") if isinstance(request, str) else ("", "", "")
         if kind not in KINDS.values():
             return request
-        return self._values[request] if request in self._values else unknown(kind, int(number))
+        if request in self._values:
+            return self._values[request]
+        if kind == "topic_id":
+            self._unknown_topics.add(unknown(kind, int(number)))
+        return unknown(kind, int(number))
 
     def _labelled(self, elements):
         """In an order that both brokers have, since ids get their names by it."""
