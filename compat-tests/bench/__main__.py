@@ -1,8 +1,10 @@
 """python3 -m bench NAME [ARGUMENT ...], which ./dev bench runs. The exit code is 0, 1 after a failure, 2 on bad usage, or 128 plus a signal."""
 
+import os
 import resource
 import signal
 import sys
+import threading
 
 from bench import commands, json_output, method, publish
 from bench.lab import Lab, Run
@@ -15,6 +17,21 @@ def stop(number: int, _frame: object) -> None:
     """Unwinds the stack, which ends the children and deletes their data. A second signal must not interrupt that."""
     if not isinstance(sys.exception(), SystemExit):
         sys.exit(128 + number)
+
+
+def resend_lost_signal(ignored: "sys.UnraisableHookArgs") -> None:
+    """Python ignores an exception in a fork handler or a destructor, including the SystemExit of stop()."""
+    if isinstance(ignored.exc_value, SystemExit) and isinstance(ignored.exc_value.code, int):
+        threading.Timer(0.1, os.kill, (os.getpid(), ignored.exc_value.code - 128)).start()
+    else:
+        sys.__unraisablehook__(ignored)
+
+
+def exit_on_signals() -> None:
+    sys.unraisablehook = resend_lost_signal
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
+            signal.signal(number, stop)
 
 
 def run_benchmark(words: list[str]) -> int:
@@ -54,9 +71,7 @@ def main(words: list[str]) -> int:
             progress(str(failure))
             return 1
     progress("\n".join(method.conditions()))
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
-            signal.signal(number, stop)
+    exit_on_signals()
     descriptors_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors_max, descriptors_max))
     return publish.main(words[1:]) if words[0] == "publish" else run_benchmark(words)

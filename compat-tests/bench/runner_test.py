@@ -178,6 +178,18 @@ class CommandLine(RunnerCase):
         self.assertEqual(self.ended_by(signal.SIGTERM), 128 + signal.SIGTERM)
         self.assertEqual(list(self.data.iterdir()), [])
 
+    def test_sigterm_during_a_fork_is_not_lost(self):
+        program = """if True:
+            import os, signal, time
+            from bench.__main__ import exit_on_signals
+            from bench.processes import Child
+            exit_on_signals()
+            os.register_at_fork(after_in_parent=lambda: signal.raise_signal(signal.SIGTERM))
+            Child(["true"])
+            time.sleep(20)"""
+        done = subprocess.run([sys.executable, "-B", "-c", program], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
+        self.assertEqual((done.returncode, done.stderr), (128 + signal.SIGTERM, ""))
+
     def test_sigkill_leaves_no_process(self):
         self.assertEqual(self.ended_by(signal.SIGKILL), -signal.SIGKILL)
 
