@@ -61,8 +61,14 @@ class ManyPartitions(unittest.TestCase):
 class ManyTopics(unittest.TestCase):
     """Thousands by one request: nothing may grow with their square."""
 
-    def test_they_are_made_altered_and_deleted_in_no_time(self):
-        count = 400 if SANITIZED else 4_000
+    def test_the_cost_of_creating_altering_and_deleting_is_linear(self):
+        count, factor = 400 if SANITIZED else 4_000, 16
+        few, many = self.cpu_seconds_for(count // factor), self.cpu_seconds_for(count)
+        for what, seconds in many.items():
+            print(f"\n{count} topics {what} in {seconds:.2f} s of CPU, {count // factor} in {few[what]:.2f} s", flush=True)
+            self.assertLess(seconds, 4 * factor * few[what] + 0.1, what)
+
+    def cpu_seconds_for(self, count):
         names = [text(f"topic-{number}") for number in range(count)]
         several = struct.pack(">i", count)
         made = b"".join(name + struct.pack(">ihii", 1, 1, 0, 0) for name in names)
@@ -72,15 +78,15 @@ class ManyTopics(unittest.TestCase):
             "altered": (header(ALTER_CONFIGS, 0) + several + altered + b"\0", 2 + 2 + 1 + 2),
             "deleted": (header(DELETE_TOPICS, 1) + several + b"".join(names) + struct.pack(">i", 60_000), 2 + 2),
         }
+        seconds = {}
         with Broker() as broker, Client(broker.port) as client:
             for what, (request, told_bytes) in requests.items():
-                begin = time.monotonic()
+                begin = broker.cpu_seconds()
                 client.send(frame(request))
                 answer = client.receive_frame()
-                seconds = time.monotonic() - begin
-                print(f"\n{count} topics {what} in {seconds:.2f} s", flush=True)
+                seconds[what] = broker.cpu_seconds() - begin
                 self.assertEqual(len(answer), 4 + 4 + 4 + sum(len(name) - 2 + told_bytes for name in names), "no error has a text")
-                self.assertLess(seconds, 5)
+        return seconds
 
 
 if __name__ == "__main__":

@@ -28,11 +28,6 @@ def io_counter(broker, name):
     return int(dict(line.split(": ") for line in lines)[name])
 
 
-def cpu_seconds(broker):
-    fields = pathlib.Path(f"/proc/{broker.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def interleave(broker, partitions, rounds, batch=BATCH):
     """Appends one batch to each partition of "t" in turn."""
     body = struct.pack(">hhii", -1, 1, 60_000, 1) + text("t") + struct.pack(">i", partitions)
@@ -159,9 +154,9 @@ class ReadCost(unittest.TestCase):
             seconds = 0
             for _ in range(topics):
                 create_topic(broker.port, "t", partitions)
-                before = cpu_seconds(broker)
+                before = broker.cpu_seconds()
                 delete_topic(client, "t")
-                seconds += cpu_seconds(broker) - before
+                seconds += broker.cpu_seconds() - before
             return seconds
 
         # A topic has at most 100,000 partitions, so the long version deletes more topics.
