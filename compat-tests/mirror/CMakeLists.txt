@@ -7,5 +7,5 @@ braid_python_test(mirror.transactional_ids transactional_ids_test.py SYSTEM_PYTH
 braid_python_test(mirror.groups groups_test.py SYSTEM_PYTHON)
 braid_python_test(mirror.check check_test.py)
 braid_python_test(mirror.cluster cluster_test.py)
-braid_python_test(mirror.from_kafka kafka_test.py FULL TIMEOUT 1800)
-braid_python_test(mirror.whole_site site_test.py FULL TIMEOUT 1800)
+braid_python_test(mirror.from_kafka kafka_test.py SYSTEM_PYTHON FULL TIMEOUT 1800)
+braid_python_test(mirror.whole_site site_test.py SYSTEM_PYTHON FULL TIMEOUT 1800)
