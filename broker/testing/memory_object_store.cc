@@ -15,7 +15,7 @@ ObjectError memory_store_error(ObjectErrorCause cause, ObjectCall call, const st
 }
 
 ObjectResult<> memory_store_response(ObjectFault fault, ObjectCall call, const std::string& key) {
-  if (fault == ObjectFault::kNone || fault == ObjectFault::kDamage) return {};
+  if (fault == ObjectFault::kNone || fault == ObjectFault::kDamage || fault == ObjectFault::kMissing) return {};
   return memory_store_error(ObjectErrorCause::kUnavailable, call, key, "the request timed out");
 }
 
@@ -149,7 +149,8 @@ ObjectResult<ObjectPart> MemoryObjectStore::get(const std::string& key, ObjectRa
   TRY(const ObjectFault fault, admit(lock, ObjectCall::kGet, key));
   TRY_DO(memory_store_response(fault, ObjectCall::kGet, key));
   const auto found = bucket_->objects_.find(key);
-  if (found == bucket_->objects_.end()) return object_error(ObjectErrorCause::kNotFound, "read", key, kObjectIsMissing);
+  if (found == bucket_->objects_.end() || fault == ObjectFault::kMissing)
+    return object_error(ObjectErrorCause::kNotFound, "read", key, kObjectIsMissing);
   protocol::ByteView bytes = found->second;
   bytes = bytes.subspan(std::min<std::uint64_t>(range.at, bytes.size()));
   bytes = bytes.first(std::min<std::uint64_t>(range.bytes, bytes.size()));

@@ -23,6 +23,7 @@ enum class ObjectFault {
   kLostResponse,  // the call takes effect and fails
   kLate,          // a put or removal fails, and takes effect in deliver_late_calls(); other calls only fail
   kDamage,        // a get returns one wrong byte; other calls succeed
+  kMissing,       // a get does not find its object; other calls succeed
 };
 
 struct ObjectCallCounts {

@@ -128,18 +128,22 @@ class Adoption {
  private:
   bool has_action(AdoptionAction action) const { return std::ranges::count(steps_, action, &AdoptionStep::action) > 0; }
 
-  Outcome<> survey() {
+  /// The topics that an earlier run saved, or none if a running broker has saved its own since.
+  ObjectResult<SavedTopics> read_catalog() {
     const std::string folder = store_folder(job_.cluster_id, image_->tiering->store.id);
-    TRY(const std::vector<CatalogFile> files, to_outcome(list_catalog(job_.store, folder)));
+    TRY(const std::vector<CatalogFile> files, list_catalog(job_.store, folder));
     for (const UploadId& each : find_catalog_suspects(files, image_->tiering->writers)) writers_.insert(each.writer);
     const auto newest = std::ranges::find(files, kTopicsSection, &CatalogFile::section);
-    SavedTopics saved;
-    if (newest != files.end() && !is_running_writer(*image_, newest->upload.writer)) {
-      ObjectResult<SavedTopics> loaded = load_saved_topics(job_.store, newest->key);
-      if (loaded.has_error() && loaded.error().cause != ObjectErrorCause::kDamaged) return loaded.error().failure();
-      if (loaded.has_error()) report_.warnings.push_back("topics may be left behind: " + loaded.error().message);
-      if (loaded.has_value()) saved = *std::move(loaded);
-    }
+    if (newest == files.end() || is_running_writer(*image_, newest->upload.writer)) return SavedTopics{};
+    catalog_writer_ = newest->upload.writer;
+    ObjectResult<SavedTopics> loaded = load_saved_topics(job_.store, newest->key);
+    if (loaded.has_value() || loaded.error().cause != ObjectErrorCause::kDamaged) return loaded;
+    report_.warnings.push_back("topics may be left behind: " + loaded.error().message);
+    return SavedTopics{};
+  }
+
+  Outcome<> survey() {
+    TRY(const SavedTopics saved, to_outcome(retry_if_catalog_replaced([this] { return read_catalog(); })));
     retention_commands_ = commands_to_keep_retention(saved, *image_);
     TRY(std::vector<LaterUploads> partitions, find_later_uploads(job_, *image_, saved.topics));
     for (LaterUploads& each : partitions) {
@@ -152,7 +156,7 @@ class Adoption {
       const AdoptionAction action = choose_adoption_action(each.relation, job_.request.discard);
       steps_.push_back({std::move(each), action});
     }
-    if (!steps_.empty() && !saved.topics.empty()) writers_.insert(newest->upload.writer);
+    if (!steps_.empty() && !saved.topics.empty()) writers_.insert(catalog_writer_);
     return {};
   }
 
@@ -341,6 +345,7 @@ class Adoption {
   std::shared_ptr<const MetadataImage> image_;
   std::vector<AdoptionStep> steps_;  // those of a generation are adjacent
   std::set<WriterId> writers_;
+  WriterId catalog_writer_ = 0;        // of the topics that read_catalog() returned
   std::vector<std::string> unlisted_;  // the partitions whose committed manifest is missing
   std::vector<std::string> retention_commands_;
   RemoteReport report_;

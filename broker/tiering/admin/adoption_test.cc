@@ -120,11 +120,16 @@ TEST_P(AdoptionOnBackup, AnUploadOfRecordsThatTheLogHasStopsNothing) {
 }
 
 TEST_P(AdoptionOnBackup, LocalRecordsBeyondTheLaterUploadsAreKept) {
+  // After a restart, the old timestamps make an upload due at once. It would race with the command.
+  ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "true"}}).ok());
+  tiered.back_up();
+  ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "false"}}).ok());
   resume_uploads();
   ASSERT_TRUE(tiered.uploads_all());
   tiered.restart_on_backup();
   tiered.append(2);
   EXPECT_TRUE(mentions(adopt(), R"("start_offset":10,"end_offset":12,"action":"continue")"));
+  ASSERT_TRUE(tiered.alter({{"remote.log.copy.disable", "false"}}).ok());
   expect_history(14, 12);
 }
 
@@ -178,6 +183,19 @@ TEST_P(AdoptionOnBackup, UploadsThatDoNotDescendFromTheCommittedOnesAreNotContin
   ASSERT_TRUE(store_manifest_of(store, tiered.folder(), 0, head, objects).has_value());
   EXPECT_TRUE(
       mentions(adopt(), R"("start_offset":0,"end_offset":10,"action":"conflict","reason":"this cluster has up)"));
+}
+
+TEST_P(AdoptionOnBackup, ACatalogThatIsReplacedWhileItIsReadIsListedAgain) {
+  tiered.create({}, "u");
+  tiered.back_up();
+  tiered.append(3, 20, "u");
+  ASSERT_TRUE(tiered.uploads_all("u") && tiered.saves_topics());
+  tiered.restart_on_backup();
+  tiered.bucket().set_fault_plan([left = 3](ObjectCall call, const std::string& key) mutable {
+    const bool is_replaced = call == ObjectCall::kGet && key.ends_with(".catalog") && left-- > 0;
+    return is_replaced ? ObjectFault::kMissing : ObjectFault::kNone;
+  });
+  EXPECT_TRUE(mentions(adopt(), R"("end_offset":3,"action":"continue")"));
 }
 
 TEST_P(AdoptionOnBackup, ATopicWithoutAnUploadInTheBackupTakesTheLaterGeneration) {

@@ -140,10 +140,7 @@ ObjectResult<> save_catalog_sections(ObjectStore& store, const std::string& fold
 }
 
 ObjectResult<std::vector<Catalog>> load_catalogs(ObjectStore& store, const std::string& cluster, CatalogParts parts) {
-  for (int attempt = 1;; ++attempt) {
-    ObjectResult<std::vector<Catalog>> loaded = load_catalogs_once(store, cluster, parts);
-    if (loaded.has_value() || !loaded.error().not_found() || attempt == kCatalogReadAttemptsMax) return loaded;
-  }
+  return retry_if_catalog_replaced([&] { return load_catalogs_once(store, cluster, parts); });
 }
 
 }  // namespace braid::broker

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "broker/tiering/catalog/catalog_format.h"
+#include "broker/tiering/catalog/limits.h"
 #include "broker/tiering/rules/writers.h"
 #include "broker/tiering/store/object_store.h"
 
@@ -34,6 +35,14 @@ std::string store_folder(std::string_view cluster_id, const protocol::Uuid& stor
 ObjectResult<std::vector<CatalogFile>> list_catalog(ObjectStore& store, const std::string& folder);
 /// Fails with kDamaged if the file cannot be decoded.
 ObjectResult<SavedTopics> load_saved_topics(ObjectStore& store, const std::string& key);
+/// Repeats `read`, which lists files and then loads them, if a running cluster replaced one in between.
+template <typename Read>
+auto retry_if_catalog_replaced(const Read& read) {
+  for (int attempt = 1;; ++attempt) {
+    auto result = read();
+    if (result.has_value() || !result.error().not_found() || attempt == kCatalogReadAttemptsMax) return result;
+  }
+}
 /// The files that this cluster cannot have written: see find_suspects().
 std::vector<UploadId> find_catalog_suspects(const std::vector<CatalogFile>& listed, const RemoteWriters& writers);
 
