@@ -23,7 +23,9 @@ int failed(const char* what) {
 }
 
 /// It may wait in the output buffer. That it can't be written is for std::ferror to tell.
-void print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
+void print(std::string_view text) {
+  if (!text.empty()) std::fwrite(text.data(), 1, text.size(), stdout);  // an empty view may hold a null pointer
+}
 
 /// The exit status, once everything was printed.
 int print_last(std::string_view text) {
