@@ -9,9 +9,9 @@ import tempfile
 import unittest
 
 from bench import publish
-from harness.broker import PROGRAM
+from harness.broker import PROGRAM, SANITIZED
 
-UNPUBLISHED = ("broker", "retention", "schedule", "transactions")
+UNPUBLISHED = ("broker", "retention", "schedule", *([] if SANITIZED else ["transactions"]))  # it checks that freed memory is returned
 
 
 class Smoke(unittest.TestCase):
@@ -28,6 +28,7 @@ class Smoke(unittest.TestCase):
         (output,) = self.lines_of(line)
         return output
 
+    @unittest.skipIf(SANITIZED, "one section preloads a library, which a sanitizer does not allow")
     def test_every_section_of_the_page_is_measured(self):
         self.assertEqual(list(self.output_of(f"publish --results {self.folder}")), list(publish.SECTIONS))
         text = (self.folder / "smoke/benchmark_results.md").read_text()

@@ -212,6 +212,7 @@ class Limits(unittest.TestCase):
             self.assertEqual(flood[-1].exchange(api_versions(0))[:2], (7, 0))
             self.assertEqual(broker.stop(), 0)
 
+    @unittest.skipIf("undefined" in os.environ.get("BRAID_SANITIZED", ""), "UBSan opens a pipe to check a vptr, and reports an error if it cannot")
     def test_without_any_descriptor_left_those_who_are_connected_are_served(self):
         with Broker() as broker, Client(broker.port) as old:
             create_topic(broker.port, "t", 1)
