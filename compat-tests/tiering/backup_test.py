@@ -7,7 +7,6 @@ once, by the release that introduces that format version:
 """
 
 import contextlib
-import os
 import pathlib
 import re
 import shlex
@@ -25,7 +24,6 @@ from harness.server_process import HOST
 from harness.tiered_topics import TIERED, await_remote_only, bucket_files, remote, tiering_settings
 from harness.transaction_calls import Session
 
-FULL = bool(os.environ.get("BRAID_FULL"))
 FIXTURES = pathlib.Path(__file__).with_name("fixtures")
 CLUSTER = "the cluster's id"
 STORED = {"version_5": ("commitlog", ["a"]), "version_6": ("partition", ["a", "b"])}
@@ -112,7 +110,6 @@ class Backups(unittest.TestCase):
         self.assertEqual((read(broker.port, "t"), len(later)), ("abCDE", 1))
         self.assertEqual(remote(broker.port, "verify", "--from", CLUSTER)[1]["problems"], [])
 
-    @unittest.skipUnless(FULL, "it starts a cluster three times")
     def test_a_cluster_on_older_metadata_names_the_later_uploads_and_keeps_its_own_records_when_it_discards_them(self):
         with Cluster(1, settings_in(self.root)) as cluster:
             broker = cluster.brokers[1]
@@ -122,7 +119,8 @@ class Backups(unittest.TestCase):
             subprocess.run(["cp", "-a", "--sparse=always", self.root / "data", self.root / "backup"], check=True)
             broker.start()
             broker.await_ready()
-            upload(broker.port, "t", "cd")
+            eventually(lambda: Admin(broker.port).produce("t", batch=record_batch(2, b"c")) == {0}, "one batch, which makes one manifest")
+            await_remote_only(broker.port, "t")
             self.assertEqual(broker.stop(), 0)
             broker.settings.update(settings_in(self.root, copy="backup") | {"cluster.etcd.prefix": "/restored"})
             self.assertEqual(broker.run("restore-metadata").returncode, 0)

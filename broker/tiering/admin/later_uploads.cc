@@ -46,12 +46,16 @@ void add_partitions_to_survey(const RemoteJob& job, const MetadataImage& image, 
   }
 }
 
-// On a single broker even the next manifest may be from after a backup. In a cluster it is that of an earlier leader.
+// On a single broker even the next manifest may be from after a backup. In a cluster it is that of an earlier leader,
+// unless its writer is foreign. A foreign writer without a broker was unknown, which find_suspects() no longer sees.
 bool is_later_manifest(const MetadataImage& image, const UploadId& manifest, const LaterUploads& uploads) {
   const RemoteWriters& writers = image.tiering->writers;
   if (is_running_writer(image, manifest.writer) || accuse_writer(manifest, writers).empty()) return false;
+  const RemoteWriter* const writer = writers.find(manifest.writer).get();
+  const bool is_foreign = writer != nullptr && writer->trust == RemoteWriter::Trust::kForeign;
+  if (is_foreign && writer->broker < 0) return manifest != uploads.own.manifest;
   if (manifest.sequence > uploads.own.manifest.sequence &&
-      (!image.clustered() || uploads.relation != UploadRelation::kContinues))
+      (is_foreign || !image.clustered() || uploads.relation != UploadRelation::kContinues))
     return true;
   return !find_suspects({&manifest, 1}, uploads.own.manifest, writers).empty();
 }
