@@ -175,7 +175,7 @@ class Restore(unittest.TestCase):
             self.bucket.mkdir()
             self.extract(fixture)
             with self.subTest(fixture.name), Broker(self.settings | {"cluster.id": SOURCE}) as broker:
-                eventually(lambda: "the object store is usable" in broker.log(), "the probe")
+                eventually(lambda: "the access test of the object store has passed" in broker.log(), "the probe")
                 self.expect_restore(broker.port)
                 self.expect_clients_to_continue(broker.port)
 

@@ -62,7 +62,7 @@ boost::asio::awaitable<void> StoreCheck::probe() {
     co_await delay(backoff.next());
   }
   context_.health.forget(StoreActivity::kProbe);
-  log(LogLevel::kInfo, "tiering", "the object store is usable", {{"url", context_.store->url()}});
+  log(LogLevel::kInfo, "tiering", "the access test of the object store has passed", {{"url", context_.store->url()}});
 }
 
 boost::asio::awaitable<void> StoreCheck::run() {
