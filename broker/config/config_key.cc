@@ -17,7 +17,11 @@ bool can_be_altered(const ConfigKey& key, AlteredFor whom) {
   if (needs_new_start || key.update_mode == UpdateMode::kReadOnly) return false;
   if (key.update_mode == UpdateMode::kClusterWide) return true;
   const bool is_read_at_each_use = key.name == "cordoned.log.dirs";
-  return whom == AlteredFor::kOneBroker && (key.effect == Effect::kNone || is_read_at_each_use) && !key.sensitive;
+  // Kafka accepts these too, and does not apply them while it runs. Ignoring them does not change who can log in.
+  const bool is_renewal_time =
+      key.name.starts_with("sasl.kerberos.ticket.renew.") || key.name == "sasl.kerberos.min.time.before.relogin";
+  return whom == AlteredFor::kOneBroker && (key.effect == Effect::kNone || is_read_at_each_use || is_renewal_time) &&
+         !key.sensitive;
 }
 
 KnownSetting find_setting(std::string_view name) {

@@ -58,6 +58,16 @@ std::optional<ApiError> change_list(ConfigResource type, const ConfigChange& cha
   return std::nullopt;
 }
 
+/// A broker's key that another release has stored and this one ignores must not block changes of other keys.
+OwnConfigs configs_to_validate(const ConfigWish& wish, OwnConfigs configs) {
+  if (wish.type != ConfigResource::kBroker) return configs;
+  std::erase_if(configs, [&](const auto& entry) {
+    return !is_dynamic_broker_key(wish.name, entry.first) &&
+           std::ranges::find(wish.changes, entry.first, &ConfigChange::key) == wish.changes.end();
+  });
+  return configs;
+}
+
 }  // namespace
 
 ChangedConfigs changed_configs(const ConfigWish& wish, const OwnConfigs& own, const Config& broker) {
@@ -78,7 +88,8 @@ ChangedConfigs changed_configs(const ConfigWish& wish, const OwnConfigs& own, co
         break;
     }
   }
-  if (auto no = configs_objection(wish.type, wish.name, changed.configs, broker)) return {{}, *std::move(no)};
+  if (auto no = configs_objection(wish.type, wish.name, configs_to_validate(wish, changed.configs), broker))
+    return {{}, *std::move(no)};
   return changed;
 }
 

@@ -169,9 +169,14 @@ std::string invalid_value(const ConfigKey& key, const std::string& value, const 
 
 }  // namespace
 
+bool is_dynamic_broker_key(std::string_view name, std::string_view key) {
+  const ResourceKey* const known = find_resource_key(ConfigResource::kBroker, key);
+  return known != nullptr &&
+         can_be_altered(known->key, name.empty() ? AlteredFor::kAllBrokers : AlteredFor::kOneBroker);
+}
+
 std::optional<ApiError> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
                                           const Config& broker) {
-  const AlteredFor whom = name.empty() ? AlteredFor::kAllBrokers : AlteredFor::kOneBroker;
   const bool of_broker = type == ConfigResource::kBroker;
   const bool as_request = of_broker || type == ConfigResource::kClientMetrics;
   const ErrorCode bad_value = as_request ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig;
@@ -180,7 +185,7 @@ std::optional<ApiError> configs_objection(ConfigResource type, std::string_view 
     if (known == nullptr)
       return ApiError{of_broker ? ErrorCode::kInvalidConfig : bad_value,
                       "Unknown " + std::string(words_for(type)) + " config name: " + excerpt(key)};
-    if (of_broker && !can_be_altered(known->key, whom))
+    if (of_broker && !is_dynamic_broker_key(name, key))
       return ApiError{bad_value, "Cannot update these configs dynamically: [" + key + "]"};
     if (const auto why = objection(known->key, value)) {
       // For client metrics, Kafka reports a value of the wrong type and a value out of range differently.
@@ -216,10 +221,12 @@ std::optional<std::string> feature_level_config_error(const MetadataImage& image
 
 void warn_if_ineffective(ConfigResource type, std::string_view name, std::string_view key) {
   const ResourceKey* const known = find_resource_key(type, key);
-  if (known == nullptr || known->key.effect != Effect::kNone) return;
+  if (known == nullptr) return;
+  const bool is_read_at_startup = known->key.effect == Effect::kActs && key.starts_with("sasl.");
+  if (known->key.effect != Effect::kNone && !is_read_at_startup) return;
   warn_once("config",
             "a client set the " + std::string(words_for(type)) + " key " + std::string(key) +
-                ", which is accepted but has no effect",
+                ", which is accepted but has no effect" + (is_read_at_startup ? "; set it in the file" : ""),
             {{"resource", excerpt(name)}});
 }
 

@@ -17,6 +17,9 @@ struct MetadataImage;
 std::optional<ApiError> configs_objection(ConfigResource type, std::string_view name, const OwnConfigs& own,
                                           const Config& broker);
 
+/// Whether this release accepts the key as a dynamic value of the named broker, or of all if the name is empty.
+bool is_dynamic_broker_key(std::string_view name, std::string_view key);
+
 /// Why a group may not have this configuration yet: it has a key that some broker of the cluster would ignore.
 std::optional<ApiError> group_level_objection(const MetadataImage& image, const OwnConfigs& own);
 

@@ -35,12 +35,14 @@ void take(const protocol::MetaConfigData& said, OwnConfigs& own) {
 
 /// `beneath`, and above it what was altered for the broker of this name, or for all. What another version of this
 /// program wrote and this one does not know, or would not have taken, does not act.
-std::shared_ptr<const Config> altered(std::shared_ptr<const Config> beneath, std::string_view name,
-                                      const OwnConfigs& own) {
+std::shared_ptr<const Config> altered(std::shared_ptr<const Config> beneath, std::string_view name, OwnConfigs own) {
   const ConfigOrigin origin = name.empty() ? ConfigOrigin::kAllBrokers : ConfigOrigin::kThisBroker;
   auto config = std::make_shared<Config>(std::move(beneath));
+  std::erase_if(own, [&](const auto& entry) { return !is_dynamic_broker_key(name, entry.first); });
+  // Some values are valid only together, such as max.connections.per.ip=0 and its overrides.
+  const bool are_all_valid = !configs_objection(ConfigResource::kBroker, name, own, *config);
   for (const auto& [key, value] : own) {
-    if (!configs_objection(ConfigResource::kBroker, name, {{key, value}}, *config))
+    if (are_all_valid || !configs_objection(ConfigResource::kBroker, name, {{key, value}}, *config))
       config->set({key, value, origin, {}});
   }
   return config;

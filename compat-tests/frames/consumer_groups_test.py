@@ -94,7 +94,10 @@ class ConsumerGroups(unittest.TestCase):
         ignored = {"consumer.assignor.offload.enable": "false", "share.assignor.offload.enable": "false", "streams.num.warmup.replicas": "1"}
         configs = [{"name": name, "value": value} for name, value in (acting | ignored).items()]
         call(broker.port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 32, "resource_name": "g", "configs": configs}]})
+        static = [{"name": "sasl.kerberos.min.time.before.relogin", "value": "58000"}]
+        call(broker.port, "incremental_alter_configs", 1, {"resources": [{"resource_type": 4, "resource_name": "1", "configs": static}]})
         broker.stop()
+        self.assertIn("sasl.kerberos.min.time.before.relogin, which is accepted but has no effect; set it in the file", broker.log())
         self.assertCountEqual(re.findall(r"group key (\S+), which is accepted but has no effect", broker.log()), ignored)
         self.assertIn("members time out between heartbeats", broker.log())
 

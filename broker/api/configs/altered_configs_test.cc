@@ -3,11 +3,13 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/logging/log.h"
+#include "broker/metadata/config_change.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/32_describe_configs.h"
 #include "protocol/messages/33_alter_configs.h"
@@ -157,6 +159,42 @@ TEST(AlteredBroker, IsToldToWhoActsOnItselfOnlyWhenSomethingChanged) {
   EXPECT_EQ(told, (std::vector<std::int64_t>{7}));
 }
 
+TEST(AlteredBroker, AppliesValuesThatAreValidOnlyTogether) {
+  for (const std::string_view broker : {"1", ""}) {
+    TestNode node;
+    ASSERT_EQ(set(node, ConfigResource::kBroker, broker, "max.connections.per.ip.overrides", "127.0.0.1:5"),
+              ErrorCode::kNone);
+    ASSERT_EQ(set(node, ConfigResource::kBroker, broker, "max.connections.per.ip", "0"), ErrorCode::kNone);
+    EXPECT_TRUE(described(node, ConfigResource::kBroker, "1", "max.connections.per.ip")
+                    .at(0)
+                    .starts_with("max.connections.per.ip=0 "));
+    EXPECT_EQ(alter(node, {.name = broker, .key = "max.connections.per.ip.overrides", .operation = kDelete}),
+              ErrorCode::kInvalidRequest);
+  }
+}
+
+TEST(AlteredBroker, CanBeChangedBesideKeysThatOnlyAnotherReleaseAccepts) {
+  const OwnConfigs stored{{"sasl.kerberos.service.name", "kafka"}, {"key.of.a.later.release", "1"}};
+  const auto change = [&](std::string_view key) {
+    return changed_configs({ConfigResource::kBroker, "1", {{key, ConfigOperation::kSet, "1000"}}}, stored, Config());
+  };
+  EXPECT_EQ(change("message.max.bytes").objection.error, ErrorCode::kNone);
+  EXPECT_EQ(change("message.max.bytes").configs.size(), 3U);
+  EXPECT_EQ(change("sasl.kerberos.service.name").objection.error, ErrorCode::kInvalidRequest);
+}
+
+constexpr std::array<std::string_view, 3> kRenewalTimes{"sasl.kerberos.min.time.before.relogin",
+                                                        "sasl.kerberos.ticket.renew.jitter",
+                                                        "sasl.kerberos.ticket.renew.window.factor"};
+
+TEST(AlteredBroker, AcceptsTheTimesOfKerberosRenewalsAsKafkaDoes) {
+  TestNode node;
+  for (const std::string_view key : kRenewalTimes)
+    EXPECT_EQ(set(node, ConfigResource::kBroker, "1", key, key.ends_with("relogin") ? "58000" : "0.5"),
+              ErrorCode::kNone)
+        << key;
+}
+
 TEST(AlteredBroker, TakesNothingThatNeedsANewStartAndNoClass) {
   TestNode node;
   const auto before = described(node, ConfigResource::kBroker, "1");
@@ -166,7 +204,8 @@ TEST(AlteredBroker, TakesNothingThatNeedsANewStartAndNoClass) {
                             key.name == "metric.reporters" || key.name == "config.providers";
     for (const std::string_view broker : {"1", ""}) {
       const ErrorCode error = set(node, ConfigResource::kBroker, broker, key.name, key.default_value.value_or("x"));
-      const bool needs_no_restart = key.effect == Effect::kNone || key.name == "cordoned.log.dirs";
+      const bool needs_no_restart = key.effect == Effect::kNone || key.name == "cordoned.log.dirs" ||
+                                    std::ranges::count(kRenewalTimes, key.name) == 1;
       const bool for_one = key.update_mode == UpdateMode::kPerBroker && needs_no_restart && !key.sensitive;
       const bool is_open = key.update_mode == UpdateMode::kClusterWide || (for_one && !broker.empty());
       if (!is_open || names_code) {
