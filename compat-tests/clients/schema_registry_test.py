@@ -85,14 +85,14 @@ class Recipe(unittest.TestCase):
         self.addCleanup(registry.close)
         registry.start()
         self.run_program(registry)
-        registered = registry.get("subjects/orders-value/versions/latest")
+        registered = registry.get("subjects/avro-orders-value/versions/latest")
 
         registry.kill()
         broker.kill()
         broker = self.enterContext(Broker(settings))
         registry.ports["9092"] = broker.port
         registry.start()
-        self.assertEqual(registry.get("subjects/orders-value/versions/latest"), registered)
+        self.assertEqual(registry.get("subjects/avro-orders-value/versions/latest"), registered)
         self.run_program(registry)
 
 

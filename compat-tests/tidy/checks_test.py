@@ -172,6 +172,13 @@ class Links(PlantedTree):
         page = "## 2. Kafka's `keys`\n```sh\n# comment\n```\n[a](#2-kafkas-keys) [b](a.md#2-kafkas-keys) [c](#comment) [d](a.md#gone)\n"
         self.assertEqual(self.rules(links.check, "docs/a.md", page), ["a.md has no heading #comment", "a.md has no heading #gone"])
 
+    def test_an_index_must_link_to_every_page_of_its_folder(self):
+        docs = pathlib.Path(self.folder.name, "docs")
+        docs.mkdir()
+        for name, text in (("README.md", "[a](a.md)\n"), ("a.md", "A\n"), ("b.md", "B\n")):
+            (docs / name).write_text(text)
+        self.assertEqual([str(finding.path) for finding in links.check(self.folder.name)[0]], ["docs/b.md"])
+
     def test_only_pages_for_users_count_toward_the_size_limit(self):
         full = "x" * links.USER_PAGES_BYTES_MAX
         generated = f"<!-- keys: begin -->\n{full}\n<!-- keys: end -->\n"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Each relative link of each Markdown file leads to a file and a heading that exist, and the pages for users stay within their size limit.
+"""Each relative link of each Markdown file leads to a file and a heading that exist, each index is complete, and the pages for users stay within their size limit.
 
 usage: links.py PROJECT_ROOT
 """
@@ -7,7 +7,7 @@ usage: links.py PROJECT_ROOT
 import pathlib
 import re
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from source_tree import Finding, files, lines, report
 
@@ -36,8 +36,19 @@ def user_page_bytes(root: str, documents: Iterable[pathlib.PurePosixPath]) -> in
     return total
 
 
+def unlisted_pages(root: str, documents: Iterable[pathlib.PurePosixPath]) -> Iterator[Finding]:
+    """The pages of the manual that the index of their folder does not link to."""
+    for path in documents:
+        index = pathlib.Path(root, path.parent, "README.md")
+        if path.parts[0] != "docs" or path.name == index.name or not index.exists():
+            continue
+        if path.name not in {target for target, _ in LINK.findall(index.read_text(encoding="utf-8"))}:
+            yield Finding(path, 1, "the index of its folder does not link to this page")
+
+
 def check(root):
-    findings, documents = [], files(root, ".md")
+    documents = files(root, ".md")
+    findings = list(unlisted_pages(root, documents))
     for path in documents:
         for number, text in lines(root, path):
             for target, anchor in LINK.findall(text):
