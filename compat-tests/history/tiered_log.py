@@ -70,4 +70,4 @@ class TieredLog:
         try:
             eventually(lambda: not bucket_files(self._bucket), "the bucket to be empty")
         finally:
-            print("left in the bucket:", [str(path.relative_to(self._bucket)) for path in self._bucket.rglob("*") if path.is_file()][:20])
+            print("left in the bucket:", [str(path.relative_to(self._bucket)) for path in bucket_files(self._bucket)][:20])
