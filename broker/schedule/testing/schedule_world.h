@@ -95,8 +95,9 @@ class ScheduleWorld {
     wake_all();
     log.start = std::max(log.start, below);
   }
-  /// The previous leader goes on until it is stopped.
+  /// The previous leader goes on until it is stopped. It has all records that became stable in its own term.
   void elect(std::size_t number) {
+    update_facts(brokers[leader]);
     leader = number;
     ++log.epoch;
     start(brokers[number]);
