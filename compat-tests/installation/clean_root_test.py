@@ -26,6 +26,8 @@ OPTIONAL_PROGRAMS = {"go", "node", "npm", "cargo", "promtool", "micromamba"}
 DRIVERS = ROOT / "compat-tests/clients/drivers"
 # Only `./dev full` runs these, after it has installed FULL_PACKAGES.
 FULL_ONLY = {ROOT / "compat-tests/installation" / name for name in ("container_image_test.py", "container_network.py", "deployment_test.py")}
+# Only `./dev coverage` runs this, after it has installed gcovr.
+COVERAGE_ONLY = ROOT / "compat-tests/tidy/coverage.py"
 DPKG_OPTIONS = "".join(f"path-exclude /usr/share/{folder}/*\n" for folder in ("doc", "man", "info", "locale"))
 
 
@@ -79,7 +81,7 @@ def check_build(root: CleanRoot, build: Build) -> None:
 
 def check_tests(root: CleanRoot, build: Build) -> None:
     sources = [file for folder in ROOT.iterdir() if folder.is_dir() and folder.name != "build" for file in folder.rglob("*.py")]
-    sources = [file for file in sources if file not in FULL_ONLY]
+    sources = [file for file in sources if file not in FULL_ONLY and file != COVERAGE_ONLY]
     files, modules = build.files_of("all"), imported_modules([file for file in sources if DRIVERS not in file.parents])
     programs = called_programs(sources, root.host)
     assert {"kcat", "java", "strace"} <= set(programs) and modules, "the search for programs and modules is broken"
