@@ -51,19 +51,26 @@ Reason topic_reason(const OwnConfigs& own, const Config& broker) {
   return std::string(kLeast) + " may not be larger than " + std::string(kMost);
 }
 
-Reason broker_reason(const OwnConfigs& own) {
+bool admits_an_address(const ConnectionLimits& limits) {
+  return limits.per_address_max > 0 ||
+         std::ranges::any_of(limits.per_address_overrides, [](const auto& entry) { return entry.second > 0; });
+}
+
+Reason broker_reason(const OwnConfigs& own, const Config& broker) {
   if (const auto retention = own.find("log.retention.ms");
       retention != own.end() && parse_integer(retention->second) == 0)
     return "log.retention.ms must be at least 1, or -1 for no limit: 0 would delete every record";
   Config altered;
   for (const auto& [key, value] : own) altered.set({key, value, ConfigOrigin::kThisBroker, {}});
   ConfigProblems problems;
-  const ConnectionLimits limits = connection_limits(altered, problems);
+  ConnectionLimits limits = connection_limits(altered, problems);
   if (!problems.empty()) return problems.front();
-  const bool shuts_out = limits.total_max < 1 || (limits.per_address_max < 1 && limits.per_address_overrides.empty());
-  if (shuts_out)
-    return "max.connections and max.connections.per.ip must be at least 1, or no client could connect to change them "
-           "back";
+  // These overrides replace the inherited ones, so they must also suit an inherited limit.
+  if (own.contains("max.connections.per.ip.overrides") && !own.contains("max.connections.per.ip"))
+    limits.per_address_max = broker.integer("max.connections.per.ip");
+  if (limits.total_max < 1 || !admits_an_address(limits))
+    return "max.connections must be at least 1, and so must max.connections.per.ip or one of its overrides, or no "
+           "client could connect to change them back";
   return std::nullopt;
 }
 
@@ -152,7 +159,7 @@ Reason reason(ConfigResource type, const OwnConfigs& own, const Config& broker) 
     case ConfigResource::kTopic:
       return topic_reason(own, broker);
     case ConfigResource::kBroker:
-      return broker_reason(own);
+      return broker_reason(own, broker);
     case ConfigResource::kClientMetrics:
       return client_metrics_reason(own);
     case ConfigResource::kGroup:

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/config/settings.h"
+#include "broker/logging/warn_once.h"
 #include "broker/metadata/cluster_records.h"
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/mirror_records.h"
@@ -42,8 +43,13 @@ std::shared_ptr<const Config> altered(std::shared_ptr<const Config> beneath, std
   // Some values are valid only together, such as max.connections.per.ip=0 and its overrides.
   const bool are_all_valid = !configs_objection(ConfigResource::kBroker, name, own, *config);
   for (const auto& [key, value] : own) {
-    if (are_all_valid || !configs_objection(ConfigResource::kBroker, name, {{key, value}}, *config))
+    const auto invalid =
+        are_all_valid ? std::nullopt : configs_objection(ConfigResource::kBroker, name, {{key, value}}, *config);
+    if (invalid) {
+      warn_once("config", "the dynamic value of " + key + " is ignored", {{"reason", invalid->message}});
+    } else {
       config->set({key, value, origin, {}});
+    }
   }
   return config;
 }

@@ -71,6 +71,20 @@ class Addresses(unittest.TestCase):
             admin.round_trip(set_config(BROKER, "max.connections.per.ip.overrides", {"1": "localhost:1"}))
             self.assertTrue(eventually(lambda: is_refused(broker), "the limit to apply"))
 
+    def test_a_dynamic_limit_of_zero_refuses_the_addresses_without_an_override(self):
+        with Broker() as broker, Client(broker.port) as admin:
+            admin.round_trip(set_config(BROKER, "max.connections.per.ip.overrides", {"": "127.0.0.2:5"}))
+            self.assertFalse(is_refused(broker))
+            admin.round_trip(set_config(BROKER, "max.connections.per.ip", {"": "0"}))
+            self.assertTrue(eventually(lambda: is_refused(broker), "the limit to apply"))
+
+    def test_a_brokers_overrides_and_the_clusters_limit_cannot_refuse_every_address(self):
+        with Broker() as broker, Client(broker.port) as admin:
+            admin.round_trip(set_config(BROKER, "max.connections.per.ip.overrides", {"1": "", "": "127.0.0.1:50"}))
+            admin.round_trip(set_config(BROKER, "max.connections.per.ip", {"": "0"}))
+            self.assertFalse(is_refused(broker))
+            broker.logged("the dynamic value of max.connections.per.ip.overrides is ignored")
+
 
 class Settings(unittest.TestCase):
     def test_a_cluster_configuration_causes_a_warning(self):

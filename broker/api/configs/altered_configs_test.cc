@@ -173,6 +173,18 @@ TEST(AlteredBroker, AppliesValuesThatAreValidOnlyTogether) {
   }
 }
 
+TEST(AlteredBroker, RefusesOverridesThatLeaveNoAddressAConnection) {
+  constexpr std::string_view kOverrides = "max.connections.per.ip.overrides";
+  TestNode node;
+  ASSERT_EQ(set(node, ConfigResource::kBroker, "", kOverrides, "127.0.0.1:5"), ErrorCode::kNone);
+  ASSERT_EQ(set(node, ConfigResource::kBroker, "", "max.connections.per.ip", "0"), ErrorCode::kNone);
+  for (const std::string_view broker : {"1", ""}) {
+    EXPECT_EQ(set(node, ConfigResource::kBroker, broker, kOverrides, ""), ErrorCode::kInvalidRequest);
+    EXPECT_EQ(set(node, ConfigResource::kBroker, broker, kOverrides, "127.0.0.1:0"), ErrorCode::kInvalidRequest);
+    EXPECT_EQ(set(node, ConfigResource::kBroker, broker, kOverrides, "127.0.0.1:0,127.0.0.2:1"), ErrorCode::kNone);
+  }
+}
+
 TEST(AlteredBroker, CanBeChangedBesideKeysThatOnlyAnotherReleaseAccepts) {
   const OwnConfigs stored{{"sasl.kerberos.service.name", "kafka"}, {"key.of.a.later.release", "1"}};
   const auto change = [&](std::string_view key) {
