@@ -41,6 +41,7 @@ std::optional<std::string> changed_list(std::string_view list, const ConfigChang
     RequestSet<std::string_view> present(items.begin(), items.end());
     for (const std::string_view item : split_list(*change.value))
       if (present.insert(item).second) items.push_back(item);
+    if (trimmed(*change.value).empty()) items.emplace_back();  // an empty item, as in Kafka, which most lists refuse
   }
   return items.size() == before ? std::nullopt : std::optional(join_list(items));
 }

@@ -269,7 +269,9 @@ void ProduceRun::check_part(ProducePart& part, LoopTools& tools) {
     part.refuse(to_kafka(valid.error()));
     part.fault = valid.error();
     part.error_message = arena_->copy(valid.error().message());
-    list_record_errors(part, tools.record_errors);
+    // A malformed batch is refused as a whole, whatever was wrong with the records before the damage.
+    if (!tools.record_errors.empty() && valid.error() == make_error_code(tools.record_errors.decisive()))
+      list_record_errors(part, tools.record_errors);
     return;
   }
   if (is_scheduler_producer(protocol::RecordBatch(part.batch).producer_id()) &&
