@@ -71,7 +71,7 @@ def conformance():
 
 
 def side_by_side():
-    return [step("the same requests to Apache Kafka", sys.executable, "-B", "compat-tests/side_by_side/run.py", "--seeds",
+    return [step("the same requests to Apache Kafka", sys.executable, "-B", "compat-tests/side_by_side/run.py", "--pairs", "4", "--seeds",
                  os.environ.get("BRAID_FULL_MIXES", "300"), BRAID_PROGRAM=str(RELEASE / "braid"), BRAID_CLIENTS_WORK=str(RELEASE / "clients"))]
 
 

@@ -36,10 +36,10 @@ HEARTBEATS = {"share": ("share_group_heartbeat", 1), "streams": ("streams_group_
 CLASSES = ROOT / "compat-tests/codec_conformance/java/conformance"
 
 
-def start(kind):
+def start(kind, folder=FOLDER):
     """Its port. What runs in its folder already, such as brokers of a run that was cut off, ends."""
-    servers.stop(FOLDER / kind.name)
-    return servers.start(kind, FOLDER / kind.name, 1, 0, SETTINGS)[0]
+    servers.stop(folder / kind.name)
+    return servers.start(kind, folder / kind.name, 1, 0, SETTINGS)[0]
 
 
 def speaker():
@@ -65,7 +65,8 @@ def removals_of(metadata, resources):
 class Brokers:
     """Both, and one scenario's view of them. `ports` names brokers that run already, Kafka's first; 0: one is started for us."""
 
-    def __init__(self, ports=(0, 0)):
+    def __init__(self, ports=(0, 0), folder=FOLDER):
+        self._folder = folder
         self._speaker = subprocess.Popen(speaker(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self._started = []
         self._settled = 0
@@ -81,14 +82,14 @@ class Brokers:
 
     def _start(self, kind):
         self._started.append(kind)
-        return start(kind)
+        return start(kind, self._folder)
 
     def close(self):
         self._speaker.stdin.close()
         self._speaker.wait(timeout=PATIENCE_SECONDS)
         self._speaker.stdout.close()
         for kind in self._started:
-            servers.stop(FOLDER / kind.name)
+            servers.stop(self._folder / kind.name)
 
     def __enter__(self):
         return self

@@ -54,6 +54,14 @@ class Answers(unittest.TestCase):
         self.assertNotEqual(told("x", {"error_message": "text"}), told("x", {"error_message": None}))
         self.assertEqual(told("x", {"error_message": "text"}), told("x", {"error_message": "other"}))
 
+    def test_of_a_fetch_may_group_the_partitions_in_any_way(self):
+        def fetched(*groups):
+            return told("fetch", {"responses": [{"topic": "t", "partitions": [{"partition_index": index} for index in group]} for group in groups]})
+
+        self.assertEqual(fetched([0, 1]), fetched([1], [0]))
+        self.assertNotEqual(fetched([0, 1]), fetched([0, 1], [0]))
+        self.assertNotEqual(fetched([0, 1]), fetched([0], [2]))
+
     def test_keep_what_comes_twice(self):
         twice, = told("produce", {"responses": [{"name": "t", "index": 1}, {"name": "t", "index": 1}]})
         self.assertEqual(len(twice["responses"]), 2)

@@ -43,6 +43,7 @@ CHANGES = {  # of a topic
     "subtract what is not there": [("cleanup.policy", SUBTRACT, "delete")],
     "subtract all": [("cleanup.policy", SUBTRACT, "compact")],
     "append two": [("cleanup.policy", APPEND, "delete,compact")],
+    "append an empty value": [("cleanup.policy", APPEND, "")],
     "append to a number": [("retention.ms", APPEND, "1")],
     "subtract from a number": [("retention.ms", SUBTRACT, "1")],
     "delete": [("cleanup.policy", DELETE, None)],
@@ -59,6 +60,8 @@ CHANGES = {  # of a topic
     "a ratio": [("min.cleanable.dirty.ratio", SET, "0.25")],
     "a bad ratio": [("min.cleanable.dirty.ratio", SET, "1.5")],
     "throttled replicas": [("leader.replication.throttled.replicas", SET, "0:1,1:1")],
+    "append no replica": [("leader.replication.throttled.replicas", APPEND, "")],
+    "append no replica to none": [("follower.replication.throttled.replicas", APPEND, "")],
     "bad throttled replicas": [("leader.replication.throttled.replicas", SET, "zero")],
 }
 ELSEWHERE = [  # kind, name, change

@@ -125,6 +125,8 @@ SCENARIOS = {
         *every_version("produce", to(records()), to(records(9))),
         readable(),
     ],
+    "a malformed batch whose first record is too old": refused(records(body=record(0) + record(1, length_error=1) + record(2), holds=3),
+                                                               configs=[{"name": "message.timestamp.before.max.ms", "value": "1000"}]),
     "timestamps of the producer": [
         made({"name": "t"}, {"name": "u", "configs": [{"name": "message.timestamp.before.max.ms", "value": "1000"}]}),
         written(records(body=TIMES, holds=3), topic="t"),

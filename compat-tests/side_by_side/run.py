@@ -5,6 +5,7 @@ Ends with 1 if they differ where expected_differences.tsv knows no reason, or if
 had on this machine."""
 
 import argparse
+import concurrent.futures
 import fnmatch
 import importlib
 import inspect
@@ -13,6 +14,7 @@ import pathlib
 import re
 import sys
 import time
+from typing import Any
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
@@ -114,6 +116,23 @@ def play_seed(brokers, expected, seed, count):
     return True
 
 
+def play_share(pair: int, asked: argparse.Namespace, chosen: dict[str, Any], expected: ExpectedDifferences) -> tuple[int, int]:
+    """Runs one pair of brokers' share of the scenarios and seeds. Returns how many differ, and the number of requests."""
+    failed = 0
+    with Brokers((asked.kafka, asked.braid), FOLDER if asked.pairs == 1 else FOLDER / f"pair-{pair}") as brokers:
+        for name, steps in list(chosen.items())[pair::asked.pairs]:
+            print(f"side by side: {name}, {len(steps)} steps", file=sys.stderr, flush=True)
+            failed += report(name, play(brokers, expected, name, steps), asked.all)
+        for seed in range(asked.seed + pair, asked.seed + asked.seeds, asked.pairs):
+            print(f"side by side: seed {seed}, {asked.steps} steps", file=sys.stderr, flush=True)
+            failed += play_seed(brokers, expected, seed, asked.steps)
+            failed += report(f"members of seed {seed}", play(brokers, expected, "members at random", walk_of(seed, asked.steps)), asked.all)
+            failed += report(f"consumers of seed {seed}", play(brokers, expected, "consumers at random", consumer_walk(seed, asked.steps)), asked.all)
+        requests = brokers.requests
+        brokers.begin()  # those that go on running keep nothing of this
+    return failed, requests
+
+
 def stay():
     """For those who write scenarios."""
     ports = [start(kind) for kind in KINDS]
@@ -132,27 +151,21 @@ def main():
     parser.add_argument("--seeds", type=int, default=1, metavar="N", help="so many mixes of random requests after the scenarios (default: 1)")
     parser.add_argument("--seed", type=int, default=int(time.time()), metavar="S", help="of the first mix; each has the next number")
     parser.add_argument("--steps", type=int, default=300, metavar="N", help="requests of a mix (default: 300)")
+    parser.add_argument("--pairs", type=int, default=1, metavar="N", help="pairs of brokers that share the work, which is mostly waiting (default: 1)")
     asked = parser.parse_args()
     if asked.stay:
         return stay()
-    expected, failed, begin = ExpectedDifferences(), 0, time.monotonic()
+    if asked.pairs < 1 or (asked.pairs > 1 and (asked.kafka or asked.braid)):
+        parser.error("--pairs must be at least 1, and exactly 1 with --kafka or --braid")
+    expected, begin = ExpectedDifferences(), time.monotonic()
     chosen = scenarios(asked.scenarios)
     try:
-        brokers = Brokers((asked.kafka, asked.braid))
+        with concurrent.futures.ThreadPoolExecutor(asked.pairs) as pool:
+            counts = list(pool.map(lambda pair: play_share(pair, asked, chosen, expected), range(asked.pairs)))
     except fetched.NotRun as reason:
         print(f"side by side: not run: {reason}")
         return NOT_RUN
-    with brokers:
-        for name, steps in chosen.items():
-            print(f"side by side: {name}, {len(steps)} steps", file=sys.stderr, flush=True)
-            failed += report(name, play(brokers, expected, name, steps), asked.all)
-        for seed in range(asked.seed, asked.seed + asked.seeds):
-            print(f"side by side: seed {seed}, {asked.steps} steps", file=sys.stderr, flush=True)
-            failed += play_seed(brokers, expected, seed, asked.steps)
-            failed += report(f"members of seed {seed}", play(brokers, expected, "members at random", walk_of(seed, asked.steps)), asked.all)
-            failed += report(f"consumers of seed {seed}", play(brokers, expected, "consumers at random", consumer_walk(seed, asked.steps)), asked.all)
-        requests = brokers.requests
-        brokers.begin()  # those that go on running keep nothing of this
+    failed, requests = map(sum, zip(*counts))
     unseen = expected.unseen(many_random=asked.seeds >= MANY_SEEDS) if asked.scenarios == "*" else []
     for line in unseen:
         print(f"no longer seen: {line}")

@@ -5,6 +5,7 @@ import collections
 import json
 import re
 import time
+from typing import Any
 
 from steps import Batch
 
@@ -77,6 +78,14 @@ def unknown(kind, number):
     return f"unknown {number}" if kind in ("member_id", "cluster_id") else UNKNOWN_NUMBER + number
 
 
+def merged_topics(topics: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """One entry per topic. A Fetch response repeats a topic whose partitions are not adjacent, and their order is the broker's choice."""
+    merged: dict[tuple[str | None, str | None], dict[str, Any]] = {}
+    for topic in topics:
+        merged.setdefault((topic.get("topic"), topic.get("topic_id")), {**topic, "partitions": []})["partitions"] += topic["partitions"]
+    return list(merged.values())
+
+
 class Symbols:
     """Of one broker, in one scenario."""
 
@@ -96,6 +105,8 @@ class Symbols:
                 return sorted(answer)
             if field == "partitions_by_user_endpoint":
                 answer = sorted(answer, key=lambda each: each["user_endpoint"]["host"])
+            if (api, field) == ("fetch", "responses"):
+                answer = merged_topics(answer)
             if field in UNORDERED.get(api, ()):
                 return {label: self.told(api, value) for label, value in self._labelled(answer)}
             return [self.told(api, value, field) for value in (sorted(answer, key=self._of_member) if field == "members" else answer)]
