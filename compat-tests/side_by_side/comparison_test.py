@@ -62,6 +62,13 @@ class Answers(unittest.TestCase):
         self.assertNotEqual(fetched([0, 1]), fetched([0, 1], [0]))
         self.assertNotEqual(fetched([0, 1]), fetched([0], [2]))
 
+    def test_order_known_members_by_name_whatever_the_order_of_their_partitions(self):
+        def described(partitions):
+            members = [{"member_id": "a", "assignment": {"partitions": partitions}}, {"member_id": "b", "assignment": {"partitions": [2]}}]
+            return told("consumer_group_describe", {"member_id": "a"}, {"member_id": "b"}, {"members": members})
+
+        self.assertEqual(described([0, 3]), described([3, 0]))
+
     def test_keep_what_comes_twice(self):
         twice, = told("produce", {"responses": [{"name": "t", "index": 1}, {"name": "t", "index": 1}]})
         self.assertEqual(len(twice["responses"]), 2)

@@ -153,9 +153,9 @@ class Symbols:
             yield label if labels[label] == 1 else f"{label} again", element
 
     def _of_member(self, member):
-        """Its place among the members of a group: what they say of themselves comes first, for ids without a name have no order."""
+        """Its place among the members of a group: by the name of its id, or by what it says of itself if the id has no name yet."""
         name = self._names.get(("member_id", member["member_id"]), "")
-        return json.dumps({**member, "member_id": name}, sort_keys=True)
+        return name, json.dumps({**member, "member_id": name}, sort_keys=True)
 
     def known(self, kind):
         """The names of all ids of a kind."""
