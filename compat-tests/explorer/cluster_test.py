@@ -137,7 +137,7 @@ class Clients(unittest.TestCase):
         for target in ("clients", f"clients/metrics?instance={moved.text_id}"):
             self.assertIn("not authorized to Describe this Cluster", get(brokers[1], target, "ann")["error"])
 
-        brokers[3].kill()
+        brokers[3].pause()  # a killed broker can lose its lease before the request, and is then not asked
         page = get(brokers[1], "clients")
         self.assertEqual((column(page, "client_id"), page["unreachable_brokers"]), (["b", "c"], [3]))
 
