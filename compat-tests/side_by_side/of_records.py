@@ -218,6 +218,13 @@ SCENARIOS = {
         call("delete_topics", 5, topic_names=["t"], timeout_ms=30_000),
         in_session(13, 1),
     ],
+    "a fetch session whose topic is deleted and created again": [
+        made({"name": "t"}),
+        in_session(13, 0, wanted(), session=0),
+        call("delete_topics", 5, topic_names=["t"], timeout_ms=30_000),
+        made({"name": "t"}),
+        in_session(13, 1),
+    ],
     "a fetch waits for records": [
         made({"name": "t"}),
         *(each for offset, version in enumerate((4, 12, versions("fetch")[-1])) for each in (

@@ -111,7 +111,8 @@ class Group:
     def commit(self, actor):
         member, generation, instance = self.dice.choice((self.claim(actor), ("", -1, None)))
         version = self.dice.choice(versions("offset_commit", 7 if instance else 2))
-        return commits(self.dice.randrange(99), version, member, generation, connection=actor.name, group_instance_id=instance)
+        # `look` deletes only partition 0's offset: a group without its last offset is an expected difference, which has its own scenario.
+        return commits(self.dice.randrange(99), version, member, generation, partitions=(0, 1), connection=actor.name, group_instance_id=instance)
 
     def leave(self, actor):
         member, _, instance = self.claim(actor)

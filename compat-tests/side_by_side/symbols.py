@@ -63,8 +63,10 @@ UNORDERED = {
 LABELS = ("name", "topic", "topic_name", "topic_id", "group_id", "index", "partition_index", "partition_id", "partition", "api_key", "resource_type", "resource_name",
           "producer_id", "subtopology_id")
 NONE = ("", 0, -1, None, "AAAAAAAAAAAAAAAAAAAAAA")  # no id
+INCONSISTENT_TOPIC_ID = 103
 UNKNOWN_NUMBER = 987_654_321
 VARYING = ("finalized_features_epoch", "usable_bytes", "crc")  # these go on while nothing happens; times are under a checksum
+COMPACTED_TOPICS = ("__consumer_offsets", "__transaction_state")  # their size depends on earlier scenarios, and on when the broker compacts them
 TEXTS = re.compile(r"(.*_)?(error_message|documentation|status_detail)")
 PLACES = ((re.compile(r"127\.0\.0\.1:\d+"), "127.0.0.1:(port)"), (re.compile(r"/\S*/node-1\b"), "(folder)"))  # in values of configuration
 SKEW_MS = 60_000
@@ -99,6 +101,10 @@ class Symbols:
         if isinstance(answer, dict):
             if answer.get("is_internal") and answer.get("topic_id") not in NONE:  # without a name, no request can read or delete it by its id
                 answer = {name: value for name, value in answer.items() if name != "topic_id"}
+            if api == "fetch" and answer.get("error_code") == INCONSISTENT_TOPIC_ID and "aborted_transactions" in answer:
+                answer = {**answer, "aborted_transactions": answer["aborted_transactions"] or []}  # as with UNKNOWN_TOPIC_ID, the expected difference
+            if api == "describe_log_dirs" and answer.get("name") in COMPACTED_TOPICS:
+                answer = {**answer, "partitions": [{**partition, "partition_size": "(any)"} for partition in answer["partitions"]]}
             return {name: self.told(api, value, name) for name, value in answer.items()}
         if isinstance(answer, list):
             if field == "partitions" and api.startswith(("consumer_group_", "share_group_", "streams_group_")):  # a set of numbers
