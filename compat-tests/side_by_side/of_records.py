@@ -211,6 +211,13 @@ SCENARIOS = {
         *every_version("list_offsets", *(offsets(time) for time in (-1, -2, -3, -4, 0, MOMENT))),
         written(records(3)),
     ],
+    "the record with the largest timestamp is deleted": [
+        made({"name": "t"}),
+        written(records(later_ms=5)),
+        written(records(later_ms=1)),
+        call("delete_records", 2, deleted(1)),
+        call("list_offsets", 8, offsets(-3)),
+    ],
     **{f"a session of fetches in version {version}": session(version) for version in (7, 12, 13, versions("fetch")[-1])},
     "a fetch session whose topic is deleted": [
         made({"name": "t"}),

@@ -22,6 +22,8 @@ DELIBERATE = ("length that overflows", "offset deltas with a gap", "a key of -2 
 
 
 class Dice(random.Random):
+    may_have_deleted_records = False
+
     def one(self, *values):
         return self.choice(values)
 
@@ -48,7 +50,14 @@ class Dice(random.Random):
         return self.often(-1, 0, 1, -2)
 
     def timestamp(self):
-        return self.one(-1, -2, -3, -4, -5, -6, -7, 0, MOMENT, MOMENT + 1, MOMENT + 5, 2**62)
+        timestamp = self.one(-1, -2, -3, -4, -5, -6, -7, 0, MOMENT, MOMENT + 1, MOMENT + 5, 2**62)
+        # Kafka may answer -3 with a deleted record. A fixed scenario covers that difference.
+        return -1 if timestamp == -3 and self.may_have_deleted_records else timestamp
+
+    def deletion_offset(self):
+        offset = self.offset()
+        self.may_have_deleted_records |= offset not in (0, -2, 1_000_000)
+        return offset
 
     def configs(self):
         return [{"name": name, "value": self.choice(CONFIGS[name])} for name in self.sample(list(CONFIGS), self.randint(0, 2))]
@@ -84,7 +93,7 @@ REQUESTS = {
         {"name": name, "num_partitions": dice.one(-1, 1, 2, 3, 0), "replication_factor": dice.often(1, -1, 2), "configs": dice.configs()}
         for name in dice.sample(NAMES[:-1], 2)]},
     "delete_records": lambda dice: {"timeout_ms": 30_000, "topics": _topics(dice, lambda name, _: {"name": name, "partitions": _partitions(
-        dice, lambda index: {"partition_index": index, "offset": dice.offset()})})},
+        dice, lambda index: {"partition_index": index, "offset": dice.deletion_offset()})})},
     "delete_topics": lambda dice: {"timeout_ms": 60_000, "topic_names": dice.some(dice.topic), "topics": dice.some(
         lambda: dice.one({"name": dice.topic()}, {"name": None, "topic_id": dice.topic_id()}), 2)},
     "describe_cluster": lambda dice: {"include_cluster_authorized_operations": dice.random() < 0.5, "endpoint_type": dice.often(1, 2)},
