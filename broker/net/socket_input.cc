@@ -42,6 +42,7 @@ class EdgeWait final : public asio::detail::reactor_op {
     Handler handler = std::move(self->handler_);
     const error_code error = self->ec_;
     self.reset();
+    // NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): Asio uses its resume context only during the call
     if (loop != nullptr) std::move(handler)(error);  // null while the loop is being destroyed
   }
 

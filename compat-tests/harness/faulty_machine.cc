@@ -56,7 +56,9 @@ void throttle(int descriptor, const iovec* pieces, int count, long mib_per_secon
   for (int index = 0; index < count; ++index) bytes += static_cast<long>(pieces[index].iov_len);
   std::unique_lock lock(mutex);
   Clock::time_point& end = busy_until[file.substr(0, file.find("/shard-0/"))];
-  end = std::max(end, Clock::now()) + std::chrono::microseconds(bytes * 1'000'000 / (mib_per_second << 20));
+  const long bytes_per_second = mib_per_second << 20;
+  if (bytes_per_second <= 0) return;
+  end = std::max(end, Clock::now()) + std::chrono::microseconds(bytes * 1'000'000 / bytes_per_second);
   const Clock::time_point done = end;
   lock.unlock();
   const auto wait_ns = std::max<long>(0, std::chrono::nanoseconds(done - Clock::now()).count());

@@ -28,7 +28,6 @@ using protocol::ErrorCode;
 using protocol::MutableBytes;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
-using storage::StorageErrc;
 
 constexpr std::int16_t kZstdFrom = 7;
 constexpr std::int16_t kProduceTopicIdsFrom = 13;

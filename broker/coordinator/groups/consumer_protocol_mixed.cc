@@ -4,6 +4,7 @@
 
 #include "broker/coordinator/groups/consumer_protocol.h"
 #include "broker/coordinator/groups/embedded_protocol.h"
+#include "broker/coordinator/groups/limits.h"
 
 namespace braid::broker {
 namespace {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/cluster/model/partition_state.h"
 #include "broker/directories/limits.h"
 #include "broker/partition/mirror_state.h"
 

@@ -223,7 +223,7 @@ void VisibleReader::read_round_on_disks(std::function<void()> next) {
                              store_round(std::move(results));
                              resume();
                            });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function frees its target
 
 void VisibleReader::read_round() {
   if (remote_round_ == nullptr) return store_round(read_planned(plans_, budget_));

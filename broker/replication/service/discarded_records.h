@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/replication/service/shard_logs.h"
+#include "broker/runtime/workers.h"
 #include "storage/env/file_system.h"
 
 namespace braid::broker {

@@ -13,6 +13,7 @@
 #include "broker/replication/service/discarded_records.h"
 #include "broker/replication/service/shard_logs.h"
 #include "broker/replication/service/turnstile.h"
+#include "broker/runtime/workers.h"
 #include "storage/env/file_system.h"
 
 namespace braid::broker {

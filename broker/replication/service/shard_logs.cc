@@ -168,7 +168,7 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
                                            read->results = std::move(results);
                                            finish(*read);
                                          });
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function frees its target
 
 void ShardLogs::finish(const Read& read) {
   std::vector<CatchUpBatches> batches(read.ranges.size());

@@ -47,10 +47,10 @@ Result<void> decode_sasl_response(ByteView frame, protocol::Arena& arena, Respon
 }
 
 std::shared_ptr<const SaslClientCredentials::ScramKeys> derive_scram_keys(const SaslClientCredentials& credentials,
+                                                                          ScramMechanism mechanism,
                                                                           const ScramServerFirst& first) {
   auto cached = credentials.scram_keys.load();
   if (cached->credential.salt == first.salt && cached->credential.iterations == first.iterations) return cached;
-  const ScramMechanism mechanism = *as_scram(credentials.mechanism);
   const auto iterations = static_cast<std::int32_t>(first.iterations);
   const protocol::Bytes salted = salt_password(mechanism, credentials.password, first.salt, iterations);
   auto keys = std::make_shared<SaslClientCredentials::ScramKeys>();
@@ -149,8 +149,8 @@ Result<void> SaslClient::send_scram_proof(std::string_view challenge) {
   if (!first || !first->nonce.starts_with(nonce_) || first->iterations < kScramIterationsMin ||
       first->iterations > kScramIterationsMax)
     return make_error_code(TransportErrc::sasl_server_not_authentic);
-  const ScramMechanism mechanism = *as_scram(credentials_.mechanism);
-  const auto keys = derive_scram_keys(credentials_, *first);
+  const ScramMechanism mechanism = as_scram(credentials_.mechanism).value();
+  const auto keys = derive_scram_keys(credentials_, mechanism, *first);
   std::string message = "c=biws,r=";  // "biws" is the header "n,," in base64
   message.append(first->nonce);
   auth_message_.append(",").append(challenge).append(",").append(message);

@@ -61,7 +61,7 @@ Outcome<VerificationPlan> plan_own_verification(const RemoteJob& job) {
     plan.topics.push_back(topic->name);
   }
   return plan;
-}
+}  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the std::function frees its target
 
 Outcome<VerificationPlan> plan_source_verification(const RemoteJob& job, RemoteReport& report) {
   TRY(const auto catalogs, load_source_catalogs(job, job.request.source, CatalogParts::kTopicsAndOffsets));

@@ -79,7 +79,9 @@ class SourceSampler {
       SampledTopic& topic = sample.topics[i];
       if (!has_offsets(topic)) continue;
       show_progress("sampling", i, matching.size());
-      TRY_DO(sample_topic(topic, matching[i], ends[i], (options_.sample_bytes_max - sampled_bytes_) / topics_left--));
+      // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): `topics_left` includes this topic
+      const std::uint64_t byte_budget = (options_.sample_bytes_max - sampled_bytes_) / topics_left--;
+      TRY_DO(sample_topic(topic, matching[i], ends[i], byte_budget));
       if (topic.batches.empty()) continue;
       for (const SampledPartition& partition : topic.partitions) recent_offsets += partition.recent_offsets;
     }
