@@ -51,7 +51,7 @@ inline constexpr std::size_t kDecompressedBytesUnquestioned = 64 * 1024 * 1024;
 inline constexpr std::size_t kDecompressionRatioMax = 256;
 
 /// log2 of the history kept while a zstd frame is read: 8 MiB, what level 19 uses. Frames that announce more, up to the
-/// second bound, are read with this much: their content hardly ever reaches further back, as a batch is smaller. Above
+/// second bound, get at least this much: their content hardly ever reaches further back, as a batch is smaller. Above
 /// the second no consumer reads them (zstd's own default), so they are refused.
 inline constexpr unsigned kZstdWindowLogMax = 23;
 inline constexpr unsigned kZstdWindowLogReadable = 27;
@@ -66,6 +66,9 @@ inline constexpr std::size_t kSnappyKeptBytesMax = 1024 * 1024;
 /// Memory of one Decompressor besides a snappy block: zstd's window (8 MiB) and tables, lz4's two buffers for its
 /// largest block (4 MiB each), zlib's window, the piece.
 inline constexpr std::size_t kDecompressorBytesMax = 20 * 1024 * 1024;
+
+/// Additional memory while a zstd frame with a window above kZstdWindowLogMax is read: two buffers of history.
+inline constexpr std::size_t kZstdLargeWindowBytesMax = 17 * 1024 * 1024;
 
 /// A Compressor takes its content in pieces of this, which bounds its staging buffer: lz4's block in our frames.
 inline constexpr std::size_t kCompressionPieceBytes = 64 * 1024;

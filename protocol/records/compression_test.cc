@@ -7,9 +7,11 @@
 #include <zstd.h>
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/base/hex.h"
@@ -357,12 +359,62 @@ TEST(Zstd, ReadsTheHighestLevelWhoseWindowIsLargerThanItsMemory) {
   EXPECT_EQ(*unpack(Codec::kZstd, frame), content);
 }
 
+/// Incompressible bytes that end with a repetition of those `distance` bytes earlier.
+Bytes content_with_match(std::size_t position, std::size_t distance) {
+  Bytes content = random_bytes(9, position, 256);
+  const ByteView source = ByteView(content).subspan(position - distance, 500'000);
+  return joined(content, Bytes(source.begin(), source.end()));
+}
+
 TEST(Zstd, RefusesAMatchBeyondItsMemory) {
-  Bytes content = random_bytes(9, 10'000'000, 256);
-  content.insert(content.end(), content.begin(), content.begin() + 500'000);  // reaches 10,000,000 bytes back
+  for (const std::size_t position : {std::size_t{17'000'000}, std::size_t{18'000'000}}) {
+    const Bytes frame = zstd_frame(content_with_match(position, 10'000'000), 1, 27, false);
+    ASSERT_LT(frame.size(), position + 100'000) << "the match was found";
+    EXPECT_EQ(unpack(Codec::kZstd, frame).error(), make_error_code(Errc::malformed)) << position;
+  }
+}
+
+TEST(Zstd, ReadsFarMatchesWithinItsMemoryExactly) {
+  constexpr std::size_t kHistory = std::size_t{1} << kZstdWindowLogMax;
+  const std::array<std::pair<std::size_t, std::size_t>, 3> matches = {
+      {{10'000'000, 10'000'000}, {kHistory, kHistory}, {2 * kHistory + 1, kHistory}}};
+  for (const auto& [position, distance] : matches) {
+    const Bytes content = content_with_match(position, distance);
+    const Bytes frame = zstd_frame(content, 1, 27, false);
+    ASSERT_LT(frame.size(), position + 100'000) << "the match was found";
+    const auto unpacked = unpack(Codec::kZstd, frame);
+    ASSERT_TRUE(unpacked.has_value()) << position << ": " << unpacked.error().message();
+    EXPECT_TRUE(*unpacked == content) << position;
+  }
+}
+
+TEST(Zstd, ReadsFramesWithLargeAndSmallWindowsInOneBody) {
+  const Bytes content = random_bytes(9, 2 * kDecompressionPieceBytes, 9);
+  Bytes body;
+  Bytes expected;
+  for (const int window_log : {27, 17, 27, 24, 17}) {
+    body = joined(body, zstd_frame(content, 1, window_log, false));
+    expected = joined(expected, content);
+  }
+  const auto unpacked = unpack(Codec::kZstd, body);
+  ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
+  EXPECT_TRUE(*unpacked == expected);
+}
+
+TEST(Zstd, RefusesATruncatedFrameWithALargeWindowAndReadsTheNextBody) {
+  const Bytes content = random_bytes(9, 2'000, 9);
   const Bytes frame = zstd_frame(content, 1, 27, false);
-  ASSERT_LT(frame.size(), 10'100'000U) << "the match was found";
-  EXPECT_EQ(unpack(Codec::kZstd, frame).error(), make_error_code(Errc::malformed));
+  Decompressor decompressor;
+  Bytes buffer;
+  for (std::size_t size = 1; size < frame.size(); ++size) {
+    const auto unpacked = decompress(Codec::kZstd, ByteView(frame).first(size), kNoBound, decompressor, buffer);
+    ASSERT_EQ(unpacked.error(), make_error_code(Errc::truncated)) << size;
+  }
+  for (const Bytes& body : {pack(Codec::kZstd, content), frame}) {
+    const auto unpacked = decompress(Codec::kZstd, body, kNoBound, decompressor, buffer);
+    ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
+    EXPECT_TRUE(std::ranges::equal(*unpacked, content));
+  }
 }
 
 TEST(Zstd, ReadsASingleSegmentLargerThanItsWindow) {

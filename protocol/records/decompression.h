@@ -21,8 +21,8 @@ namespace braid::protocol {
 ///
 /// Reads gzip (also several members), snappy as one raw block or in xerial's framing, lz4 frames, zstd frames (also
 /// several, also without content size). Codec::kNone yields the bytes themselves, uncopied. A codec's memory is taken
-/// when a body first needs it; it never follows a size that a payload announces: kDecompressorBytesMax, and for snappy
-/// 22 times the compressed bytes.
+/// when a body first needs it; it never follows a size that a payload announces: kDecompressorBytesMax, plus
+/// kZstdLargeWindowBytesMax during a zstd frame with a large window, and for snappy 22 times the compressed bytes.
 class Decompressor {
  public:
   Decompressor();

@@ -1,6 +1,5 @@
 #include "protocol/records/zstd_source.h"
 
-#include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <cstring>
@@ -67,10 +66,10 @@ Result<FrameHeader> read_frame_header(ByteView in) {
   return header;
 }
 
-/// The largest window that `frame_bytes` could make use of, within our bound.
+/// The largest window that `frame_bytes` could make use of.
 unsigned useful_window_log(std::size_t frame_bytes) {
   const std::uint64_t content_bytes_max = (frame_bytes / kBlockBytesMin + 1) * kBlockBytesMax;
-  return std::min(kZstdWindowLogMax, static_cast<unsigned>(std::bit_width(content_bytes_max - 1)));
+  return static_cast<unsigned>(std::bit_width(content_bytes_max - 1));
 }
 
 }  // namespace
@@ -87,6 +86,7 @@ void ZstdSource::start(ByteView compressed) {
   check(ZSTD_isError(ZSTD_DCtx_reset(context_, ZSTD_reset_session_only)) == 0, "a zstd context can be used again");
   rest_ = compressed;
   lowered_rest_ = {};
+  block_reader_.reset();
   begun_ = false;
   between_frames_ = true;
 }
@@ -98,17 +98,31 @@ Result<ByteView> ZstdSource::next(MutableBytes out) {
       if (begun_ && rest_.empty()) break;
       TRY_DO(begin_frame());
     }
-    ByteView& from_view = lowered_rest_.empty() ? rest_ : lowered_rest_;
-    ZSTD_inBuffer from{from_view.data(), from_view.size(), 0};
-    const std::size_t filled = to.pos;
-    const std::size_t hint = ZSTD_decompressStream(context_, &to, &from);
-    if (zstd_lacks_memory(hint)) throw std::bad_alloc();
-    if (ZSTD_isError(hint) != 0) return make_error_code(Errc::malformed);
-    from_view = from_view.subspan(from.pos);
-    between_frames_ = hint == 0;
-    if (!between_frames_ && from.pos == 0 && to.pos == filled) return make_error_code(Errc::truncated);
+    TRY_DO(block_reader_ ? read_blocks(to) : read_stream(to));
   }
   return ByteView(out.first(to.pos));
+}
+
+Result<void> ZstdSource::read_stream(ZSTD_outBuffer& to) {
+  ByteView& from_view = lowered_rest_.empty() ? rest_ : lowered_rest_;
+  ZSTD_inBuffer from{from_view.data(), from_view.size(), 0};
+  const std::size_t filled = to.pos;
+  const std::size_t hint = ZSTD_decompressStream(context_, &to, &from);
+  if (zstd_lacks_memory(hint)) throw std::bad_alloc();
+  if (ZSTD_isError(hint) != 0) return make_error_code(Errc::malformed);
+  from_view = from_view.subspan(from.pos);
+  between_frames_ = hint == 0;
+  if (!between_frames_ && from.pos == 0 && to.pos == filled) return make_error_code(Errc::truncated);
+  return ok();
+}
+
+Result<void> ZstdSource::read_blocks(ZSTD_outBuffer& to) {
+  const MutableBytes out = MutableBytes(static_cast<std::byte*>(to.dst), to.size).subspan(to.pos);
+  TRY(const std::size_t written, block_reader_->read(rest_, out));
+  to.pos += written;
+  between_frames_ = written < out.size();
+  if (between_frames_) block_reader_.reset();
+  return ok();
 }
 
 Result<void> ZstdSource::begin_frame() {
@@ -118,6 +132,10 @@ Result<void> ZstdSource::begin_frame() {
   if (header.skippable) return ok();
   if (header.window_bytes > std::uint64_t{1} << kZstdWindowLogReadable) return make_error_code(Errc::malformed);
   const unsigned window_log = useful_window_log(rest_.size());
+  if (window_log > kZstdWindowLogMax) {
+    if (header.window_bytes > std::uint64_t{1} << kZstdWindowLogMax) block_reader_.emplace(*context_);
+    return ok();
+  }
   if (header.window_bytes <= std::uint64_t{1} << window_log) return ok();
   lower_window(rest_.first(header.header_bytes), window_log);
   rest_ = rest_.subspan(header.header_bytes);
