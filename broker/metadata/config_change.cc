@@ -28,10 +28,9 @@ std::optional<ApiError> form_objection(const std::vector<ConfigChange>& changes)
   return std::nullopt;
 }
 
-/// The list with the change's items added or taken away; nothing when that changes nothing.
-std::optional<std::string> changed_list(std::string_view list, const ConfigChange& change) {
+/// The list with the change's items added or taken away.
+std::string changed_list(std::string_view list, const ConfigChange& change) {
   std::vector<std::string_view> items = split_list(list);
-  const std::size_t before = items.size();
   if (change.operation == ConfigOperation::kSubtract) {
     RequestMap<std::string_view, int> removals;  // each mention removes one occurrence
     for (const std::string_view item : split_list(*change.value)) ++removals[item];
@@ -43,7 +42,7 @@ std::optional<std::string> changed_list(std::string_view list, const ConfigChang
       if (present.insert(item).second) items.push_back(item);
     if (trimmed(*change.value).empty()) items.emplace_back();  // an empty item, as in Kafka, which most lists refuse
   }
-  return items.size() == before ? std::nullopt : std::optional(join_list(items));
+  return join_list(items);
 }
 
 /// An objection: the key is no list, or the resource is none whose lists Kafka takes apart.
@@ -55,7 +54,7 @@ std::optional<ApiError> change_list(ConfigResource type, const ConfigChange& cha
     return ApiError{ErrorCode::kInvalidConfig,
                     "Cannot append to or subtract from " + quoted(change.key) + ": it is not a list."};
   const std::string before = value_in_force(*known, configs, broker).value_or("");
-  if (auto after = changed_list(before, change)) configs.insert_or_assign(std::string(change.key), *std::move(after));
+  configs.insert_or_assign(std::string(change.key), changed_list(before, change));
   return std::nullopt;
 }
 

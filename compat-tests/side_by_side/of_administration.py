@@ -144,7 +144,8 @@ SCENARIOS = {
     "lists of a broker grow and shrink": [
         step for name in ("1", "") for key, operation, value in (
             ("log.cleanup.policy", APPEND, "compact"), ("log.cleanup.policy", APPEND, "compact"), ("log.cleanup.policy", SUBTRACT, "delete"), ("log.cleanup.policy", SUBTRACT, "x"),
-            ("background.threads", APPEND, "1"), ("num.partitions", APPEND, "1"), ("log.cleanup.policy", DELETE, None))
+            ("background.threads", APPEND, "1"), ("num.partitions", APPEND, "1"), ("log.cleanup.policy", DELETE, None),
+            ("log.cleanup.policy", APPEND, "delete"), ("log.cleanup.policy", DELETE, None), ("log.cleanup.policy", SUBTRACT, "x"), ("log.cleanup.policy", DELETE, None))
         for step in (call("incremental_alter_configs", 1, changed(BROKER, name, (key, operation, value))), call("describe_configs", 4, described(BROKER, name, key)))
     ],
 }

@@ -5,7 +5,7 @@
 //   name. Of a broker only what it can take while it runs, else INVALID_REQUEST. Loggers: the level of the one that
 //   there is, until the next start.
 // - What is not named stays. Appending and subtracting is for lists, else INVALID_CONFIG; it begins with the value in
-//   force; an item that is there already, or is not, changes nothing.
+//   force; the result is stored as an override even if it equals that value.
 // - Each resource for itself: UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG for an unknown key or a value that is not
 //   allowed, INVALID_REQUEST for a null value, an unknown operation, a key or a resource twice. One with an error
 //   changes nothing.

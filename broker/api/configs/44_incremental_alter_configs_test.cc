@@ -143,7 +143,7 @@ TEST(AlteredFlushMode, StopsWaitingForTheDiskWhileEarlierRecordsDo) {
 
 TEST_F(AlterTopic, AppendsAndSubtractsWhatIsNotThereOrIs) {
   EXPECT_EQ(alter_topic(node_, {{"cleanup.policy", kAppend, "delete"}}), ErrorCode::kNone);
-  EXPECT_EQ(value_of(node_, "cleanup.policy"), "none") << "delete is in force already";
+  EXPECT_EQ(value_of(node_, "cleanup.policy"), "delete") << "an unchanged default becomes an override, as in Kafka";
   EXPECT_EQ(alter_topic(node_, {{"cleanup.policy", kAppend, "compact"}}), ErrorCode::kNone);
   EXPECT_EQ(value_of(node_, "cleanup.policy"), "delete,compact");
   EXPECT_EQ(alter_topic(node_, {{"cleanup.policy", kAppend, "compact, delete"}}), ErrorCode::kNone);
