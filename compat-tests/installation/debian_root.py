@@ -55,5 +55,6 @@ def create(root: pathlib.Path, suite: str) -> None:
 def command(root: pathlib.Path, script: str, user: str = "root", own_network: bool = False) -> list[str]:
     """Runs a shell script in the root, with the environment of a login. Its processes end with it."""
     network, loopback = (["--net"], "ip link set lo up && ") if own_network else ([], "")
-    enter = f'{loopback}{MOUNT_KERNEL_FILES} && exec chroot "$0" su - "$1" -c "set -e; $2"'
+    # The root must be a mount point: Java finds no file store otherwise, and Kafka cannot describe its log directories.
+    enter = f'{loopback}mount --rbind "$0" "$0" && {MOUNT_KERNEL_FILES} && exec chroot "$0" su - "$1" -c "set -e; $2"'
     return ["unshare", "--mount", "--pid", "--fork", "--kill-child", *network, "sh", "-c", enter, str(root), user, script]
