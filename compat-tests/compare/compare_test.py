@@ -23,6 +23,11 @@ TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.by
 DEVICE_METRICS = {"cold_one_disk_reads", "cold_all_disk_reads", "replay_disk_reads", "relocated_disk_reads", "like_disk_reads"}
 
 
+def has_block_device(directory):
+    device = directory.stat().st_dev
+    return os.path.exists(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+
+
 def medians(results, metric_id, partitions):
     """By broker."""
     metric, = (metric for metric in results["metrics"] if metric["id"] == metric_id)
@@ -79,9 +84,10 @@ class Runs(CompareTest):
         self.assertTrue(results["complete"])
         self.assertEqual(len({metric["case"] for metric in results["metrics"]}), 15)
         for metric in results["metrics"]:
-            if metric["id"] not in DEVICE_METRICS:
-                self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             self.assertIn(metric["title"], ended.stdout)
+            if metric["id"] in DEVICE_METRICS and not has_block_device(self.directory):
+                continue
+            self.assertEqual([len(cell["samples"]) for cell in metric["rows"][0]["cells"].values()], [1, 1], metric["id"])
             if metric["case"] not in ("create", "index", "relocated", "durable", "defaults", "transactions"):
                 self.assertEqual(metric["rows"][0]["versus"]["partition"], {"winner": None, "factor": None, "text": "too small", "mark": "too small"})
                 self.assertRegex(metric["minimum_size"], r"\d+ MiB")

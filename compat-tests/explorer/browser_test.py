@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -36,6 +37,11 @@ FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
 MARKUP = '<b id="parsed">"bold" & more?#</b>'
 
 
+def can_use_sandbox():
+    """Chromium's sandbox refuses root, and needs user namespaces, which a chroot or a container may lack."""
+    return os.geteuid() != 0 and subprocess.run(["unshare", "--user", "true"], capture_output=True, check=False).returncode == 0
+
+
 def fill_shop(broker):
     partitions = {"orders": 3, "payments": 2, "clicks": 2, "shipments": 1}
     for topic, count in partitions.items():
@@ -53,7 +59,7 @@ class Pages(unittest.TestCase):
     def setUpClass(cls):
         options = webdriver.ChromeOptions()
         options.binary_location = shutil.which("chromium")
-        for flag in FLAGS + (["--no-sandbox"] if os.geteuid() == 0 else []):
+        for flag in FLAGS + ([] if can_use_sandbox() else ["--no-sandbox"]):
             options.add_argument(flag)
         cls.browser = cls.enterClassContext(webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options))
 
