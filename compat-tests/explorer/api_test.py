@@ -282,8 +282,14 @@ class SharedLog(EitherLayout, unittest.TestCase):
             unit = queue()["units"][2]
             stored = broker.read_file(queue()["file"], queue()["file_position"], 20)
             self.assertEqual(stored, struct.pack(">iiqi", 5000, 5000, unit["position"], unit["size_bytes"]))
-            broker.produce("long", 0, ORDERS[0])
-            self.assertEqual((queue(250_000)["flushed"], queue(250_000)["file_position"]), (False, None))
+            offsets = itertools.count(250_000)
+
+            def unflushed_entry():
+                """A checkpoint may flush a new entry before it is traced."""
+                broker.produce("long", 0, batch([(None, None, b"0")]))
+                entry = queue(next(offsets))
+                return None if entry["flushed"] else entry
+            self.assertIsNone(eventually(unflushed_entry, "an entry that is not flushed")["file_position"])
 
     def test_a_trace_follows_relocation(self):
         self.broker = self.enterContext(ExploredBroker({"storage.layout": self.layout}))
