@@ -288,6 +288,7 @@ class Cleaning(unittest.TestCase):
 
             eventually(lambda: fetch_all(MIB) == (1, 2 * count), "all partitions")
             self.assertEqual([fetch_all(1), fetch_all(len(SMALL) + 3 * len(batch))], [(1, 0), (1, 3)])
+            await_rounds(broker)  # the first round after a start reads every partition
             before = read_calls()
             fetch_all(MIB)
             self.assertLess(read_calls() - before, count)
