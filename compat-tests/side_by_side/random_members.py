@@ -63,7 +63,10 @@ class Group:
 
     def can_be_told_apart(self):
         """Members whose ids nobody has been told yet look the same."""
-        return sum(actor.waits_for == "join_group" and not actor.claimed for actor in self.actors) < 2
+        return self.unnamed_joiners() < 2
+
+    def unnamed_joiners(self):
+        return sum(actor.waits_for == "join_group" and not actor.claimed for actor in self.actors)
 
     def forgotten(self):
         return self.ids - {actor.member for actor in self.actors}
@@ -117,7 +120,8 @@ class Group:
     def leave(self, actor):
         member, _, instance = self.claim(actor)
         leaderless = all(each.member or each.waits_for for each in self.actors)  # Kafka lets chance choose between two others
-        if leaderless or not member or member in self.unused or self.is_waiting(member, "sync_group"):
+        successors = len(self.ids - {member}) + self.unnamed_joiners()
+        if leaderless or (member == self.leader and successors > 1) or not member or member in self.unused or self.is_waiting(member, "sync_group"):
             return self.look(actor)
         return leaves((member, instance), version=self.dice.choice(versions("leave_group", 3 if instance else 0)), who=actor.name)
 
