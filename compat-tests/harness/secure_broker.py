@@ -47,6 +47,7 @@ class SecureBroker(Broker):
         try:
             if not failure:
                 assert self.stop() == 0, self.log()
-                assert not re.search("hush|PRIVATE KEY|eyJ", self.log()), self.log()
+                # A JWT begins with "eyJ". A random id may contain that too, but has only 22 characters and no dot.
+                assert not re.search(r"hush|PRIVATE KEY|eyJ(?:[\w-]{20}|[\w-]*\.[\w-])", self.log()), self.log()
         finally:
             self.kill()
