@@ -7,8 +7,6 @@
 #include <zstd.h>
 
 #include <algorithm>
-#include <array>
-#include <limits>
 #include <random>
 #include <string>
 #include <utility>
@@ -17,34 +15,11 @@
 #include "protocol/base/hex.h"
 #include "protocol/base/limits.h"
 #include "protocol/records/decompression.h"
+#include "protocol/testing/codec_content.h"
 #include "protocol/testing/test_batches.h"
 
 namespace braid::protocol::compression_test {
 namespace {
-
-constexpr std::size_t kNoBound = std::numeric_limits<std::size_t>::max();
-
-Bytes bytes_of(std::string_view text) { return {as_bytes(text).begin(), as_bytes(text).end()}; }
-
-Bytes random_bytes(std::uint32_t seed, std::size_t size, unsigned different_values) {
-  std::mt19937 random(seed);
-  Bytes bytes(size);
-  for (std::byte& byte : bytes) byte = static_cast<std::byte>(random() % different_values);
-  return bytes;
-}
-
-Result<Bytes> unpack(Codec codec, ByteView packed, std::size_t bytes_max = kNoBound) {
-  Decompressor decompressor;
-  Bytes buffer;
-  TRY(const ByteView content, decompress(codec, packed, bytes_max, decompressor, buffer));
-  return Bytes(content.begin(), content.end());
-}
-
-Bytes joined(const Bytes& first, const Bytes& second) {
-  Bytes both = first;
-  both.insert(both.end(), second.begin(), second.end());
-  return both;
-}
 
 class EachCodec : public testing::TestWithParam<Codec> {};
 INSTANTIATE_TEST_SUITE_P(Codecs, EachCodec, testing::ValuesIn(kAllCodecs),
@@ -318,130 +293,6 @@ TEST(Lz4, RefusesLinkedBlocksDictionariesAndWrongContentSize) {
   Bytes lying = lz4_frame(content, sized);
   lying[6] ^= std::byte{1};  // of the content size; the header checksum then fails
   EXPECT_EQ(unpack(Codec::kLz4, lying).error(), make_error_code(Errc::malformed));
-}
-
-Bytes zstd_frame(ByteView content, int level, int window_log, bool with_content_size) {
-  ZSTD_CCtx* const context = ZSTD_createCCtx();
-  ZSTD_CCtx_setParameter(context, ZSTD_c_enableLongDistanceMatching, 1);
-  ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level);
-  if (window_log != 0) ZSTD_CCtx_setParameter(context, ZSTD_c_windowLog, window_log);
-  if (with_content_size) ZSTD_CCtx_setPledgedSrcSize(context, content.size());
-  Bytes frame(ZSTD_compressBound(content.size()));
-  ZSTD_outBuffer out{frame.data(), frame.size(), 0};
-  // In two steps, so that zstd does not learn the size before it has written the header.
-  ZSTD_inBuffer first{content.data(), content.size() / 2, 0};
-  while (first.pos < first.size) ZSTD_compressStream2(context, &out, &first, ZSTD_e_continue);
-  ZSTD_inBuffer second{content.data() + first.size, content.size() - first.size, 0};
-  while (ZSTD_compressStream2(context, &out, &second, ZSTD_e_end) != 0) continue;
-  frame.resize(out.pos);
-  ZSTD_freeCCtx(context);
-  return frame;
-}
-
-TEST(Zstd, ReadsFramesWithAndWithoutContentSizeAtAnyWindow) {
-  const Bytes content = random_bytes(9, 3'000'000, 9);
-  for (const bool with_content_size : {false, true}) {
-    for (const int window_log : {10, 17, 23, 24, 27}) {
-      const Bytes frame = zstd_frame(content, 1, window_log, with_content_size);
-      const auto unpacked = unpack(Codec::kZstd, frame);
-      ASSERT_TRUE(unpacked.has_value()) << window_log << ": " << unpacked.error().message();
-      EXPECT_EQ(*unpacked, content) << window_log;
-    }
-  }
-}
-
-TEST(Zstd, ReadsTheHighestLevelWhoseWindowIsLargerThanItsMemory) {
-  Bytes content = random_bytes(9, 400'000, 256);
-  const Bytes copy = content;
-  content.insert(content.end(), copy.begin(), copy.end());  // matches that reach 400,000 bytes back
-  const Bytes frame = zstd_frame(content, 22, 0, false);
-  EXPECT_LT(frame.size(), 450'000U);
-  EXPECT_EQ(*unpack(Codec::kZstd, frame), content);
-}
-
-/// Incompressible bytes that end with a repetition of those `distance` bytes earlier.
-Bytes content_with_match(std::size_t position, std::size_t distance) {
-  Bytes content = random_bytes(9, position, 256);
-  const ByteView source = ByteView(content).subspan(position - distance, 500'000);
-  return joined(content, Bytes(source.begin(), source.end()));
-}
-
-TEST(Zstd, RefusesAMatchBeyondItsMemory) {
-  for (const std::size_t position : {std::size_t{17'000'000}, std::size_t{18'000'000}}) {
-    const Bytes frame = zstd_frame(content_with_match(position, 10'000'000), 1, 27, false);
-    ASSERT_LT(frame.size(), position + 100'000) << "the match was found";
-    EXPECT_EQ(unpack(Codec::kZstd, frame).error(), make_error_code(Errc::malformed)) << position;
-  }
-}
-
-TEST(Zstd, ReadsFarMatchesWithinItsMemoryExactly) {
-  constexpr std::size_t kHistory = std::size_t{1} << kZstdWindowLogMax;
-  const std::array<std::pair<std::size_t, std::size_t>, 3> matches = {
-      {{10'000'000, 10'000'000}, {kHistory, kHistory}, {2 * kHistory + 1, kHistory}}};
-  for (const auto& [position, distance] : matches) {
-    const Bytes content = content_with_match(position, distance);
-    const Bytes frame = zstd_frame(content, 1, 27, false);
-    ASSERT_LT(frame.size(), position + 100'000) << "the match was found";
-    const auto unpacked = unpack(Codec::kZstd, frame);
-    ASSERT_TRUE(unpacked.has_value()) << position << ": " << unpacked.error().message();
-    EXPECT_TRUE(*unpacked == content) << position;
-  }
-}
-
-TEST(Zstd, ReadsFramesWithLargeAndSmallWindowsInOneBody) {
-  const Bytes content = random_bytes(9, 2 * kDecompressionPieceBytes, 9);
-  Bytes body;
-  Bytes expected;
-  for (const int window_log : {27, 17, 27, 24, 17}) {
-    body = joined(body, zstd_frame(content, 1, window_log, false));
-    expected = joined(expected, content);
-  }
-  const auto unpacked = unpack(Codec::kZstd, body);
-  ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
-  EXPECT_TRUE(*unpacked == expected);
-}
-
-TEST(Zstd, RefusesATruncatedFrameWithALargeWindowAndReadsTheNextBody) {
-  const Bytes content = random_bytes(9, 2'000, 9);
-  const Bytes frame = zstd_frame(content, 1, 27, false);
-  Decompressor decompressor;
-  Bytes buffer;
-  for (std::size_t size = 1; size < frame.size(); ++size) {
-    const auto unpacked = decompress(Codec::kZstd, ByteView(frame).first(size), kNoBound, decompressor, buffer);
-    ASSERT_EQ(unpacked.error(), make_error_code(Errc::truncated)) << size;
-  }
-  for (const Bytes& body : {pack(Codec::kZstd, content), frame}) {
-    const auto unpacked = decompress(Codec::kZstd, body, kNoBound, decompressor, buffer);
-    ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
-    EXPECT_TRUE(std::ranges::equal(*unpacked, content));
-  }
-}
-
-TEST(Zstd, ReadsASingleSegmentLargerThanItsWindow) {
-  const Bytes content = random_bytes(9, 12'000'000, 200);
-  const Bytes frame = zstd_frame(content, 1, 24, true);
-  EXPECT_NE(frame[4] & std::byte{0x20}, std::byte{}) << "it is a single segment";
-  EXPECT_EQ(*unpack(Codec::kZstd, frame), content);
-}
-
-TEST(Zstd, RefusesAWindowThatNoConsumerReads) {
-  const Bytes frame = zstd_frame(random_bytes(9, 1'000, 9), 1, 28, false);
-  EXPECT_EQ(unpack(Codec::kZstd, frame).error(), make_error_code(Errc::malformed));
-}
-
-TEST(Zstd, ReadsSeveralFramesAndPassesOverSkippableOnes) {
-  const Bytes skippable = *from_hex("502a4d18 03000000 616263");
-  const Bytes both =
-      joined(joined(pack(Codec::kZstd, as_bytes("one ")), skippable), pack(Codec::kZstd, as_bytes("two")));
-  EXPECT_EQ(*unpack(Codec::kZstd, both), bytes_of("one two"));
-}
-
-TEST(Zstd, RefusesDictionariesAndOldFormats) {
-  EXPECT_TRUE(unpack(Codec::kZstd, *from_hex("28b52ffd 21 07 01 090000 61")).has_error()) << "dictionary 7";
-  for (const char* magic : {"1eb52ffd", "22b52ffd", "23b52ffd", "24b52ffd", "25b52ffd", "26b52ffd", "27b52ffd"}) {
-    EXPECT_EQ(unpack(Codec::kZstd, *from_hex(std::string(magic) + "2000010000")).error(),
-              make_error_code(Errc::malformed));
-  }
 }
 
 Bytes compress_with(Compressor& compressor, Codec codec, ByteView content) {

@@ -29,7 +29,7 @@ Result<void> pack(Codec codec, ByteView from, Bytes& packed) {
   return compressor.finish();
 }
 
-Result<void> unpack(Codec codec, ByteView packed, std::size_t& content_bytes) {
+Result<void> decompress_in_pieces(Codec codec, ByteView packed, std::size_t& content_bytes) {
   Decompressor decompressor;
   decompressor.start(codec, packed, kNoBound);
   while (true) {
@@ -70,7 +70,7 @@ TEST_P(OutOfMemory, IsThrownByADecompressorAndNotBlamedOnTheBytes) {
   Bytes packed;
   ASSERT_TRUE(pack(GetParam(), content(), packed).has_value());
   std::size_t content_bytes = 0;
-  EXPECT_GT(fail_each_allocation([&] { return unpack(GetParam(), packed, content_bytes); }), 0U);
+  EXPECT_GT(fail_each_allocation([&] { return decompress_in_pieces(GetParam(), packed, content_bytes); }), 0U);
   EXPECT_EQ(content_bytes, content().size());
 }
 
