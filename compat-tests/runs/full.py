@@ -43,8 +43,14 @@ def script(name, path, loops="3", layout="commitlog", **environment):
                  BRAID_STORE_LOAD=str(RELEASE / "compat-tests/crashes/store_load"), **environment)]
 
 
+def last_table_row(text: str) -> str:
+    """With the heading of each cell."""
+    rows = [line.strip("| ").split(" | ") for line in text.splitlines() if line.startswith("|")]
+    return "; ".join(f"{heading}: {cell}" for heading, cell in zip(rows[0], rows[-1], strict=False)) if rows else last_line(text)
+
+
 def benchmark(name: str, *arguments: str) -> list[Outcome]:
-    return [step(name, "./dev", "bench", *arguments, summary=lambda text: last_line(text).strip("| ").replace(" | ", "; "))]
+    return [step(name, "./dev", "bench", *arguments, summary=last_table_row)]
 
 
 def suite(name):
