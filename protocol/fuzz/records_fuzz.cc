@@ -129,8 +129,7 @@ void check_records_errors(const RecordErrors& errors) {
 void judge(Bytes field, const BatchRules& rules, Tools& tools) {
   const std::size_t before_bytes = peak_bytes = live_bytes;
   const auto valid = validate_batch(field, rules, tools.decompressor, tools.errors);
-  check(peak_bytes - before_bytes <= kDecompressorBytesMax + kZstdLargeWindowBytesMax + kSnappyRatioMax * field.size(),
-        "memory is bounded");
+  check(peak_bytes - before_bytes <= kDecompressorBytesMax + kSnappyRatioMax * field.size(), "memory is bounded");
   check_records_errors(tools.errors);
   if (valid.has_error()) return;
   check_settled(field, *valid, rules, tools);

@@ -16,8 +16,9 @@
 namespace braid::protocol::zstd_source_test {
 namespace {
 
-Bytes zstd_frame(ByteView content, int level, int window_log, bool with_content_size) {
+Bytes zstd_frame(ByteView content, int level, int window_log, bool with_content_size, bool with_checksum = false) {
   ZSTD_CCtx* const context = ZSTD_createCCtx();
+  ZSTD_CCtx_setParameter(context, ZSTD_c_checksumFlag, with_checksum ? 1 : 0);
   ZSTD_CCtx_setParameter(context, ZSTD_c_enableLongDistanceMatching, 1);
   ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level);
   if (window_log != 0) ZSTD_CCtx_setParameter(context, ZSTD_c_windowLog, window_log);
@@ -111,6 +112,16 @@ TEST(Zstd, RefusesATruncatedFrameWithALargeWindowAndReadsTheNextBody) {
     ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
     EXPECT_TRUE(std::ranges::equal(*unpacked, content));
   }
+}
+
+TEST(Zstd, VerifiesTheChecksumOfAFrameWithALargeWindow) {
+  const Bytes content = random_bytes(9, 2 * kDecompressionPieceBytes, 9);  // the checksum follows a full piece
+  Bytes frame = zstd_frame(content, 1, 27, false, true);
+  const auto unpacked = unpack(Codec::kZstd, frame);
+  ASSERT_TRUE(unpacked.has_value()) << unpacked.error().message();
+  EXPECT_TRUE(*unpacked == content);
+  frame.back() ^= std::byte{1};
+  EXPECT_EQ(unpack(Codec::kZstd, frame).error(), make_error_code(Errc::malformed));
 }
 
 TEST(Zstd, ReadsASingleSegmentLargerThanItsWindow) {
