@@ -49,6 +49,16 @@ def last_table_row(text: str) -> str:
     return "; ".join(f"{heading}: {cell}" for heading, cell in zip(rows[0], rows[-1], strict=False)) if rows else last_line(text)
 
 
+def count_of_microbenchmarks(text: str) -> str:
+    rows = re.findall(r"^\S+ +[\d.]+ \w?s +[\d.]+ \w?s +\d+", text, re.MULTILINE)
+    return f"{len(rows)} benchmarks ran"
+
+
+def coverage_by_folder(text: str) -> str:
+    totals = re.findall(r"^(\w+/ in all|generated) +\d+ +\d+ +([\d.]+) +\d+ +\d+ +([\d.]+)$", text, re.MULTILINE)
+    return "; ".join(f"{name.removesuffix(' in all')}: {lines} % of lines, {branches} % of branches" for name, lines, branches in totals) or last_line(text)
+
+
 def benchmark(name: str, *arguments: str) -> list[Outcome]:
     return [step(name, "./dev", "bench", *arguments, summary=last_table_row)]
 
@@ -185,8 +195,8 @@ PARTS = {
     "conformance": conformance,
     "frames": bad_frames,
     "fuzz": lambda: fuzz(os.environ.get("BRAID_FUZZ_SECONDS", "600")),
-    "coverage": lambda: [step("coverage", "./dev", "coverage")],
-    "micro-benchmarks": lambda: [step("micro-benchmarks", "./dev", "bench", "micro")],
+    "coverage": lambda: [step("coverage", "./dev", "coverage", summary=coverage_by_folder)],
+    "micro-benchmarks": lambda: [step("micro-benchmarks", "./dev", "bench", "micro", summary=count_of_microbenchmarks)],
 }
 
 

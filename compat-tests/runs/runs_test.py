@@ -73,6 +73,17 @@ class Steps(unittest.TestCase):
         self.assertFalse(full.passed_before("fuzz", "abc"), "it never ran")
 
 
+class Counts(unittest.TestCase):
+    def test_microbenchmarks_are_counted_without_their_headings(self):
+        text = "Benchmark   Time   CPU   Iterations\ncrc/batch:16384   716 ns   716 ns   1005445   21.9G/s\ncopy   1.5 ms   1.5 ms   400\n"
+        self.assertEqual(full.count_of_microbenchmarks(text), "2 benchmarks ran")
+
+    def test_coverage_has_the_totals_of_top_folders_or_the_error(self):
+        text = "generated   1   2   50.0   1   4   25.0\nstorage/ in all   9   10   90.0   7   10   70.0\nstorage/io   1   1   100.0   1   1   100.0\n"
+        self.assertEqual(full.coverage_by_folder(text), "generated: 50.0 % of lines, 25.0 % of branches; storage/: 90.0 % of lines, 70.0 % of branches")
+        self.assertEqual(full.coverage_by_folder("gcovr: no such file\n"), "gcovr: no such file")
+
+
 class ResultsPage(unittest.TestCase):
     @staticmethod
     def page(commit, *rows):
