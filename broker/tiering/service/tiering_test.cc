@@ -95,7 +95,7 @@ TEST_P(TieringOnEachLayout, AnOutageLosesNothingAndShowsInTheStatus) {  // fault
   ASSERT_TRUE(tiered.uploads_all());
   std::set<std::string> tried;
   tiered.bucket().set_fault_plan([&](ObjectCall call, const std::string& key) {
-    if (call == ObjectCall::kPut) tried.insert(key);
+    if (call == ObjectCall::kPut && !key.ends_with(".catalog")) tried.insert(key);  // saved beside the uploads
     return ObjectFault::kLostResponse;
   });
   tiered.append(20);
