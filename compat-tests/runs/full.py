@@ -51,7 +51,7 @@ def last_table_row(text: str) -> str:
 
 def count_of_microbenchmarks(text: str) -> str:
     rows = re.findall(r"^\S+ +[\d.]+ \w?s +[\d.]+ \w?s +\d+", text, re.MULTILINE)
-    return f"{len(rows)} benchmarks ran"
+    return f"{len(rows)} benchmarks ran" if rows else last_line(text)
 
 
 def coverage_by_folder(text: str) -> str:

@@ -77,6 +77,12 @@ class Counts(unittest.TestCase):
     def test_microbenchmarks_are_counted_without_their_headings(self):
         text = "Benchmark   Time   CPU   Iterations\ncrc/batch:16384   716 ns   716 ns   1005445   21.9G/s\ncopy   1.5 ms   1.5 ms   400\n"
         self.assertEqual(full.count_of_microbenchmarks(text), "2 benchmarks ran")
+        self.assertEqual(full.count_of_microbenchmarks("ninja: build stopped\n"), "ninja: build stopped")
+
+    def test_a_benchmark_has_its_last_row_with_the_headings_or_the_error(self):
+        text = "| stage | MiB |\n| --- | --- |\n| start | 12 |\n| restart | 19 |\n\nA note.\n"
+        self.assertEqual(full.last_table_row(text), "stage: restart; MiB: 19")
+        self.assertEqual(full.last_table_row("the broker did not start\n"), "the broker did not start")
 
     def test_coverage_has_the_totals_of_top_folders_or_the_error(self):
         text = "generated   1   2   50.0   1   4   25.0\nstorage/ in all   9   10   90.0   7   10   70.0\nstorage/io   1   1   100.0   1   1   100.0\n"
