@@ -1,5 +1,7 @@
 """Each check finds what is planted, and nothing in a clean tree."""
 
+import contextlib
+import io
 import json
 import pathlib
 import subprocess
@@ -162,6 +164,22 @@ class LintCache(PlantedTree):
             before = digest()
             (root / name).write_text(text + "// changed\n")
             self.assertEqual(digest() == before, name == "other.h", name)
+
+
+class LintReport(unittest.TestCase):
+    def test_findings_are_counted_and_progress_is_printed_once_a_minute(self):
+        now = [0]
+
+        def results():
+            for unit in range(5):
+                now[0] += 30
+                yield (False, "finding\n") if unit == 2 else (True, "")
+
+        with contextlib.redirect_stdout(io.StringIO()) as out, contextlib.redirect_stderr(io.StringIO()) as err:
+            self.assertEqual(lint.report(results(), 5, lambda: now[0]), 1)
+        self.assertEqual(out.getvalue(), "finding\n")
+        self.assertEqual(err.getvalue().splitlines(), ["clang-tidy: checked 2 of 5 translation units, 0 with findings",
+                                                       "clang-tidy: checked 4 of 5 translation units, 1 with findings"])
 
 
 class Links(PlantedTree):

@@ -18,6 +18,8 @@ import re
 import shlex
 import subprocess
 import sys
+import time
+from collections.abc import Callable, Iterable
 
 from layers import INCLUDE
 from linters import exempt_files, python_tool
@@ -33,6 +35,7 @@ EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
 # The static analyzer takes most of the time of a file: it follows fewer paths, and calls of small functions alone.
 QUICK = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow,max-nodes=5000")]
 TESTS_PER_UNIT_MAX = 48
+PROGRESS_SECONDS = 60
 
 
 def format_findings(sources):
@@ -105,6 +108,18 @@ def tidy_one(command, sources, flags, configuration, stamps):
     return run.returncode == 0, run.stdout or (run.stderr if run.returncode else "")
 
 
+def report(results: Iterable[tuple[bool, str]], total: int, clock: Callable[[], float] = time.monotonic) -> int:
+    """Prints each unit's findings, and the progress on standard error. Returns the number of units that failed."""
+    failed, reported_at = 0, clock()
+    for done, (passed, text) in enumerate(results, 1):
+        print(text, end="", flush=True)
+        failed += not passed
+        if clock() - reported_at >= PROGRESS_SECONDS:
+            reported_at = clock()
+            print(f"clang-tidy: checked {done} of {total} translation units, {failed} with findings", file=sys.stderr, flush=True)
+    return failed
+
+
 def main():
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--build", type=pathlib.Path, required=True)
@@ -128,11 +143,9 @@ def main():
     well_formed, format_text = format_findings(written)
     print(format_text, end="")
     command = [given.clang_tidy or python_tool("clang-tidy"), "--quiet", f"--config-file={ROOT}/.clang-tidy", *EXTRA, *(QUICK if given.quick else [])]
-    configuration, bad = (ROOT / ".clang-tidy").read_text(), 0
+    configuration = (ROOT / ".clang-tidy").read_text()
     with concurrent.futures.ThreadPoolExecutor(given.jobs) as pool:
-        for good, text in pool.map(lambda unit: tidy_one(command, *unit, configuration, stamps), units):
-            print(text, end="", flush=True)
-            bad += not good
+        bad = report(pool.map(lambda unit: tidy_one(command, *unit, configuration, stamps), units), len(units))
     print(f"clang-format: {len(written)} files, {'clean' if well_formed else 'run ./dev format'}; clang-tidy: {len(to_tidy)} files, {bad} with findings")
     return 0 if well_formed and bad == 0 else 1
 
