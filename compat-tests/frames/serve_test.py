@@ -14,7 +14,7 @@ import tempfile
 import time
 import unittest
 
-from harness.broker import LOOPS, PATIENCE_SECONDS, PROGRAM, SANITIZED, Broker, clean_environment, config_file, eventually, run, start_in_vain
+from harness.broker import COVERAGE, LOOPS, PATIENCE_SECONDS, PROGRAM, SANITIZED, Broker, clean_environment, config_file, eventually, run, start_in_vain
 from harness.faults import Faults
 from harness.records_on_the_wire import create_topic, produce, record_batch
 from harness.wire import Client, api_versions, frame, header
@@ -250,6 +250,7 @@ class Limits(unittest.TestCase):
                   f"empty: {before / MIB:.1f} MiB, of which {allocated / MIB:.1f} are allocated", flush=True)
             if not SANITIZED:
                 self.assertLess(each, 4096)
+            if not SANITIZED and not COVERAGE:
                 self.assertLess(allocated, 6 * MIB)
                 self.assertLess(before, 20 * MIB)  # mostly mapped code, of which the page cache decides how much is resident
 

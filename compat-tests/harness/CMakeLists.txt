@@ -21,6 +21,9 @@ function(braid_python_test name script)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_CXX_FLAGS_DEBUG MATCHES "--coverage")
+    list(APPEND ARG_ENV BRAID_COVERAGE=1)
+  endif()
   braid_script_test(${name} TIMEOUT ${ARG_TIMEOUT}
     COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/compat-tests BRAID_PROGRAM=$<TARGET_FILE:braid> BRAID_SANITIZED=${BRAID_SANITIZE}
       BRAID_FAULTY_MACHINE=$<TARGET_FILE:faulty_machine> BRAID_CLIENTS_WORK=${PROJECT_BINARY_DIR}/clients ${ARG_ENV} ${python} -B ${run} ${ARG_ARGS})

@@ -15,6 +15,7 @@ LOOPS = os.environ.get("BRAID_LOOPS", "3")  # as on a server; the default on a t
 LAYOUT = os.environ.get("BRAID_LAYOUT")  # None: the broker's default
 # Sanitizers multiply memory and time: figures are then not compared.
 SANITIZED = bool(os.environ.get("BRAID_SANITIZED"))
+COVERAGE = bool(os.environ.get("BRAID_COVERAGE"))  # gcov's counters add about 30 MiB to the process
 PATIENCE_SECONDS = 60  # for what must happen; never waited out when it does
 READY = "Transitioning from RECOVERY to RUNNING"
 TEST_DEFAULTS = {
