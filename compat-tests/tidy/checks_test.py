@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 import compiler_warnings
+import coverage
 import layers
 import links
 import lint
@@ -180,6 +181,14 @@ class LintReport(unittest.TestCase):
         self.assertEqual(out.getvalue(), "finding\n")
         self.assertEqual(err.getvalue().splitlines(), ["clang-tidy: checked 2 of 5 translation units, 0 with findings",
                                                        "clang-tidy: checked 4 of 5 translation units, 1 with findings"])
+
+
+class Coverage(unittest.TestCase):
+    def test_only_test_code_is_left_out(self):
+        for name in ("storage/store_test.cc", "protocol/codec_bench.cc", "broker/testing/a.h", "storage/mutants/a.cc", "compat-tests/bench/a.cc"):
+            self.assertTrue(coverage.FOR_TESTS.search(name), name)
+        for name in ("storage/store.cc", "tools/bench/report/comparison_text.cc"):
+            self.assertFalse(coverage.FOR_TESTS.search(name), name)
 
 
 class Links(PlantedTree):
