@@ -14,7 +14,7 @@ import unittest
 from xml.etree import ElementTree
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
-from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT
+from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT, SUMMARY, speedup_text, summary_table
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
 
@@ -143,6 +143,9 @@ class Runs(CompareTest):
         self.assertIn(said["choice"], readme.read_text())
         self.assertRegex(page.read_text(), r"(?s)^above\n.*\| \*\*Durable writes\*\* \(acks/s\) \| 70 \| \d.*below\n$")
         self.assertEqual(readme.read_text().count(CHART), 1)
+        self.assertLessEqual({metric_id for _, metric_id, _ in SUMMARY}, {metric["id"] for metric in results["metrics"]})
+        self.assertIn(summary_table(results), readme.read_text())
+        self.assertEqual(readme.read_text().count("| bulk writes |"), 1)
         self.assertNotIn("outdated", page.read_text())
         self.assertIn("Durable writes", ElementTree.parse(self.directory / CHART).getroot().itertext())
 
@@ -221,6 +224,28 @@ class Runs(CompareTest):
         _, results = self.compare("--simulate-disk", "cloud", "--partitions", "16", "--rounds", "1", "--cases", "cold-one")
         if results["machine"]["file_system"] == "ext4":  # each batch of 16 KiB takes one operation
             self.assertLess(medians(results, "cold_one_rate", 16)["commitlog"], 1.5 * 3000 * 16 / 1024)
+
+
+class ReadmeTable(unittest.TestCase):
+    def text(self, verdict, rounds=3, rival="kafka", partitions=48):
+        row = {"partitions": 48, "cells": {"commitlog": {"samples": [1] * rounds}}, "versus": {"kafka": verdict}}
+        return speedup_text({"metrics": [{"id": "bulk_rate", "rows": [row]}]}, "bulk_rate", rival, partitions)
+
+    def test_a_win_is_above_one_and_a_loss_below(self):
+        for winner, factor, expected in (("commitlog", 1.34, "1.3×"), ("commitlog", 9.97, "10×"), ("commitlog", 1234.5, "1,234×"), ("kafka", 3.0, "0.33×")):
+            self.assertEqual(self.text({"winner": winner, "factor": factor, "text": "unused"}), expected)
+
+    def test_a_tie_has_no_factor_and_a_single_round_is_named(self):
+        tie = {"winner": "tie", "factor": 1.4, "text": "tie"}
+        self.assertEqual(self.text(tie), "tie")
+        self.assertEqual(self.text(tie, rounds=1), "tie (one round)")
+
+    def test_a_cell_without_a_verdict_says_why(self):
+        failed = {"winner": None, "factor": None, "text": "-"}
+        self.assertEqual(self.text(failed), "no result")
+        self.assertEqual(self.text({**failed, "text": "cold JVM", "mark": "cold JVM"}), "cold JVM")
+        self.assertEqual(self.text(failed, rival="partition"), "not measured")
+        self.assertEqual(self.text(failed, partitions=1024), "not measured")
 
 
 class Disruptions(CompareTest):
