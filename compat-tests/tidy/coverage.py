@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FOR_TESTS = re.compile(r"_(test|fuzz|bench)\.cc$|(^|/)(testing|mutants|compat-tests)/")
+FOR_TESTS = re.compile(r"_(test|fuzz|bench)\.cc$|(^|/)(testing|mutants|compat-tests|tools/bench/storage)/")
 
 
 def measure(build):
