@@ -67,8 +67,14 @@ def suite(name):
     return [step(f"tests of {name} itself", "./dev", "compat", name)]
 
 
+def last_line_with_test_counts(text: str) -> str:
+    """Adds the totals of a nested `./dev test`, so that its skipped tests appear in the results."""
+    totals = re.findall(r"^\d+ passed, \d+ failed, \d+ skipped$", text, re.MULTILINE)
+    return f"{last_line(text)} ({totals[-1]})" if totals else str(last_line(text))
+
+
 def fresh_root(name: str, *arguments: str) -> list[Outcome]:
-    return [step(name, sys.executable, "-B", "compat-tests/installation/fresh_root_test.py", *arguments)]
+    return [step(name, sys.executable, "-B", "compat-tests/installation/fresh_root_test.py", *arguments, summary=last_line_with_test_counts)]
 
 
 def cluster_faults(name: str, test: str) -> list[Outcome]:

@@ -84,6 +84,14 @@ class Counts(unittest.TestCase):
         self.assertEqual(full.last_table_row(text), "stage: restart; MiB: 19")
         self.assertEqual(full.last_table_row("the broker did not start\n"), "the broker did not start")
 
+    def test_a_fresh_root_reports_the_tests_that_were_skipped_in_it(self):
+        def detail(output):
+            with mock.patch.object(full, "step", lambda *_, summary=steps.last_line: summary(output)):
+                return full.fresh_root("root", "bookworm")[0]
+
+        self.assertEqual(detail("7 passed, 0 failed, 2 skipped\nbookworm: works\n"), "bookworm: works (7 passed, 0 failed, 2 skipped)")
+        self.assertEqual(detail("trixie: works\n"), "trixie: works")
+
     def test_coverage_has_the_totals_of_top_folders_or_the_error(self):
         text = "generated   1   2   50.0   1   4   25.0\nstorage/ in all   9   10   90.0   7   10   70.0\nstorage/io   1   1   100.0   1   1   100.0\n"
         self.assertEqual(full.coverage_by_folder(text), "generated: 50.0 % of lines, 25.0 % of branches; storage/: 90.0 % of lines, 70.0 % of branches")
