@@ -144,6 +144,7 @@ if(BRAID_TESTS AND NOT BRAID_SANITIZE STREQUAL "thread")
 endif()
 braid_fuzzers(FOLDERS transport security/kerberos security/sasl DEPS braid_broker_foundation)
 braid_fuzzers(FOLDERS mirror telemetry DEPS braid_broker)
+braid_fuzzers(FOLDERS schedule DEPS braid_broker braid_storage_env_testing)
 braid_fuzzers(FOLDERS tiering/catalog tiering/format tiering/manifest tiering/store/s3 DEPS braid_broker)
 braid_fuzzers(FOLDERS config SOURCES config/properties.cc DEPS braid_base)
 

@@ -61,8 +61,12 @@ protocol::Bytes ScheduleProgress::encode() const {
   out.i64(round.due_ms_min);
   out.i64(round.due_ms_max);
   out.u32(static_cast<std::uint32_t>(round.offsets.size()));
-  std::int64_t previous = 0;
-  for (const std::int64_t offset : round.offsets) out.varlong(offset - std::exchange(previous, offset));
+  std::uint64_t previous = 0;  // unsigned, so that differences wrap around as they do in decode()
+  for (const std::int64_t offset : round.offsets) {
+    const auto current = static_cast<std::uint64_t>(offset);
+    out.varlong(static_cast<std::int64_t>(current - previous));
+    previous = current;
+  }
   bytes.resize(out.position());
   return bytes;
 }
@@ -77,6 +81,10 @@ protocol::Result<ScheduleProgress> ScheduleProgress::decode(protocol::ByteView b
   progress.acknowledged = in.i64();
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left)
     progress.pairs.push_back({in.i64(), {in.i64(), in.i64()}});
+  const auto is_out_of_order = [](const Pair& one, const Pair& next) {
+    return next.end <= one.end || next.last >= one.last;
+  };
+  if (std::ranges::adjacent_find(progress.pairs, is_out_of_order) != progress.pairs.end()) in.fail();
   progress.round = {in.i64(), in.i64(), in.i64()};
   std::int64_t offset = 0;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <memory>
 
+#include "broker/schedule/limits.h"
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
@@ -79,7 +80,8 @@ protocol::Result<TimerRun> TimerRun::write(const TimerDirectory& directory, std:
 }
 
 protocol::Result<TimerRun> TimerRun::open(const TimerDirectory& directory, const Summary& summary) {
-  if (summary.position >= summary.count) return make_error_code(storage::StorageErrc::corrupt);
+  if (summary.position >= summary.count || summary.count > kTimerRunEntriesMax)
+    return make_error_code(storage::StorageErrc::corrupt);
   TimerRun run(summary);
   TRY_DO(run.load_head(directory));
   return run;
@@ -89,7 +91,10 @@ protocol::Result<void> TimerRun::advance(const TimerDirectory& directory) {
   ++summary_.position;
   if (summary_.position % kTimerBlockEntries == 0) block_.clear();
   if (remaining() == 0) return protocol::ok();
-  return load_head(directory);
+  const DueKey previous = head_.key;
+  TRY_DO(load_head(directory));
+  if (head_.key < previous) return make_error_code(storage::StorageErrc::corrupt);
+  return protocol::ok();
 }
 
 protocol::Result<void> TimerRun::load_head(const TimerDirectory& directory) {

@@ -36,6 +36,11 @@ S3 = ("206|bytes 2-4/10|\n234",
       '200||\n{"AccessKeyId":"a","SecretAccessKey":"s","Token":"t","Expiration":"2026-01-01T01:00:00.5+01:00"}',
       "200||\n[profile braid] # comment\naws_access_key_id = a ; comment\n")
 
+# One for each format of schedule_codec_fuzz: progress, calls, results, description, checkpoint and run.
+SCHEDULE = (bytes(32) + b"\2" + b"\3" * 8 + b"\2" * 16 + b"\4" * 8 + b"\1" * 16 + bytes(27) + b"\3" + b"\xfe" * 9 + b"\1\1\2",
+            bytes(44) + b"\1x", bytes(21) + b"\1x", bytes(5) + b"\1" + bytes(41) + b"\1x",
+            bytes(16) + b"\1" + bytes(27) + b"\1" + bytes(24), bytes(5) + b"\x7e" + b"\1" * 36 + b"\2" * 36)
+
 
 def documented_bytes(page: str) -> bytes:
     """The hexadecimal example of a format."""
@@ -65,6 +70,7 @@ def seeds():
     yield "catalog_fuzz", b"BRCT\0\0\2c" + bytes(8) + b"\2\2k\2v\0\2" + bytes(16) + b"\2t" + bytes(19) + b"\1\0\1\1\0\0"
     yield "catalog_fuzz", b"BRCR\0\0\2c" + bytes(32) + b"\2t" + b"\1" * 32 + b"\2" + bytes(42)
     yield "remote_object_fuzz", documented_bytes("remote_object.md")[:-16]
+    yield from (("schedule_codec_fuzz", bytes([number]) + body) for number, body in enumerate(SCHEDULE))
     for given, _ in corpus.read_batches():
         yield "remote_object_fuzz", b"\1" + bytes.fromhex(given)
         yield "records_fuzz", bytes.fromhex(given)
