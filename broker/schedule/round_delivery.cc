@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "protocol/base/check.h"
+
 namespace braid::broker {
 namespace {
 
@@ -54,6 +56,7 @@ std::optional<ScheduleAction> RoundDelivery::next_action(ScheduleTools& tools) {
   call.payload = records_->build(next_, limits, delivery_properties(scheduler_producer_id(key_.topic), next_number()),
                                  facts_.now, tools);
   sent_count_ = static_cast<std::size_t>(protocol::RecordBatch(call.payload).record_count());
+  protocol::check(sent_count_ > 0 && sent_count_ <= remaining(), "a batch holds part of the remaining round");
   return ScheduleAction(std::move(call));
 }
 
@@ -125,6 +128,7 @@ void RoundDelivery::refuse(protocol::ErrorCode error) {
 void RoundDelivery::advance_to(std::int64_t number, bool is_own) {
   if (is_own) last_lateness_ms_ = 0;
   for (; next_number() < number; ++next_) {
+    protocol::check(remaining() > 0, "delivery does not advance beyond the round");
     if (!is_own || !records_->has(next_)) continue;
     const std::int64_t lateness_ms = std::max<std::int64_t>(0, facts_.now.milliseconds - records_->due_ms(next_));
     last_lateness_ms_ = std::max(last_lateness_ms_, lateness_ms);

@@ -5,7 +5,21 @@
 #include <string>
 #include <vector>
 
+#include "protocol/base/check.h"
+
 namespace braid::broker {
+
+namespace {
+
+/// A timer file that is out of order fails in TimerRun::advance(), so its contents cannot break these.
+void check_due_timers(const std::vector<TimerEntry>& due, const ScheduleProgress& progress, protocol::WallTime now) {
+  protocol::check(std::ranges::is_sorted(due, {}, &TimerEntry::key), "a round is ordered by due time and offset");
+  protocol::check(due.back().key.due_ms <= now.milliseconds, "a round takes no record before it is due");
+  for (const TimerEntry& entry : due)
+    protocol::check(!progress.covers(entry.key), "a round takes only records that are still waiting");
+}
+
+}  // namespace
 
 Scheduler::Scheduler(const ScheduleKey& key, ScheduleSettings settings, TimerIndex index)
     : key_(key),
@@ -37,8 +51,10 @@ ScheduleAction Scheduler::step(ScheduleFacts facts, ScheduleOutcome outcome, Sch
 ScheduleAction Scheduler::progress_call() const {
   if (facts_.steady < retry_.at()) return SchedulePause{retry_.at() - facts_.steady};
   if (phase_ == Phase::kLoading) return ScheduleCall{ScheduleCall::Operation::kLoad, key_, facts_.leader_epoch};
+  protocol::Bytes encoded = progress_.encode();
+  protocol::check(ScheduleProgress::decode(encoded).has_value(), "the next leader can read the progress");
   return ScheduleCall{
-      ScheduleCall::Operation::kStore, key_, facts_.leader_epoch, session_, serial_ + 1, progress_.encode()};
+      ScheduleCall::Operation::kStore, key_, facts_.leader_epoch, session_, serial_ + 1, std::move(encoded)};
 }
 
 void Scheduler::take_progress_result(const ScheduleCall& call) {
@@ -50,6 +66,7 @@ void Scheduler::take_progress_result(const ScheduleCall& call) {
   }
   if (phase_ == Phase::kLoading) return take_loaded(call);
   retry_.succeeded();
+  protocol::check(progress_.floor >= stored_floor_, "the retention floor does not fall within a session");
   ++serial_;
   stored_floor_ = progress_.floor;
   phase_ = Phase::kRunning;
@@ -118,6 +135,7 @@ bool Scheduler::raise_floor() {
   const std::int64_t floor = std::min(waiting_.scanned_end(), waiting_.index().offset_min());
   if (floor <= progress_.floor && progress_.round.offsets.empty()) return false;
   progress_.scanned = waiting_.scanned();
+  protocol::check(delivery_.remaining() == 0, "the retention floor rises only after the round is delivered");
   progress_.raise_floor(floor);
   progress_.round = ScheduleRound{progress_.round.end_number()};
   return true;
@@ -142,11 +160,16 @@ bool Scheduler::plan_round() {
   const std::vector<TimerEntry> due = waiting_.pop(due_ms_max);
   if (due.empty()) return false;
 
+  check_due_timers(due, progress_, facts_.now);
   const bool is_behind = has_due();
   if (!is_behind) next_round_at_ = facts_.steady + kScheduleRoundInterval;
   if (!floor_at_) floor_at_ = facts_.steady + kScheduleFloorInterval;
   progress_.scanned = waiting_.scanned();
-  progress_.add({waiting_.scanned_end(), is_behind ? due.back().key : DueKey{due_ms_max, INT64_MAX}});
+  const DueKey last = is_behind ? due.back().key : DueKey{due_ms_max, INT64_MAX};
+  protocol::check(due.back().key <= last, "the progress covers the whole round");
+  protocol::check(last.due_ms <= waiting_.index().first_due_ms().value_or(INT64_MAX),
+                  "the progress does not pass a waiting record");
+  progress_.add({waiting_.scanned_end(), last});
   progress_.round = ScheduleRound{first_number_for(progress_.round.end_number(), due.size()), due.front().key.due_ms,
                                   due.back().key.due_ms};
   progress_.round.offsets.reserve(due.size());
