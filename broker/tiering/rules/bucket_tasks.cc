@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/tiering/rules/limits.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -78,6 +79,8 @@ ObjectResult<> add_uploaded_objects(const BucketPlace& place, const UpdatePlan& 
     if (stored.has_error() && count > 0 && stored.error().cause == ObjectErrorCause::kSource) break;
     if (stored.has_error()) return stored.error();
     const ManifestEntry entry = entry_of(stored->summary);
+    protocol::check(entry.begin == next, "the objects of an upload are contiguous");
+    protocol::check(entry.begin < entry.end && entry.end <= plan.end, "an object ends within the planned range");
     builder.add(entry, std::move(stored->open));
     ++update.uploaded_objects;
     update.uploaded_bytes += entry.bytes;
@@ -118,6 +121,18 @@ ObjectResult<> add_abandoned(const BucketPlace& place, const RemotePartition& st
   return {};
 }
 
+/// These hold whatever the bucket lists.
+void check_sweep_may_delete(const ObjectName& name, const RemotePartition& state) {
+  const bool may_be_pending = name.upload.sequence > state.manifest.sequence;
+  if (name.kind == ObjectName::Kind::kManifest) {
+    protocol::check(name.upload != state.manifest, "a sweep keeps the committed manifest");
+    protocol::check(!may_be_pending, "a sweep keeps a manifest that may still be committed");
+  } else if (name.end > state.manifest_start) {
+    protocol::check(name.end <= state.end, "a sweep keeps the objects above the remote end");
+    protocol::check(!may_be_pending, "a sweep keeps an object that may still be committed");
+  }
+}
+
 }  // namespace
 
 ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan& plan, const UploadId& upload,
@@ -137,6 +152,8 @@ ObjectResult<UpdateResult> run_update(const BucketPlace& place, const UpdatePlan
     const std::int64_t local_bytes = std::max<std::int64_t>(plan.backlog_bytes_min - update.uploaded_bytes, 0);
     TRY_DO(builder.expire(plan.retention, local_bytes, plan.now_ms));
   }
+  protocol::check(builder.manifest().start >= before.start, "a manifest does not bring back deleted records");
+  protocol::check(builder.manifest().end >= before.end, "a manifest reaches the committed remote end");
   TRY_DO(builder.store());
   update.next = state_of_manifest(before.index, builder.manifest());
   if (skips_records && update.uploaded_objects > 0) update.next.gap_end = plan.begin;
@@ -171,7 +188,10 @@ ObjectResult<SweepResult> run_sweep(const BucketPlace& place, const RemotePartit
   TRY_DO(add_abandoned(place, state, std::move(retained), garbage));
   std::vector<std::string> keys;
   keys.reserve(garbage.size());
-  for (const ObjectName& name : garbage) keys.push_back(key_in_folder(place.folder, name));
+  for (const ObjectName& name : garbage) {
+    check_sweep_may_delete(name, state);
+    keys.push_back(key_in_folder(place.folder, name));
+  }
   if (!keys.empty()) TRY_DO(place.store.remove(keys));
   result.deleted_objects = keys.size();
   return result;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/base/check.h"
+
 namespace braid::broker {
 
 std::optional<RemotePartition> with_update(const RemotePartition& state, const RemoteUpdate& update) {
@@ -15,7 +17,9 @@ std::optional<RemotePartition> with_update(const RemotePartition& state, const R
     next.swept_start = state.swept_start;
     next.swept_sequence = state.swept_sequence;
   }
-  return with_start(std::move(next), state.start);
+  next = with_start(std::move(next), state.start);
+  protocol::check(next.end >= state.end, "a commit does not lower the remote end");
+  return next;
 }
 
 RemotePartition with_start(RemotePartition state, storage::Offset start) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/tiering/rules/limits.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -52,6 +53,7 @@ bool TieringMachine::start_is_due(const TieringFacts& facts) const {
 }
 
 UpdatePlan TieringMachine::begin_update(const TieringFacts& facts) {
+  protocol::check(stage_ == Stage::kIdle, "an update begins only when the previous task has ended");
   const storage::Offset begin = facts.upload_begin();
   has_range_ = upload_is_due(facts);
   planned_end_ = has_range_ ? facts.stable_end : begin;
@@ -72,11 +74,13 @@ UpdatePlan TieringMachine::begin_update(const TieringFacts& facts) {
 }
 
 void TieringMachine::begin_sweep() {
+  protocol::check(stage_ == Stage::kIdle, "a sweep begins only when the previous task has ended");
   stage_ = Stage::kWorking;
   task_ = Task::kSweep;
 }
 
 void TieringMachine::updated(RemoteUpdate update, ManifestPointer manifest) {
+  protocol::check(stage_ == Stage::kWorking && task_ == Task::kUpdate, "only a running update finishes");
   stage_ = Stage::kCommitting;
   update_ = std::move(update);
   manifest_ = std::move(manifest);
@@ -85,6 +89,7 @@ void TieringMachine::updated(RemoteUpdate update, ManifestPointer manifest) {
 }
 
 void TieringMachine::swept(const SweptRange& range, std::size_t listed_objects, std::int64_t now_ms) {
+  protocol::check(stage_ == Stage::kWorking && task_ == Task::kSweep, "only a running sweep finishes");
   stage_ = Stage::kCommitting;
   swept_ = range;
   has_failed_sweep_ = false;
@@ -100,6 +105,7 @@ void TieringMachine::failed(std::int64_t now_ms) {
 
 std::optional<RemotePartition> TieringMachine::decide(const RemotePartition& latest,
                                                       const TieringSettings& settings) const {
+  protocol::check(awaits_commit(), "only a finished task is committed");
   if (task_ == Task::kSweep) return with_sweep(latest, swept_);
   // Local retention no longer waits for this upload, so the local log may not continue it.
   if (settings.copy_disabled && update_.uploaded_objects > 0) return std::nullopt;

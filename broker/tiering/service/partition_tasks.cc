@@ -12,6 +12,7 @@
 #include "broker/tiering/rules/bucket_tasks.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
+#include "protocol/base/check.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -96,6 +97,8 @@ ObjectResult<bool> is_from_another_log(const LogUploader& uploader, const std::s
 }
 
 ObjectContent content_of_upload(const Partition& partition, const UpdatePlan& plan) {
+  protocol::check(plan.begin == plan.end || plan.end <= partition.last_stable_offset(),
+                  "only records below the last stable offset are uploaded");
   const std::span<const storage::EpochStart> epochs = partition.view().epochs;
   return {.begin = plan.begin,
           .end = plan.end,
