@@ -8,6 +8,7 @@
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/suspended_ack.h"
 #include "broker/partition/write_retry.h"
+#include "protocol/base/check.h"
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
@@ -125,6 +126,7 @@ Result<void> PartitionCopy::note(const Result<storage::LogPosition>& position) {
 Result<void> PartitionCopy::create(const Partition& original, Offset start) {
   if (copy_) return protocol::ok();
   const storage::QueueId queue{key_.second};
+  protocol::check(&original.store() != &target_, "the leftover that a move deletes is not the original");
   if (const auto leftover = target_.log().find(key_.first, queue)) TRY_DO(target_.log().remove(*leftover));
   TRY(const storage::Created created, target_.log().create({key_.first, original.topic().name, queue, start}));
   copy_ = created.partition;
@@ -158,6 +160,7 @@ Result<void> PartitionCopy::append_read(const Partition& original) {
     if (const auto epochs = target_.log().view(*copy_).epochs; !epochs.empty())
       batch.epoch = std::max(batch.epoch, epochs.back().epoch);
     TRY(const storage::Appended appended, target_.log().append_at(*copy_, base, batch, kCopyPurpose));
+    protocol::check(appended.end.value == header.next_offset(), "a moved batch keeps its offsets");
     copied_to_ = appended.end_position;
     next_ = appended.end;
   }
@@ -165,6 +168,9 @@ Result<void> PartitionCopy::append_read(const Partition& original) {
 }
 
 Result<void> PartitionCopy::copy_state(const Partition& original) {
+  // The rest of the log is filled with gap batches, which would hide records that were not copied.
+  protocol::check(original.is_paused(), "a move completes while its partition is paused");
+  protocol::check(caught_up_, "a move completes only after it has caught up");
   TRY_DO(create(original, next_));
   const Offset end = original.view().end;
   const storage::GapBatch gap = storage::make_gap_batch(1, 0);
@@ -204,6 +210,11 @@ asio::awaitable<Result<void>> PartitionCopy::complete() {
 }
 
 void PartitionCopy::switch_over(Partition& partition) {
+  // Either disk may have failed while the ledger was saved.
+  if (!origin_.failed() && !target_.failed()) {
+    protocol::check(target_.log().view(*copy_).end == partition.view().end, "a move keeps the log end offset");
+    protocol::check(target_.log().progress().synced >= copied_to_, "a copy is fsynced before it is served");
+  }
   registry_.switch_store(partition, target_, *copy_);
   // Loading the saved state instead would forget which writes must be retried first.
   partition.producers().forget_log_positions();

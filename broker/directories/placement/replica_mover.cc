@@ -12,6 +12,7 @@
 #include "broker/partition/stored_partitions.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
+#include "protocol/base/check.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -154,6 +155,8 @@ asio::awaitable<protocol::Result<void>> ReplicaMover::complete() {
   }
   if (Partition* const partition = copy_->source()) {
     if (done.has_value()) copy_->switch_over(*partition);
+    protocol::check(ledger_.find(key) == (&partition->store() == &copy_->target() ? after : *before),
+                    "after a move, the ledger names the copy that is served");
     partition->set_paused(false);
     if (partition->settings().schedule) partition->changed();  // its timer index has to follow
     if (partition->store().failed()) registry_.close(*partition);

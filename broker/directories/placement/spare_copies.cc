@@ -10,6 +10,7 @@
 #include "broker/partition/stored_partitions.h"
 #include "broker/replication/service/side_files.h"
 #include "broker/runtime/spawn.h"
+#include "protocol/base/check.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -24,6 +25,16 @@ bool is_passing_read_error(const boost::system::error_code& error) {
   using enum StorageErrc;
   return error == make_error_code(not_yet) || error == make_error_code(stale_read) ||
          error == make_error_code(offset_out_of_range) || error == make_error_code(unknown_partition);
+}
+
+/// `served` is the open partition, or null.
+void check_spare_is_deletable(const SpareFacts& facts, const HostedStore& store, const Partition* served) {
+  protocol::check(served == nullptr || &served->store() != &store, "the served copy is not deleted as a spare");
+  if (!facts.is_assigned) return;
+  protocol::check(served != nullptr, "a copy of an assigned partition is deleted only while another is served");
+  if (facts.has_other_replicas || !facts.spare.has_records()) return;
+  protocol::check(facts.state == SpareState::kLeftByMove || facts.state == SpareState::kSaved,
+                  "unreplicated records are deleted only if they were moved or saved");
 }
 
 }  // namespace
@@ -123,6 +134,8 @@ Result<void> SpareCopies::settle(const LogDirectory& directory, storage::Partiti
     case SpareFate::kAdopt:
       return adopt(directory, place, facts);
     case SpareFate::kDelete:
+      check_spare_is_deletable(facts, store, registry_.find(place.first.first, place.first.second));
+      protocol::check(mover_.copy_target(place.first) != &store, "the target of a running move is not deleted");
       store.tell_writer_soon();
       TRY_DO(store.log().remove(stored));
       if (facts.spare.has_records())
@@ -151,6 +164,8 @@ Result<void> SpareCopies::adopt(const LogDirectory& directory, const Place& plac
   const PartitionName& key = place.first;
   HostedStore& store = *directory.store;
   if (facts.recorded) {
+    protocol::check(!facts.is_served, "a spare copy does not replace one that is served");
+    protocol::check(facts.spare.end > facts.recorded->end, "only a longer copy replaces the recorded one");
     // Clients may know the epoch of the recorded copy.
     if (!metadata_.clustered() && facts.recorded->last_epoch > facts.spare.last_epoch) {
       store.tell_writer_soon();
