@@ -8,6 +8,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/mirror/limits.h"
 #include "broker/mirror/status/causes.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -217,10 +218,35 @@ class GroupPlanner {
   GroupPlan plan_;
 };
 
+/// Whatever the source reports, a plan must not disturb local consumers or make them skip records.
+void check_group_plan(const GroupPlan& plan, const GroupFacts& facts) {
+  const LocalGroup& local = facts.local;
+  protocol::check(!local.has_members || (plan.writes.empty() && plan.deletions.empty()),
+                  "the mirror does not change a group that has members");
+  for (const PlannedOffset& each : plan.deletions) {
+    const auto ours = local.offsets.find({each.topic, each.partition});
+    protocol::check(ours != local.offsets.end() && ours->second.is_copy,
+                    "the mirror deletes only offsets that it wrote");
+  }
+  for (const PlannedOffset& each : plan.writes) {
+    const auto ours = local.offsets.find({each.topic, each.partition});
+    protocol::check(ours == local.offsets.end() || !ours->second.is_pending,
+                    "the mirror does not replace an offset in an open transaction");
+    if (!each.is_copy) continue;
+    const auto topic = facts.confirmed.find(each.topic);
+    protocol::check(topic != facts.confirmed.end() && topic->second.ends.contains(each.partition),
+                    "an offset is copied only for a confirmed partition");
+    protocol::check(each.offset <= topic->second.ends.at(each.partition),
+                    "a copied offset does not pass the copied records");
+  }
+}
+
 }  // namespace
 
 GroupPlan plan_group(const GroupFacts& facts, const GroupRules& rules, const GroupMemory& memory) {
-  return GroupPlanner(facts, rules, memory).plan();
+  GroupPlan plan = GroupPlanner(facts, rules, memory).plan();
+  check_group_plan(plan, facts);
+  return plan;
 }
 
 MirrorError source_group_error(const Failure& failure) {

@@ -9,6 +9,7 @@
 #include "broker/mirror/status/causes.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
+#include "protocol/base/check.h"
 #include "protocol/messages/18_api_versions.h"
 
 namespace braid::broker {
@@ -186,6 +187,9 @@ void MirrorFetcher::take(const Listed& listed, Response& response) {
                                         shared_.context.wall_now().milliseconds);
   if (!decision.error.empty()) return shared_.led.fail(led, decision.error);
   if (decision.skip_to >= 0) {
+    protocol::check(partition->settings().mirror->stage(led.index) == CopyStage::kFirstCopy,
+                    "only the first copy skips records");
+    protocol::check(decision.skip_to > led.fetched_end, "a mirror skips only forwards");
     led.skip_to = decision.skip_to;
     led.fetched_epoch = -1;
     return session_.add(key, fetch_position_of(led, *partition));
@@ -204,6 +208,9 @@ void MirrorFetcher::extend(const Key& key, const Member& member, LogExtension ex
   if (!extension.error.empty()) return shared_.led.fail(led, extension.error);
   if (extension.empty() && !extension.catches_up) return;
   if (!extension.empty()) {
+    protocol::check(extension.begin == led.fetched_end, "an extension begins where the previous one ended");
+    protocol::check(extension.end > led.fetched_end, "the fetch position only advances");
+    protocol::check(!extension.epochs.empty(), "an extension has the source's leader epochs");
     const Partition& partition = *shared_.led.writable(led);
     if (led.skip_to > led.fetched_end) log_skipped_offsets(led, partition);
     if (extension.begins_log) led.complete_at_ms = response.requested_at_ms;

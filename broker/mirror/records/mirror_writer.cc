@@ -10,6 +10,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/write_retry.h"
 #include "broker/runtime/spawn.h"
+#include "protocol/base/check.h"
 #include "protocol/records/control_batch.h"
 #include "storage/errors.h"
 #include "storage/gap_batch.h"
@@ -160,8 +161,11 @@ protocol::Result<std::size_t> MirrorWriter::append_one(Partition& partition, con
     filler.assign(covering.begin(), covering.end());
   }
   const protocol::ByteView bytes = gap > 0 ? protocol::ByteView(filler) : batch->bytes();
-  TRY_DO(partition.store().append_internal(partition, bytes, context_.wall_now(), storage::Purpose::kProduce));
+  TRY(const storage::Appended appended,
+      partition.store().append_internal(partition, bytes, context_.wall_now(), storage::Purpose::kProduce));
+  protocol::check(appended.end.value <= extension.end, "a mirror does not append beyond what it fetched");
   if (gap > 0) return bytes.size();
+  protocol::check(appended.base.value == batch->base_offset(), "a mirrored batch keeps its source offsets");
   ++next;
   for (TopicCounters* const counters : {&context_.registry.counters(), &partition.counters()}) {
     counters->messages_in += batch->control() ? 0 : static_cast<std::uint64_t>(batch->record_count());
