@@ -5,7 +5,7 @@
 #include "broker/metadata/configs.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/producer_ids.h"
-#include "broker/metadata/topics.h"
+#include "broker/metadata/topics/topics.h"
 #include "broker/partition/lane_services.h"
 #include "broker/partition/partition_registry.h"
 #include "broker/runtime/byte_budget.h"

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "broker/metadata/image.h"
-#include "broker/metadata/partition_events.h"
+#include "broker/metadata/topics/partition_events.h"
 #include "broker/metrics/replication_traffic.h"
 
 namespace braid::broker {

@@ -8,7 +8,7 @@
 
 #include "broker/cluster/controller/placement.h"
 #include "broker/metadata/partition_changes.h"
-#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics/replica_assignment.h"
 
 namespace braid::broker {
 namespace {

@@ -7,8 +7,8 @@
 #include "broker/metadata/cluster_decisions.h"
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/partition_changes.h"
-#include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/state.h"
+#include "broker/metadata/topics/replica_assignment.h"
 #include "protocol/base/hex.h"
 #include "protocol/testing/document_example.h"
 

@@ -8,9 +8,9 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/schedule_rules.h"
-#include "broker/metadata/tiering_rules.h"
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/schedule_rules.h"
+#include "broker/metadata/topics/tiering_rules.h"
+#include "broker/metadata/topics/view_rules.h"
 
 namespace braid::broker {
 namespace {

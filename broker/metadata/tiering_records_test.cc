@@ -11,7 +11,7 @@
 #include "broker/cluster/model/partition_image.h"
 #include "broker/metadata/state.h"
 #include "broker/metadata/tiering_decisions.h"
-#include "broker/metadata/tiering_rules.h"
+#include "broker/metadata/topics/tiering_rules.h"
 #include "broker/tiering/rules/limits.h"
 
 namespace braid::broker::tiering_records_test {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/cluster/model/cluster_image.h"
-#include "broker/metadata/schedule_rules.h"
+#include "broker/metadata/topics/schedule_rules.h"
 #include "broker/schedule/due_time.h"
 #include "broker/testing/mirror_metadata.h"
 #include "protocol/testing/test_batches.h"

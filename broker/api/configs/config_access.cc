@@ -5,7 +5,7 @@
 
 #include "broker/api/denials.h"
 #include "broker/config/value.h"
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/view_rules.h"
 
 namespace braid::broker {
 namespace {

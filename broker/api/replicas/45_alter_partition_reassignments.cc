@@ -19,7 +19,7 @@
 #include "broker/api/replicas/partition_operation.h"
 #include "broker/cluster/controller/placement.h"
 #include "broker/metadata/cordoning.h"
-#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics/replica_assignment.h"
 #include "protocol/messages/45_alter_partition_reassignments.h"
 
 namespace braid::broker {

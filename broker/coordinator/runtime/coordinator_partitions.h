@@ -14,7 +14,7 @@
 
 #include "broker/coordinator/runtime/coordinator_log.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/metadata/topics.h"
+#include "broker/metadata/topics/topics.h"
 #include "broker/runtime/timer.h"
 
 namespace braid::broker {

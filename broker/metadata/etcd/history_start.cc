@@ -7,7 +7,7 @@
 #include "broker/metadata/etcd/limits.h"
 #include "broker/metadata/partition_changes.h"
 #include "broker/metadata/tiering_decisions.h"
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/view_rules.h"
 
 namespace braid::broker {
 namespace {

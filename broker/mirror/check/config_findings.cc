@@ -10,7 +10,7 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics/replica_assignment.h"
 #include "broker/mirror/access/access_plan.h"
 #include "broker/mirror/groups/group_config_plan.h"
 #include "broker/mirror/topics/topic_configs.h"

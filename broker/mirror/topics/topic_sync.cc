@@ -9,9 +9,9 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/replica_assignment.h"
-#include "broker/metadata/topics.h"
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/replica_assignment.h"
+#include "broker/metadata/topics/topics.h"
+#include "broker/metadata/topics/view_rules.h"
 #include "broker/mirror/status/causes.h"
 
 namespace braid::broker {

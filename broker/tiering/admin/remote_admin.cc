@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/logging/log.h"
-#include "broker/metadata/topics.h"
+#include "broker/metadata/topics/topics.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/runtime/random_uuid.h"

@@ -8,7 +8,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics/replica_assignment.h"
 #include "broker/mirror/topics/topic_configs.h"
 #include "broker/tiering/manifest/limits.h"
 #include "broker/tiering/manifest/object_keys.h"

@@ -1,4 +1,4 @@
-#include "broker/metadata/schedule_rules.h"
+#include "broker/metadata/topics/schedule_rules.h"
 
 #include <algorithm>
 

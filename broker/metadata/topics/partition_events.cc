@@ -1,4 +1,4 @@
-#include "broker/metadata/partition_events.h"
+#include "broker/metadata/topics/partition_events.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/view_rules.h"
 
 #include <algorithm>
 #include <cstddef>

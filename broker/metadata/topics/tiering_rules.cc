@@ -1,4 +1,4 @@
-#include "broker/metadata/tiering_rules.h"
+#include "broker/metadata/topics/tiering_rules.h"
 
 #include <fmt/format.h>
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "broker/metadata/replica_assignment.h"
+#include "broker/metadata/topics/replica_assignment.h"
 
 #include <algorithm>
 #include <map>

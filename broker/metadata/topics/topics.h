@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/metadata/metadata_log.h"
-#include "broker/metadata/partition_events.h"
+#include "broker/metadata/topics/partition_events.h"
 #include "broker/runtime/api_error.h"
 
 namespace braid::broker {

@@ -1,4 +1,4 @@
-#include "broker/metadata/topics.h"
+#include "broker/metadata/topics/topics.h"
 
 #include <algorithm>
 #include <memory>
@@ -11,11 +11,11 @@
 #include "broker/metadata/limits.h"
 #include "broker/metadata/metadata_topic.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/replica_assignment.h"
 #include "broker/metadata/restored_topic.h"
-#include "broker/metadata/schedule_rules.h"
-#include "broker/metadata/tiering_rules.h"
-#include "broker/metadata/view_rules.h"
+#include "broker/metadata/topics/replica_assignment.h"
+#include "broker/metadata/topics/schedule_rules.h"
+#include "broker/metadata/topics/tiering_rules.h"
+#include "broker/metadata/topics/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
 #include "storage/errors.h"
