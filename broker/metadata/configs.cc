@@ -8,28 +8,13 @@
 #include "broker/metadata/config_rules.h"
 #include "broker/metadata/cordoning.h"
 #include "broker/metadata/mirror_records.h"
-#include "broker/metadata/topics/schedule_rules.h"
-#include "broker/metadata/topics/tiering_rules.h"
-#include "broker/metadata/topics/view_rules.h"
+#include "broker/metadata/topics/topic_validation.h"
 
 namespace braid::broker {
 namespace {
 
 namespace asio = boost::asio;
 using protocol::ErrorCode;
-
-/// What turns one configuration into the other.
-MetadataDecision records_of_difference(const ConfigWish& wish, const OwnConfigs& before, const OwnConfigs& after) {
-  MetadataDecision records;
-  for (const auto& [key, value] : before)
-    if (!after.contains(key)) records.push_back(record_of_config(wish.type, wish.name, key, std::nullopt));
-  for (const auto& [key, value] : after) {
-    const auto was = before.find(key);
-    if (was == before.end() || was->second != value)
-      records.push_back(record_of_config(wish.type, wish.name, key, value));
-  }
-  return records;
-}
 
 /// Only a changed value is checked, so that one that names a removed directory does not block other changes.
 ApiError cordon_objection(const OwnConfigs& before, const OwnConfigs& after, const Config& broker) {
@@ -38,6 +23,22 @@ ApiError cordon_objection(const OwnConfigs& before, const OwnConfigs& after, con
   if (now == after.end() || (was != before.end() && was->second == now->second)) return {};
   auto error = cordon_error(now->second, broker);
   return error ? ApiError{ErrorCode::kInvalidRequest, *std::move(error)} : ApiError{};
+}
+
+ApiError validate_altered_broker(const MetadataState& state, std::string_view name, const OwnConfigs& before,
+                                 const OwnConfigs& after) {
+  const auto image = state.image();
+  if (ApiError refusal = cordon_objection(before, after, *image->broker); !refusal.ok()) return refusal;
+  if (auto error = feature_level_config_error(*image, after)) return {ErrorCode::kInvalidConfig, *std::move(error)};
+  return validate_topic_records(state, records_of_config_change(ConfigResource::kBroker, name, before, after));
+}
+
+/// Some valid changes of a mirrored topic are reserved for the mirror.
+ApiError validate_altered_topic(const MetadataImage& image, const TopicImage& topic, const OwnConfigs& after) {
+  if (ApiError refusal = validate_topic(image, definition_of(topic, after, *image.broker)); !refusal.ok())
+    return refusal;
+  if (auto error = mirror_config_error(topic, after)) return {ErrorCode::kInvalidConfig, *std::move(error)};
+  return {};
 }
 
 /// Logs the keys only, because values may be secret.
@@ -59,21 +60,13 @@ ChangedConfigs Configs::planned(const ConfigWish& wish) const {
   ChangedConfigs changed = changed_configs(wish, own == nullptr ? OwnConfigs{} : *own, *image->broker);
   if (own == nullptr && changed.objection.ok())
     changed.objection = {ErrorCode::kUnknownTopicOrPartition, "This server does not host this topic."};
-  if (own != nullptr && wish.type == ConfigResource::kBroker && changed.objection.ok())
-    changed.objection = cordon_objection(*own, changed.configs, *image->broker);
-  if (wish.type == ConfigResource::kGroup && changed.objection.ok())
+  if (own == nullptr || !changed.objection.ok()) return changed;
+  if (wish.type == ConfigResource::kTopic)
+    changed.objection = validate_altered_topic(*image, *image->find(wish.name), changed.configs);
+  if (wish.type == ConfigResource::kBroker)
+    changed.objection = validate_altered_broker(metadata_.state(), wish.name, *own, changed.configs);
+  if (wish.type == ConfigResource::kGroup)
     changed.objection = group_level_objection(*image, changed.configs).value_or(ApiError{});
-  if (auto error = feature_level_config_error(*image, changed.configs); error && changed.objection.ok())
-    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
-  if (wish.type != ConfigResource::kTopic || !changed.objection.ok()) return changed;
-  if (auto error = mirror_config_error(*image->find(wish.name), changed.configs))
-    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
-  if (auto error = schedule_config_error(*image, wish.name, changed.configs))
-    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
-  if (auto error = tiering_config_error(*image, wish.name, changed.configs))
-    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
-  if (auto error = view_config_error(*image, wish.name, changed.configs))
-    changed.objection = {ErrorCode::kInvalidConfig, *std::move(error)};
   return changed;
 }
 
@@ -85,7 +78,8 @@ asio::awaitable<ApiError> Configs::alter(ConfigWish wish) {
     objection = std::move(changed.objection);
     if (!objection.ok()) return MetadataDecision{};
     const auto image = metadata_.state().image();
-    MetadataDecision records = records_of_difference(wish, *image->own_configs(wish.type, wish.name), changed.configs);
+    MetadataDecision records =
+        records_of_config_change(wish.type, wish.name, *image->own_configs(wish.type, wish.name), changed.configs);
     differs = !records.empty();
     return records;
   };

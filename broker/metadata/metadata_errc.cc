@@ -16,6 +16,8 @@ class MetadataErrcCategory final : public boost::system::error_category {
         return "etcd lacks metadata that this broker has applied";
       case MetadataErrc::corrupt:
         return "the metadata in etcd is incomplete or corrupt";
+      case MetadataErrc::invalid_topic:
+        return "it would make a topic invalid";
     }
     return "unknown";
   }
@@ -33,6 +35,7 @@ boost::system::error_code make_error_code(MetadataErrc code) {
 }
 
 protocol::ErrorCode commit_error_code(const boost::system::error_code& error) {
+  if (error == make_error_code(MetadataErrc::invalid_topic)) return protocol::ErrorCode::kInvalidConfig;
   return error.category() == metadata_errc_category() ? protocol::ErrorCode::kRequestTimedOut
                                                       : protocol::ErrorCode::kKafkaStorageError;
 }

@@ -7,12 +7,13 @@
 
 namespace braid::broker {
 
-/// Why a cluster's metadata cannot be read or changed.
+/// Why the metadata cannot be read or changed.
 enum class MetadataErrc {
   unavailable = 1,  // etcd did not confirm the change in time; it may still take effect
   lease_lost,       // the change was conditional on this broker's lease
   diverged,         // etcd's history lacks metadata that this broker has applied
   corrupt,          // a value in etcd is missing or damaged
+  invalid_topic,    // the change would make a topic invalid
 };
 
 boost::system::error_code make_error_code(MetadataErrc code);

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "broker/logging/log.h"
 #include "broker/metadata/applied_metadata.h"
 #include "broker/metadata/local_backend.h"
+#include "broker/metadata/topics/topic_validation.h"
 
 namespace braid::broker {
 
@@ -23,7 +25,9 @@ asio::awaitable<std::string> MetadataLog::start(std::string_view cluster_id_if_n
   if (loaded.has_error()) co_return "cannot read or create the metadata log: " + loaded.error().message();
   std::string problem = co_await backend_->open(cluster_id);
   if (problem.empty()) problem = co_await applied_->open_replicas();
-  if (problem.empty()) backend_->start();
+  if (!problem.empty()) co_return problem;
+  warn_of_topic_conflicts(*image());
+  backend_->start();
   co_return problem;
 }
 
@@ -41,7 +45,18 @@ std::int32_t MetadataLog::leader_epoch(const protocol::Uuid& topic, std::int32_t
 }
 
 asio::awaitable<protocol::Result<void>> MetadataLog::commit(DecideMetadata decide) {
-  return backend_->commit(std::move(decide));
+  ApiError refusal;
+  const DecideMetadata decide_and_validate = [&] {
+    MetadataDecision records = decide();
+    refusal = validate_topic_records(state(), records);
+    if (!refusal.ok()) records.clear();
+    return records;
+  };
+  auto committing = backend_->commit(decide_and_validate);
+  const protocol::Result<void> committed = co_await std::move(committing);
+  if (committed.has_error() || refusal.ok()) co_return committed;
+  broker::log(LogLevel::kError, "metadata", "refused a metadata change", {{"reason", refusal.message}});
+  co_return make_error_code(MetadataErrc::invalid_topic);
 }
 
 asio::awaitable<protocol::Result<void>> MetadataLog::catch_up() {

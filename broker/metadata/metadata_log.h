@@ -50,6 +50,7 @@ class MetadataLog {
   ///
   /// `decide` must read state(), not image(), and runs again after a conflict. Fails with disk_full, failed or a
   /// MetadataErrc. After `unavailable`, the change takes effect before this broker's next decision, or never.
+  /// A decision that validate_topic_records() refuses changes nothing, and fails with `invalid_topic`.
   boost::asio::awaitable<protocol::Result<void>> commit(DecideMetadata decide);
   /// Waits until everything that was committed before this call is applied here. Fails like commit().
   boost::asio::awaitable<protocol::Result<void>> catch_up();

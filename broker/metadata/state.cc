@@ -238,14 +238,20 @@ std::shared_ptr<const TopicSettings> MetadataState::settings_of(const OwnConfigs
   return own.empty() ? plain_settings_ : derive_topic_settings(own, *image_->broker);
 }
 
+std::shared_ptr<const Config> MetadataState::broker_config() const {
+  if (!broker_altered_) return image_->broker;
+  const std::string name = std::to_string(started_with_->integer("node.id"));
+  const OwnConfigs& all_brokers = *image_->own_configs(ConfigResource::kBroker, "");
+  const OwnConfigs& this_broker = *image_->own_configs(ConfigResource::kBroker, name);
+  return altered(altered(started_with_, "", all_brokers), name, this_broker);
+}
+
 /// What brokers say has changed, and with it what holds for topics that do not say otherwise.
 void MetadataState::settle() {
-  if (!std::exchange(broker_altered_, false)) return;
-  const std::string name = std::to_string(started_with_->integer("node.id"));
+  if (!broker_altered_) return;
   MetadataImage& image = changed_image();
-  const OwnConfigs& all_brokers = *image.own_configs(ConfigResource::kBroker, "");
-  const OwnConfigs& this_broker = *image.own_configs(ConfigResource::kBroker, name);
-  image.broker = altered(altered(started_with_, "", all_brokers), name, this_broker);
+  image.broker = broker_config();
+  broker_altered_ = false;
   plain_settings_ = derive_topic_settings({}, *image.broker);
   const auto topics = image.by_name;
   for (const auto& topic : topics) {
@@ -287,6 +293,18 @@ MetadataRecord record_of_config(ConfigResource type, std::string_view name, std:
                                 std::optional<std::string_view> value) {
   return metadata_record(MetadataType::kConfig,
                          protocol::MetaConfigData{static_cast<std::int8_t>(type), name, key, value});
+}
+
+std::vector<MetadataRecord> records_of_config_change(ConfigResource type, std::string_view name,
+                                                     const OwnConfigs& before, const OwnConfigs& after) {
+  std::vector<MetadataRecord> records;
+  for (const auto& [key, value] : before)
+    if (!after.contains(key)) records.push_back(record_of_config(type, name, key, std::nullopt));
+  for (const auto& [key, value] : after) {
+    const auto was = before.find(key);
+    if (was == before.end() || was->second != value) records.push_back(record_of_config(type, name, key, value));
+  }
+  return records;
 }
 
 MetadataRecord record_of_partition_count(const TopicImage& topic, std::int32_t partition_count) {

@@ -36,6 +36,8 @@ class MetadataState {
   std::set<protocol::Uuid> take_changed_topics() { return std::exchange(changed_topics_, {}); }
 
   std::shared_ptr<const MetadataImage> image() const { return image_; }
+  /// The broker's configuration as the image will have it after settle().
+  std::shared_ptr<const Config> broker_config() const;
   const std::string& cluster_id() const { return cluster_id_; }
   /// Producer ids below were given out, or may have been.
   std::int64_t next_producer_id() const { return next_producer_id_; }
@@ -67,6 +69,9 @@ std::vector<MetadataRecord> records_of_topic(const protocol::Uuid& id, std::stri
                                              std::int32_t partition_count, const OwnConfigs& configs);
 MetadataRecord record_of_config(ConfigResource type, std::string_view name, std::string_view key,
                                 std::optional<std::string_view> value);
+/// The records that turn one configuration of a resource into the other.
+std::vector<MetadataRecord> records_of_config_change(ConfigResource type, std::string_view name,
+                                                     const OwnConfigs& before, const OwnConfigs& after);
 MetadataRecord record_of_partition_count(const TopicImage& topic, std::int32_t partition_count);
 MetadataRecord record_of_removal(const protocol::Uuid& id);
 MetadataRecord record_of_cluster(std::string_view cluster_id);

@@ -11,7 +11,7 @@
 #include "broker/cluster/model/partition_image.h"
 #include "broker/metadata/state.h"
 #include "broker/metadata/tiering_decisions.h"
-#include "broker/metadata/topics/tiering_rules.h"
+#include "broker/metadata/topics/topic_validation.h"
 #include "broker/tiering/rules/limits.h"
 
 namespace braid::broker::tiering_records_test {
@@ -66,6 +66,11 @@ void set_remote(MetadataState& state, const RemotePartition& partition) {
 
 RemotePartition remote_of(const MetadataState& state) { return remote_state_of(*state.image()->find("t"), 1); }
 
+std::optional<std::string> config_error(const MetadataImage& image, std::string_view name, const OwnConfigs& configs) {
+  const ApiError result = validate_topic(image, {name, configs, *image.broker, 2});
+  return result.ok() ? std::nullopt : std::optional(result.message);
+}
+
 TEST(TieringConfig, FollowsKafkasRules) {
   const MetadataState state = with_topic(kTiered);
   const std::vector<std::pair<OwnConfigs, std::string>> cases = {
@@ -86,12 +91,12 @@ TEST(TieringConfig, FollowsKafkasRules) {
        "none"}};
   for (auto [configs, expected] : cases) {
     configs.insert(kTiered.begin(), kTiered.end());
-    const std::string error = tiering_config_error(*state.image(), "t", configs).value_or("none");
+    const std::string error = config_error(*state.image(), "t", configs).value_or("none");
     EXPECT_NE(error.find(expected), std::string::npos) << expected << ": " << error;
   }
-  EXPECT_TRUE(tiering_config_error(*state.image(), "t", {}));
-  EXPECT_TRUE(tiering_config_error(*state.image(), "__consumer_offsets", kTiered));
-  EXPECT_TRUE(tiering_config_error(*MetadataState(Config()).image(), "new", kTiered));
+  EXPECT_TRUE(config_error(*state.image(), "t", {}));
+  EXPECT_TRUE(config_error(*state.image(), "__consumer_offsets", kTiered));
+  EXPECT_TRUE(config_error(*MetadataState(Config()).image(), "new", kTiered));
 }
 
 TEST(TieringConfig, AClusterNeedsFeatureLevel4) {
@@ -101,7 +106,7 @@ TEST(TieringConfig, AClusterNeedsFeatureLevel4) {
     cluster->level = level;
     MetadataImage image = *with_topic({}).image();
     image.cluster = cluster;
-    return tiering_config_error(image, "t", configs).value_or("none");
+    return config_error(image, "t", configs).value_or("none");
   };
   EXPECT_TRUE(error_at(FeatureLevel::kScheduling, kTiered).starts_with("Tiered storage needs feature level 4"));
   EXPECT_NE(error_at(FeatureLevel::kScheduling, {{"remote.upload.ms", "5"}}), "none");

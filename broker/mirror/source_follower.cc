@@ -117,7 +117,7 @@ void SourceFollower::assign() {
     if (topic->settings->mirror == nullptr || !topic->settings->mirror->follows_source()) continue;
     const MirrorError error = topics_.error_of(topic->name, topic.get());
     const auto source = topics_.source().selected.find(topic->name);
-    if (source == topics_.source().selected.end() || (!error.empty() && !is_transient(error))) {
+    if (source == topics_.source().selected.end() || stops_fetching(error)) {
       pause(topic->id);
       continue;
     }

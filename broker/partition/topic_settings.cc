@@ -40,11 +40,18 @@ class Values {
     return std::ranges::find(split, item) != split.end();
   }
   bool is_true(std::string_view key) const { return parse_boolean(text(key)).value_or(false); }
-  /// A schedule topic or a tiered topic deletes its records where the broker's default would compact them.
+  /// Schedule topics and tiered topics are never compacted, whatever the stored metadata or the defaults say.
   bool compacts() const {
     return list_holds("cleanup.policy", "compact") && !given("schedule.target") && !is_true("remote.storage.enable");
   }
+  /// Whether the topic itself asks for compaction alone. Such a topic loses no record by age or size.
+  bool is_explicitly_compact() const {
+    return given("cleanup.policy") && list_holds("cleanup.policy", "compact") &&
+           !list_holds("cleanup.policy", "delete");
+  }
+  /// A topic that cannot be compacted deletes its records where the broker's default would compact them.
   bool deletes() const {
+    if (is_explicitly_compact()) return false;
     return list_holds("cleanup.policy", "delete") || (list_holds("cleanup.policy", "compact") && !compacts());
   }
   bool given(std::string_view key) const { return own_.contains(key); }
@@ -124,9 +131,11 @@ std::int64_t local_retention(std::int64_t local, std::int64_t total) {
 
 std::shared_ptr<const TieringSettings> tiering_settings(const Values& values) {
   if (!values.is_true("remote.storage.enable")) return nullptr;
-  const std::int64_t local_ms = local_retention(values.integer("local.retention.ms"), values.integer("retention.ms"));
+  const bool keeps_all = values.is_explicitly_compact();
+  const std::int64_t local_ms =
+      keeps_all ? -1 : local_retention(values.integer("local.retention.ms"), values.integer("retention.ms"));
   const std::int64_t local_bytes =
-      local_retention(values.integer("local.retention.bytes"), values.integer("retention.bytes"));
+      keeps_all ? -1 : local_retention(values.integer("local.retention.bytes"), values.integer("retention.bytes"));
   const std::int64_t lag_ms = values.integer("remote.copy.lag.ms");
   const std::int64_t lag_bytes = values.integer("remote.copy.lag.bytes");
   return std::make_shared<const TieringSettings>(

@@ -5,7 +5,7 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
 #include "broker/metadata/features.h"
-#include "broker/metadata/mirror_records.h"
+#include "broker/metadata/topics/topic_kinds.h"
 
 namespace braid::broker {
 namespace {
@@ -14,11 +14,7 @@ std::optional<std::string> schedule_target_error(const MetadataImage& image, con
   const TopicImage* const target = image.find(name);
   const std::string subject = "The schedule.target topic '" + excerpt(name) + "'";
   if (target == nullptr) return subject + " does not exist. Create it first.";
-  if (is_internal_topic(name)) return subject + " is an internal topic.";
-  if (target->settings->view) return subject + " is a view. Use its source '" + target->settings->view->source + "'.";
-  if (target->settings->schedule)
-    return subject + " is itself a schedule topic. Use its target '" + target->settings->schedule->target + "'.";
-  if (is_read_only_mirror(*target)) return subject + " is a read-only mirror. Promote it first.";
+  if (const auto error = topic_role_error(image, *target, TopicRole::kScheduleTarget)) return subject + " " + *error;
   return std::nullopt;
 }
 
@@ -50,14 +46,10 @@ std::optional<std::string> schedule_config_error(const MetadataImage& image, std
     if (auto error = schedule_change_error(existing->settings->schedule, wanted)) return error;
   }
   if (!wanted) return "schedule.header, schedule.delay.ms and schedule.max.delay.ms require schedule.target.";
-  if (const auto policy = configs.find("cleanup.policy");
-      policy != configs.end() && std::ranges::count(split_list(policy->second), std::string_view("compact")) > 0)
-    return "A schedule topic cannot be compacted, because compaction would remove waiting records.";
   if (wanted->delay_ms > wanted->delay_ms_max)
     return "schedule.delay.ms must not exceed schedule.max.delay.ms, which is " + std::to_string(wanted->delay_ms_max) +
            ".";
   if (existing != nullptr) return std::nullopt;
-  if (is_internal_topic(name)) return "An internal topic cannot be a schedule topic.";
   if (!all_brokers_support(image, FeatureLevel::kScheduling))
     return "Schedule topics need feature level 3 on every broker, because an older leader would neither deliver nor "
            "keep the waiting records. Finish the upgrade first.";

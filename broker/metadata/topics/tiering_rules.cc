@@ -1,7 +1,6 @@
 #include "broker/metadata/topics/tiering_rules.h"
 
 #include <fmt/format.h>
-#include <algorithm>
 
 #include "broker/config/value.h"
 #include "broker/metadata/features.h"
@@ -40,10 +39,7 @@ std::optional<std::string> local_limit_error(const TieringValues& values, std::s
   return std::nullopt;
 }
 
-std::optional<std::string> tiering_start_error(const MetadataImage& image, std::string_view name,
-                                               const OwnConfigs& configs) {
-  if (is_internal_topic(name) || configs.contains("schedule.target"))
-    return "An internal topic or a schedule topic cannot be tiered, because the broker itself reads its records.";
+std::optional<std::string> tiering_start_error(const MetadataImage& image) {
   if (!parse_boolean(image.broker->text("remote.log.storage.system.enable")).value_or(false) ||
       trimmed(image.broker->text("remote.storage.url")).empty())
     return "A topic can be tiered only if the brokers have remote.log.storage.system.enable=true and a "
@@ -69,12 +65,12 @@ std::optional<std::string> tiering_config_error(const MetadataImage& image, std:
            "remote.log.delete.on.disable=true to confirm that, or keep them and stop the uploads with "
            "remote.log.copy.disable=true.";
   }
-  if (!is_tiered) {
-    if (auto error = tiering_start_error(image, name, configs)) return error;
-  }
-  const std::string policy = values.text("cleanup.policy");
-  if (std::ranges::count(split_list(policy), std::string_view("compact")) > 0)
-    return "A tiered topic cannot be compacted: cleanup.policy must be delete or empty.";
+  return is_tiered ? std::nullopt : tiering_start_error(image);
+}
+
+std::optional<std::string> tiering_limits_error(const TopicDefinition& topic) {
+  if (!is_of_kind(topic, TopicKind::kTiered)) return std::nullopt;
+  const TieringValues values{topic.configs, topic.defaults};
   if (auto error = local_limit_error(values, "ms")) return error;
   return local_limit_error(values, "bytes");
 }

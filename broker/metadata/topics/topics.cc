@@ -14,7 +14,7 @@
 #include "broker/metadata/restored_topic.h"
 #include "broker/metadata/topics/replica_assignment.h"
 #include "broker/metadata/topics/schedule_rules.h"
-#include "broker/metadata/topics/tiering_rules.h"
+#include "broker/metadata/topics/topic_validation.h"
 #include "broker/metadata/topics/view_rules.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/resource_limits.h"
@@ -132,30 +132,16 @@ std::optional<TopicOutcome> Topics::name_objection(const std::string& name) cons
 std::optional<TopicOutcome> Topics::objection(const NewTopic& wanted) const {
   if (auto no = name_objection(wanted.name)) return no;
   const auto image = metadata_.state().image();
-  if (auto no = configs_objection(ConfigResource::kTopic, wanted.name, wanted.configs, *image->broker))
-    return TopicOutcome{*std::move(no)};
-  if (auto error = feature_level_config_error(*image, wanted.configs))
-    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
-  if (auto error = view_config_error(*image, wanted.name, wanted.configs))
-    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
-  if (auto error = tiering_config_error(*image, wanted.name, wanted.configs))
-    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
+  const std::int32_t partitions = partition_count_of(wanted, *image);
+  const TopicDefinition definition{wanted.name, wanted.configs, *image->broker, partitions, wanted.mirror.get()};
+  if (ApiError refusal = validate_topic(*image, definition); !refusal.ok()) return TopicOutcome{std::move(refusal)};
   if (auto error = wanted.restored != nullptr ? restored_topic_error(*image, *wanted.restored) : std::nullopt)
     return topic_error(ErrorCode::kInvalidRequest, *std::move(error));
-  if (wanted.mirror != nullptr && wanted.configs.contains("schedule.target"))
-    return topic_error(ErrorCode::kInvalidConfig,
-                       "A schedule topic cannot be mirrored, because the copy would deliver its records again. "
-                       "Exclude it, and mirror its target.");
-  if (auto error = schedule_config_error(*image, wanted.name, wanted.configs))
-    return topic_error(ErrorCode::kInvalidConfig, *std::move(error));
   if (wanted.partition_count != -1 && wanted.partition_count < 1)
     return topic_error(ErrorCode::kInvalidPartitions, "Number of partitions must be larger than 0, or -1.");
-  const std::int64_t partitions = partition_count_of(wanted, *image);
   if (partitions > kPartitionsPerTopicMax)
     return topic_error(ErrorCode::kInvalidPartitions,
                        "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  if (auto error = schedule_partitions_error(*image, wanted.configs, partitions))
-    return topic_error(ErrorCode::kInvalidPartitions, *std::move(error));
   if (image->clustered() && !wanted.assignments.empty() && view_source(*image, wanted.configs) != nullptr)
     return topic_error(ErrorCode::kInvalidReplicaAssignment, "A view has the replicas of its source.");
   const bool is_view = view_source(*image, wanted.configs) != nullptr;
@@ -211,18 +197,18 @@ asio::awaitable<TopicOutcome> Topics::create(NewTopic wanted) {
 
 asio::awaitable<TopicOutcome> Topics::remove(protocol::Uuid id) {
   MetadataImage::TopicPointer topic;
-  std::optional<std::string> blocked;
+  ApiError refusal;
   const auto remove_it = [&] {
     const auto image = metadata_.state().image();
     topic = image->by_id.find(id);
-    if (topic != nullptr) blocked = blocked_by_views(*image, topic->name, "delete");
-    if (topic != nullptr && !blocked) blocked = blocked_by_schedules(*image, topic->name);
-    return topic == nullptr || blocked ? MetadataDecision{} : MetadataDecision{record_of_removal(id)};
+    if (topic == nullptr) return MetadataDecision{};
+    refusal = validate_topic_removal(*image, topic->name);
+    return refusal.ok() ? MetadataDecision{record_of_removal(id)} : MetadataDecision{};
   };
   const auto committed = co_await metadata_.commit(remove_it);
   if (committed.has_error()) co_return commit_failed(committed.error());
   if (topic == nullptr) co_return topic_error(ErrorCode::kUnknownTopicId, "This server does not host this topic ID.");
-  if (blocked) co_return topic_error(ErrorCode::kPolicyViolation, *blocked);
+  if (!refusal.ok()) co_return topic_error(refusal.error, refusal.message);
   co_return succeeded(topic);
 }
 
@@ -231,14 +217,9 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   const auto image = metadata_.state().image();
   const TopicImage* const topic = image->find(name);
   if (topic == nullptr) return unknown_topic();
-  if (const auto& view = topic->settings->view)
-    return topic_error(ErrorCode::kInvalidPartitions,
-                       "A view has the partitions of its source. Add them to '" + view->source + "'.");
-  if (const auto& mirror = topic->settings->mirror;
-      is_read_only_mirror(*topic) && !(mirror->follows_source() && partition_count == mirror->source_partitions))
-    return topic_error(ErrorCode::kInvalidPartitions, read_only_mirror_message(name));
-  if (is_internal_topic(name))  // what is in a partition follows from how many there are
-    return topic_error(ErrorCode::kInvalidPartitions, "Cannot add partitions to an internal topic.");
+  TopicDefinition grown = definition_of(*topic, topic->configs, *image->broker);
+  grown.partition_count = partition_count;
+  if (ApiError refusal = validate_topic(*image, grown); !refusal.ok()) return TopicOutcome{std::move(refusal)};
   if (partition_count == topic->partition_count)
     return topic_error(ErrorCode::kInvalidPartitions,
                        "Topic already has " + std::to_string(partition_count) + " partition(s).");
@@ -249,8 +230,6 @@ std::optional<TopicOutcome> Topics::growth_objection(std::string_view name, std:
   if (partition_count > kPartitionsPerTopicMax)
     return topic_error(ErrorCode::kInvalidPartitions,
                        "A topic can have at most " + std::to_string(kPartitionsPerTopicMax) + " partitions.");
-  if (auto error = schedule_partitions_error(*image, topic->configs, partition_count))
-    return topic_error(ErrorCode::kInvalidPartitions, *std::move(error));
   const std::int32_t added = partition_count - topic->partition_count;
   if (assignments && std::ssize(*assignments) != added)
     return topic_error(ErrorCode::kInvalidReplicaAssignment,

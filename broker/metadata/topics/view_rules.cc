@@ -5,6 +5,7 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/config/value.h"
+#include "broker/metadata/topics/topic_kinds.h"
 
 namespace braid::broker {
 namespace {
@@ -21,8 +22,7 @@ std::optional<std::string> source_error(const MetadataImage& image, const OwnCon
   const TopicImage* const source = view_source(image, configs);
   const std::string subject = "The view.source topic '" + excerpt(own_value(configs, "view.source")) + "'";
   if (source == nullptr) return subject + " does not exist.";
-  if (source->settings->view)
-    return subject + " is itself a view. Use its source '" + source->settings->view->source + "'.";
+  if (const auto error = topic_role_error(image, *source, TopicRole::kViewSource)) return subject + " " + *error;
   if (source->settings->tag_header.empty()) return subject + " has no tag.header. Set it before creating a view.";
   return std::nullopt;
 }
@@ -51,7 +51,6 @@ std::optional<std::string> view_config_error(const MetadataImage& image, std::st
     return own_value(configs, "tag.header").empty() ? blocked_by_views(image, name, "remove tag.header from")
                                                     : std::nullopt;
   }
-  if (is_internal_topic(name)) return "An internal topic cannot be a view.";
   if (auto error = source_error(image, configs)) return error;
   const std::string list = own_value(configs, "view.tags");
   const auto tags = split_list(list);

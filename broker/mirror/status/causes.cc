@@ -26,8 +26,13 @@ bool is_final(const MirrorError& error) {
          error.cause == MirrorCause::kTombstonesExpired || error.cause == MirrorCause::kOldFormat;
 }
 
+bool stops_fetching(const MirrorError& error) {
+  return !error.empty() && !is_transient(error) && error.cause != MirrorCause::kConfigRefused;
+}
+
 void keep_worse(MirrorError& kept, const MirrorError& other) {
-  if (!other.empty() && (kept.empty() || (is_transient(kept) && !is_transient(other)))) kept = other;
+  if (other.empty() || stops_fetching(kept)) return;
+  if (kept.empty() || stops_fetching(other) || (is_transient(kept) && !is_transient(other))) kept = other;
 }
 
 }  // namespace braid::broker

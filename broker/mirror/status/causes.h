@@ -25,6 +25,9 @@ struct MirrorCause {
   static constexpr std::string_view kSourceRecreated = "source_recreated";
   static constexpr std::string_view kInvalidBatch = "invalid_batch";
 
+  // Records are still copied, but a promotion must be forced until the cause is removed.
+  static constexpr std::string_view kConfigRefused = "config_refused";
+
   // Only of groups. They resume once the cause is removed, and do not hold up a promotion.
   static constexpr std::string_view kSourceRefused = "source_refused";
   static constexpr std::string_view kGroupActive = "group_active";
@@ -43,8 +46,10 @@ MirrorError source_error(const Failure& failure);
 
 bool is_transient(const MirrorError& error);
 bool is_final(const MirrorError& error);
+/// Whether a topic with this error must not be fetched.
+bool stops_fetching(const MirrorError& error);
 
-/// Replaces `kept` if it is empty, or if it is transient and `other` is not.
+/// Replaces `kept` if `other` comes later in this order: empty, transient, config_refused, any other.
 void keep_worse(MirrorError& kept, const MirrorError& other);
 
 }  // namespace braid::broker

@@ -94,7 +94,24 @@ TopicConfigPlan plan_topic_configs(const client::TopicConfigs& source, const Loc
       plan.differences.push_back(
           {key, theirs.value.value_or(""), local_value_of(key, plan.configs, local.defaults), std::move(reason)});
   }
+  // These keys are safe only together: retention.ms without the source's policy could empty a compacted topic.
+  for (TopicConfigDifference& each : plan.differences) {
+    if (each.key != "cleanup.policy" && each.key != "retention.ms" && each.key != "retention.bytes") continue;
+    disable_topic_retention(plan.configs);
+    each.local_value = local_value_of(each.key, plan.configs, local.defaults);
+    each.reason += ", so the copy has unlimited retention";
+  }
   return plan;
+}
+
+void disable_topic_retention(OwnConfigs& configs) {
+  const std::string unlimited = "-1";
+  configs["retention.ms"] = configs["retention.bytes"] = unlimited;
+  // Without uploads, the local retention must equal the total.
+  const auto disabled = configs.find("remote.log.copy.disable");
+  if (disabled == configs.end() || !parse_boolean(disabled->second).value_or(false)) return;
+  const std::string as_total = "-2";
+  configs["local.retention.ms"] = configs["local.retention.bytes"] = as_total;
 }
 
 }  // namespace braid::broker

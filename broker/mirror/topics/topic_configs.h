@@ -39,7 +39,11 @@ OwnConfigs topic_config_defaults(const Config& broker);
 
 /// Gives the topic the values that are in force on the source, whether they are set on its topic or are its brokers'
 /// defaults. A default is set on the local topic only if it differs from the local default. Keys that concern the
-/// brokers of one cluster keep their local values.
+/// brokers of one cluster keep their local values. If the source's cleanup policy or retention cannot be copied,
+/// retention is disabled.
 TopicConfigPlan plan_topic_configs(const client::TopicConfigs& source, const LocalTopicConfigs& local);
+
+/// Changes a topic's configuration so that no record expires by age or size.
+void disable_topic_retention(OwnConfigs& configs);
 
 }  // namespace braid::broker

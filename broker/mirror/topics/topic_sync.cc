@@ -6,13 +6,13 @@
 
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
-#include "broker/metadata/config_rules.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/mirror_records.h"
 #include "broker/metadata/topics/replica_assignment.h"
 #include "broker/metadata/topics/topics.h"
 #include "broker/metadata/topics/view_rules.h"
 #include "broker/mirror/status/causes.h"
+#include "broker/mirror/topics/config_update.h"
 
 namespace braid::broker {
 namespace {
@@ -38,12 +38,6 @@ std::int16_t mirror_replication_factor(const MetadataImage& image, const client:
   const auto possible = static_cast<std::int64_t>(
       std::min({topic.partitions.front().replicas.size(), registered_brokers(image).size(), std::size_t{INT16_MAX}}));
   return static_cast<std::int16_t>(std::max(possible, default_replication_factor(image, topic.name)));
-}
-
-TopicConfigPlan plan_configs_of(const TopicImage& topic, const client::TopicConfigs& source,
-                                const MetadataImage& image) {
-  const auto replicas = static_cast<std::int32_t>(replication_factor_of(image, topic));
-  return plan_topic_configs(source, {topic_config_defaults(*image.broker), topic.configs, replicas});
 }
 
 }  // namespace
@@ -173,7 +167,11 @@ asio::awaitable<bool> TopicSync::follow_some(std::span<const std::string> names)
       created = created || failure.empty();
     } else if (context_.is_controller() && topic_identity_error(source_, names[i], local.get()).empty()) {
       failure = co_await configure(*configs, local);
-      if (failure.empty() && topic.partition_count() > local->partition_count) failure = co_await grow(topic, local);
+      const bool can_grow = failure.empty() || failure.cause == MirrorCause::kConfigRefused;
+      if (can_grow && topic.partition_count() > local->partition_count) {
+        const MirrorError growth_error = co_await grow(topic, local);
+        keep_worse(failure, growth_error);
+      }
     }
     set_follow_error(names[i], std::move(failure));
   }
@@ -236,32 +234,19 @@ void TopicSync::log_differences(const std::string& topic, std::span<const TopicC
 
 asio::awaitable<MirrorError> TopicSync::configure(const client::TopicConfigs& configs,
                                                   MetadataImage::TopicPointer local) {
-  const TopicConfigPlan plan = plan_configs_of(*local, configs, *context_.metadata.image());
-  log_differences(local->name, plan.differences);
-  if (plan.configs == local->configs) co_return MirrorError();
-  MirrorError failure;
+  MirrorConfigUpdate update = decide_config_update(*context_.metadata.image(), *local, configs);
+  log_differences(local->name, update.plan.differences);
+  if (update.plan.configs == local->configs) co_return update.error;
   const auto decide = [&] {
-    MetadataDecision records;
     const auto image = context_.metadata.state().image();
     const TopicImage* const topic = image->find(local->id);
-    if (topic == nullptr || !topic->settings->mirror->follows_source()) return records;
-    const OwnConfigs wanted = plan_configs_of(*topic, configs, *image).configs;
-    auto why = view_config_error(*image, topic->name, wanted);
-    if (!why) why = feature_level_config_error(*image, wanted);
-    if (const auto no = configs_objection(ConfigResource::kTopic, topic->name, wanted, *image->broker))
-      why = no->message;
-    failure = why ? mirror_error(MirrorCause::kCannotCreate, "cannot copy the configuration: " + *why) : MirrorError();
-    if (why) return records;
-    for (const auto& [key, value] : topic->configs)
-      if (!wanted.contains(key))
-        records.push_back(record_of_config(ConfigResource::kTopic, topic->name, key, std::nullopt));
-    for (const auto& [key, value] : wanted)
-      records.push_back(record_of_config(ConfigResource::kTopic, topic->name, key, value));
-    return records;
+    if (topic == nullptr || !topic->settings->mirror->follows_source()) return MetadataDecision{};
+    update = decide_config_update(*image, *topic, configs);
+    return records_of_config_change(ConfigResource::kTopic, topic->name, topic->configs, update.plan.configs);
   };
   const protocol::Result<void> committed = co_await context_.metadata.commit(decide);
-  keep_worse(failure, commit_error(committed));
-  co_return failure;
+  if (committed.has_error()) co_return commit_error(committed);
+  co_return update.error;
 }
 
 }  // namespace braid::broker
