@@ -131,7 +131,7 @@ braid_library(braid_broker
   DEPS braid_messages braid_records braid_replication braid_boost spdlog::spdlog prometheus-cpp::core braid_broker_foundation)
 target_link_libraries(braid_broker PRIVATE braid_explorer_assets ${pugixml_LIBRARY})
 
-braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker)
+braid_library(braid_broker_testing FOLDERS testing DEPS braid_broker braid_storage_testing)
 set_target_properties(braid_broker_testing PROPERTIES EXCLUDE_FROM_ALL ON)
 braid_test(broker_test MERGED FOLDERS ${foundation_folders} ${folders}
   DEPS braid_broker_testing braid_storage_testing braid_protocol_testing braid_test_allocations)

@@ -16,7 +16,7 @@
 #include "broker/runtime/system_clock.h"
 #include "broker/testing/test_requests.h"
 #include "protocol/messages/00_produce.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::held_reply_test {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "broker/metadata/producer_ids.h"
 #include "broker/testing/test_metadata.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::producer_id_floor_test {
 namespace {

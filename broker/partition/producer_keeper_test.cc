@@ -11,7 +11,7 @@
 #include "broker/testing/test_requests.h"
 #include "protocol/base/bytes.h"
 #include "storage/errors.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::producer_keeper_test {
 namespace {

@@ -11,7 +11,7 @@
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/system_clock.h"
 #include "storage/errors.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::write_retry_test {
 namespace {

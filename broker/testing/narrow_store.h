@@ -6,7 +6,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/errors.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker {
 

@@ -14,7 +14,7 @@
 #include "broker/runtime/system_clock.h"
 #include "broker/security/sasl/authentication.h"
 #include "protocol/base/bytes.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker {
 

@@ -8,7 +8,7 @@
 
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 #include "storage/testing/random_operations.h"
 #include "storage/testing/random_seed.h"
 #include "storage/testing/store_model.h"

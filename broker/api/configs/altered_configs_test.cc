@@ -15,7 +15,7 @@
 #include "protocol/messages/33_alter_configs.h"
 #include "protocol/messages/44_incremental_alter_configs.h"
 #include "protocol/messages/74_list_config_resources.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::altered_configs_test {
 namespace {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "broker/testing/test_metadata.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::backend_contract_test {
 

@@ -10,7 +10,7 @@
 #include "broker/metadata/etcd/history_start.h"
 #include "broker/partition/store_set.h"
 #include "broker/testing/test_metadata.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::etcd_backend_test {
 

@@ -17,7 +17,7 @@
 #include "protocol/records/control_batch.h"
 #include "protocol/records/record_batch_iterator.h"
 #include "storage/errors.h"
-#include "storage/memory_store.h"
+#include "storage/testing/memory_store.h"
 
 namespace braid::broker::visible_reader_test {
 namespace {

@@ -16,8 +16,8 @@
 
 namespace braid::storage {
 
-/// A LogStore that keeps nothing: batches in memory, a log that is only counted. For development servers that may
-/// forget, and as the second subject of the contract suite. write_out() "syncs" whatever there is.
+/// A LogStore for tests, which keeps batches in memory and only counts the bytes of its log. It passes the same
+/// contract tests as the real stores. write_out() reports everything as synced.
 class MemoryStore : public LogStore, public BackgroundWork {
  public:
   Result<Created> create(const PartitionSpec& spec) override;
