@@ -15,7 +15,7 @@ def emit_json(source, header, schema, plans):
         BANNER.format(source=source),
         f'#include "{header}"',
         "",
-        '#include "protocol/messages/json_text.h"',
+        '#include "protocol/base/json_text.h"',
         '#include "protocol/messages/registry.h"',
         "",
         "namespace braid::protocol {",

@@ -42,10 +42,10 @@ set_target_properties(braid_messages PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE 
 set_source_files_properties(api.cc encode_fault.cc field_forms.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For tests, tools and fuzzers only: what it costs at run time does not matter, what it costs to compile does.
-braid_library(braid_messages_json SOURCES json_text.cc registry.cc ${generated}/registry_table.cc ${json_sources} DEPS braid_messages)
+braid_library(braid_messages_json SOURCES registry.cc ${generated}/registry_table.cc ${json_sources} DEPS braid_messages)
 target_compile_options(braid_messages_json PRIVATE -O0)
 set_target_properties(braid_messages_json PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE BATCH UNITY_BUILD_BATCH_SIZE 64)
-set_source_files_properties(json_text.cc registry.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(registry.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 set(codegen ${PROJECT_SOURCE_DIR}/protocol/codegen)
 set(python ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "protocol/messages/json_text.h"
+#include "protocol/base/json_text.h"
 #include "protocol/records/record_batch.h"
 #include "protocol/records/record_batch_builder.h"
 #include "protocol/records/record_iterator.h"

@@ -128,7 +128,7 @@ void tell_fields(const std::vector<ByteField>& fields, std::int64_t at, InspectO
 void add_fields(const std::vector<ByteField>& fields, JsonRow& row) {
   for (const ByteField& field : fields) {
     if (field.is_number)
-      row.member(field.name, field.value);
+      row.member(field.name).raw(field.value);
     else
       row.text(field.name, field.value);
   }

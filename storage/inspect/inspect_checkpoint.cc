@@ -80,12 +80,6 @@ void CheckpointTeller::partitions(const ShardState& state) {
   for (const auto& [id, partition] : state.partitions()) {
     if (out_.enough()) return;
     const ConsumeQueue& queue = partition.queue;
-    std::string epochs;
-    for (const EpochStart& epoch : partition.epochs.starts()) {
-      if (!epochs.empty()) epochs += json() ? "," : " ";
-      epochs += json() ? "[" + number(epoch.epoch.value) + "," + number(epoch.start.value) + "]"
-                       : number(epoch.epoch.value) + "(" + number(epoch.start.value) + ")";
-    }
     if (json()) {
       JsonRow row;
       row.text("kind", "partition");
@@ -96,7 +90,15 @@ void CheckpointTeller::partitions(const ShardState& state) {
       row.text("queue_format", name_of(partition.identity->queue_format.load()));
       row.number("runs", queue.run_count());
       row.number("indexing", partition.indexing);
-      row.member("leader_epochs", "[" + epochs + "]");
+      protocol::JsonText pairs = row.member("leader_epochs");
+      pairs.begin_array();
+      for (const EpochStart& epoch : partition.epochs.starts()) {
+        pairs.begin_array();
+        pairs.value(epoch.epoch);
+        pairs.value(epoch.start);
+        pairs.end_array();
+      }
+      pairs.end_array();
       row.number("kept_as_of", partition.kept_as_of.value);
       row.number("kept_bytes", partition.kept().size());
       out_.row(row.line());
@@ -106,6 +108,11 @@ void CheckpointTeller::partitions(const ShardState& state) {
     std::snprintf(columns.data(), columns.size(), " %9lld %13lld  up to %8lld  %10u  ",
                   static_cast<long long>(partition.start.decided().value), static_cast<long long>(queue.end().value),
                   static_cast<long long>(queue.written_end().value), partition.indexing);
+    std::string epochs;
+    for (const EpochStart& epoch : partition.epochs.starts()) {
+      if (!epochs.empty()) epochs += ' ';
+      epochs += number(epoch.epoch.value) + "(" + number(epoch.start.value) + ")";
+    }
     std::string who = partition_text(*partition.identity);
     who.resize(std::max<std::size_t>(who.size(), 24), ' ');
     out_.row(who + columns.data() + (epochs.empty() ? "none" : epochs));

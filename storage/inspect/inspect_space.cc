@@ -113,7 +113,7 @@ void print_space_json(const SpaceReport& report, const std::string& shard, Inspe
     row.flag("active", use.file.active);
     row.number("live_bytes", use.live_bytes);
     row.number("dead_bytes", use.dead_bytes());
-    row.member("topics", topics.line());
+    row.member("topics").raw(topics.line());
     out.row(row.line());
   }
 }

@@ -148,7 +148,10 @@ void OffsetTrail::tell_unit(const QueueUnit& unit, std::string_view said_by, con
     row.number("index", options_.offset.value);
     row.text("said_by", is_in_file ? "the queue's file" : said_by);
     row.text("file", in_file.path);
-    row.member("at", in_file.at ? std::to_string(*in_file.at) : "null");
+    if (in_file.at)
+      row.number("at", *in_file.at);
+    else
+      row.null("at");
     row.flag("in_file", is_in_file);
     row.number("position", unit.position);
     row.number("size", unit.size_bytes);

@@ -14,6 +14,7 @@
 #include "storage/inspect/byte_fields.h"
 #include "storage/inspect/entry_text.h"
 #include "storage/inspect/json_row.h"
+#include "storage/inspect/record_rows.h"
 
 namespace braid::storage {
 namespace {
@@ -31,13 +32,6 @@ std::string shown(const std::optional<ByteView>& bytes) {
   const std::string cut = some.size() < bytes->size() ? "…" : "";
   const bool is_text = protocol::is_utf8(protocol::as_text(*bytes));
   return (is_text ? "\"" + protocol::printable(text) + "\"" : protocol::to_hex(some)) + cut + size;
-}
-
-void add_bytes(std::string_view key, const std::optional<ByteView>& bytes, JsonRow& row) {
-  if (bytes)
-    row.bytes(key, *bytes);
-  else
-    row.null(key);
 }
 
 /// The record, and which bytes of the batch's content it takes.
@@ -61,17 +55,6 @@ std::optional<FoundRecord> find_record(const protocol::RecordBatch& batch, ByteV
   }
 }
 
-std::string headers_json(protocol::RecordHeaders headers) {
-  std::string json = "[";
-  while (const auto header = headers.next()) {
-    JsonRow pair;
-    pair.bytes("key", header->key);
-    add_bytes("value", header->value, pair);
-    json += (json.size() > 1 ? "," : "") + pair.line();
-  }
-  return json + "]";
-}
-
 void tell_json(const FoundRecord& found, const EntryPlace& place, std::optional<std::int64_t> at, InspectOutput& out) {
   JsonRow row;
   row.text("step", "record");
@@ -81,11 +64,7 @@ void tell_json(const FoundRecord& found, const EntryPlace& place, std::optional<
   else
     row.number("at_in_content", found.at);
   row.number("size", found.bytes);
-  row.number("offset", found.record.offset);
-  row.number("timestamp", found.record.timestamp);
-  add_bytes("key", found.record.key, row);
-  add_bytes("value", found.record.value, row);
-  row.member("headers", headers_json(found.record.headers));
+  add_record_members(found.record, row);
   out.row(row.line());
 }
 

@@ -6,31 +6,28 @@
 #include "storage/inspect/entry_text.h"
 
 namespace braid::storage {
-namespace {
 
-void add_nullable(JsonRow& row, std::string_view name, std::optional<ByteView> bytes) {
-  if (bytes) return row.bytes(name, *bytes);
-  row.null(name);
+void add_record_members(protocol::Record record, JsonRow& row) {
+  row.number("offset", record.offset);
+  row.number("timestamp", record.timestamp);
+  row.bytes("key", record.key);
+  row.bytes("value", record.value);
+  protocol::JsonText headers = row.member("headers");
+  headers.begin_array();
+  while (const auto header = record.headers.next()) {
+    JsonRow item;
+    item.bytes("key", header->key);
+    item.bytes("value", header->value);
+    headers.raw(item.line());
+  }
+  headers.end_array();
 }
-
-}  // namespace
 
 JsonRow record_json(std::string_view topic, QueueId queue, protocol::Record record) {
   JsonRow row;
   row.text("topic", topic);
   row.number("partition", queue.value);
-  row.number("offset", record.offset);
-  row.number("timestamp", record.timestamp);
-  add_nullable(row, "key", record.key);
-  add_nullable(row, "value", record.value);
-  std::string headers;
-  while (const auto header = record.headers.next()) {
-    JsonRow item;
-    item.bytes("key", header->key);
-    add_nullable(item, "value", header->value);
-    headers += (headers.empty() ? "" : ",") + item.line();
-  }
-  row.member("headers", "[" + headers + "]");
+  add_record_members(record, row);
   return row;
 }
 

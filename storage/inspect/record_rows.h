@@ -10,6 +10,8 @@
 /// A record with its key, value and headers as one line of output.
 namespace braid::storage {
 
+/// Adds the offset, timestamp, key, value and headers.
+void add_record_members(protocol::Record record, JsonRow& row);
 JsonRow record_json(std::string_view topic, QueueId queue, protocol::Record record);
 std::string record_text(QueueId queue, protocol::Record record);
 

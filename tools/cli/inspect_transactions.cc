@@ -100,15 +100,15 @@ class TransactionReport {
     row.number("producer_epoch", metadata.producer.epoch);
     row.number("timeout_ms", metadata.timeout_ms);
     row.number("start_time", metadata.started_at_ms);
-    std::string partitions;
+    protocol::JsonText partitions = row.member("partitions");
+    partitions.begin_array();
     for (const TransactionPartition& each : metadata.partitions) {
       storage::JsonRow item;
       item.text("topic", each.topic);
       item.number("partition", each.index);
-      if (!partitions.empty()) partitions += ',';
-      partitions += item.line();
+      partitions.raw(item.line());
     }
-    row.member("partitions", "[" + partitions + "]");
+    partitions.end_array();
     return row.line();
   }
 
@@ -123,7 +123,10 @@ class TransactionReport {
     row.text("state", state);
     row.number("producer_id", producer_id);
     row.number("first_offset", first.value);
-    row.member("marker_offset", marker ? number(marker->value) : "null");
+    if (marker)
+      row.number("marker_offset", marker->value);
+    else
+      row.null("marker_offset");
     out_.row(row.line());
   }
 

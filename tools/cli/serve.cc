@@ -199,12 +199,12 @@ void warn_of_default_directory(const Config& config) {
 int reject_config(const ConfigProblems& problems, const ServeOptions& options) {
   log_problems(problems);
   if (!options.check_config || !options.print_json) return kExitUsage;
-  std::string errors;
-  for (const std::string& problem : problems)
-    errors.append(errors.empty() ? "" : ",").append(storage::json_string(problem));
   storage::JsonRow row;
   row.flag("valid", false);
-  row.member("errors", std::string("[").append(errors).append("]"));
+  protocol::JsonText errors = row.member("errors");
+  errors.begin_array();
+  for (const std::string_view problem : problems) errors.value(problem);
+  errors.end_array();
   row.number("omitted_errors", problems.left_out());
   static_cast<void>(print(row.line() + "\n"));  // it reports its own failure
   return kExitUsage;

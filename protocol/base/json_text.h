@@ -1,19 +1,18 @@
 #pragma once
 
 #include <concepts>
-#include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 #include "protocol/base/bytes.h"
+#include "protocol/base/strong_int.h"
 #include "protocol/base/uuid.h"
-#include "protocol/messages/entity.h"
-#include "protocol/messages/error_code.h"
 
 namespace braid::protocol {
 
 /// Writes compact JSON at the end of a string: commas and quotes are its business, balanced begin and end the caller's.
-/// For tools and tests.
+/// Unlike Boost.JSON, it builds no tree, and its output is valid for any bytes. The string must outlive this object.
 class JsonText {
  public:
   explicit JsonText(std::string& out) : out_(out) {}
@@ -39,14 +38,21 @@ class JsonText {
   /// Lower-case hexadecimal digits.
   void value(ByteView bytes);
   void value(const Uuid& uuid) { value(std::string_view(to_text(uuid))); }
-  void value(BrokerId id) { value(id.value); }
-  void value(ProducerId id) { value(id.value); }
-  void value(ErrorCode code) { value(static_cast<std::int16_t>(code)); }
+  template <class Tag, class Integer>
+  void value(StrongInt<Tag, Integer> number) {
+    value(number.value);
+  }
+  template <class Enum>
+    requires std::is_enum_v<Enum>
+  void value(Enum code) {
+    value(static_cast<std::underlying_type_t<Enum>>(code));
+  }
+  /// Appends a value that is already valid JSON.
+  void raw(std::string_view text);
 
  private:
   void open(char bracket);
   void close(char bracket);
-  void raw(std::string_view text);
   void separate();
 
   std::string& out_;

@@ -1,7 +1,8 @@
-#include "protocol/messages/json_text.h"
+#include "protocol/base/json_text.h"
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <limits>
 #include <string>
 
@@ -65,6 +66,7 @@ TEST(JsonText, PrintsIdsAndBytes) {
   EXPECT_EQ(json_of(uuid), R"("AAAAAAAAAAEAAAAAAAAAAg")");
   const Bytes bytes = {std::byte{0xab}, std::byte{1}};
   EXPECT_EQ(json_of(ByteView(bytes)), R"("ab01")");
+  enum class ErrorCode : std::int16_t { kNotLeaderOrFollower = 6 };
   EXPECT_EQ(json_of(ErrorCode::kNotLeaderOrFollower), "6");
 }
 

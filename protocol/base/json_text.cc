@@ -1,4 +1,4 @@
-#include "protocol/messages/json_text.h"
+#include "protocol/base/json_text.h"
 
 #include <array>
 #include <charconv>
