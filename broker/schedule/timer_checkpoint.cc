@@ -7,6 +7,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -41,9 +42,8 @@ protocol::Result<void> TimerCheckpoint::write(const TimerDirectory& directory) c
     out.i64(offset);
   }
   protocol::Writer(bytes).u32(protocol::crc32c(body));
-  const std::string path = timer_checkpoint_path(directory);
-  TRY_DO(write_timer_file(*directory.files, path + ".new", bytes));
-  return directory.files->rename(path + ".new", path);
+  return storage::replace_whole_file(*directory.files, timer_checkpoint_path(directory), bytes,
+                                     storage::FileSync::kNothing, ".new");
 }
 
 protocol::Result<TimerCheckpoint> TimerCheckpoint::read(const TimerDirectory& directory) {

@@ -9,6 +9,7 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/env/split_mix.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -48,12 +49,6 @@ std::int64_t lowest_timer_offset(std::span<const TimerEntry> entries) {
   return lowest;
 }
 
-protocol::Result<void> write_timer_file(storage::FileSystem& files, const std::string& path, protocol::ByteView bytes) {
-  TRY(const std::unique_ptr<storage::File> file, files.open(path, {.mode = storage::OpenMode::kCreate}));
-  TRY_DO(file->write(0, bytes));
-  return file->truncate(bytes.size());
-}
-
 protocol::Result<TimerRun> TimerRun::write(const TimerDirectory& directory, std::uint64_t id,
                                            std::span<const TimerEntry> entries) {
   protocol::Bytes bytes(timer_file_bytes(entries.size()));
@@ -70,7 +65,8 @@ protocol::Result<TimerRun> TimerRun::write(const TimerDirectory& directory, std:
     out.u32(timer_block_crc(protocol::ByteView(bytes).subspan(begin, out.position() - begin), id, first));
   }
   const std::string path = directory.path_of(id);
-  if (const auto written = write_timer_file(*directory.files, path, bytes); written.has_error()) {
+  if (const auto written = storage::write_whole_file(*directory.files, path, bytes, storage::FileSync::kNothing);
+      written.has_error()) {
     static_cast<void>(directory.files->remove_file(path));  // the next start removes a file that no checkpoint names
     return written.error();
   }

@@ -88,7 +88,4 @@ class TimerRun {
 /// The lowest offset, or INT64_MAX if there are no entries.
 std::int64_t lowest_timer_offset(std::span<const TimerEntry> entries);
 
-/// Creates or replaces a file, and does not fsync it.
-protocol::Result<void> write_timer_file(storage::FileSystem& files, const std::string& path, protocol::ByteView bytes);
-
 }  // namespace braid::broker

@@ -7,6 +7,7 @@
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
 #include "storage/cleaner/limits.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 
 namespace braid::storage {
@@ -61,13 +62,7 @@ Result<void> GracePeriod::save(FileSystem& files, std::int64_t now_ms) const {
   for (const TopicId& topic : topics) out.uuid(topic);
   protocol::Writer(bytes).u32(protocol::crc32c(body));
 
-  const std::string temporary = std::string(kCleanerStatePath) + ".tmp";
-  TRY(const std::unique_ptr<File> file, files.open(temporary, {.mode = OpenMode::kCreate}));
-  TRY_DO(file->write(0, bytes));
-  TRY_DO(file->truncate(bytes.size()));
-  TRY_DO(file->sync());
-  TRY_DO(files.rename(temporary, kCleanerStatePath));
-  return files.sync_directory("");
+  return replace_whole_file(files, kCleanerStatePath, bytes);
 }
 
 void GracePeriod::restrict(const TopicId& topic, CleaningPolicy& policy) const {

@@ -7,6 +7,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 #include "storage/index/limits.h"
 
@@ -144,13 +145,7 @@ Result<IndexCheckpoint> load_index_checkpoint(FileSystem& files) {
 }
 
 Result<void> store_index_checkpoint(FileSystem& files, const IndexCheckpoint& checkpoint) {
-  const std::string temporary = std::string(kIndexCheckpointPath) + ".tmp";
-  TRY(const auto file, files.open(temporary, {.mode = OpenMode::kCreate}));
-  TRY_DO(file->truncate(0));
-  TRY_DO(file->write(0, IndexCheckpointEncoder().encode(checkpoint)));
-  TRY_DO(file->sync());
-  TRY_DO(files.rename(temporary, kIndexCheckpointPath));
-  return files.sync_directory("");
+  return replace_whole_file(files, kIndexCheckpointPath, IndexCheckpointEncoder().encode(checkpoint));
 }
 
 }  // namespace braid::storage

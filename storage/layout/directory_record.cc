@@ -9,6 +9,7 @@
 #include "protocol/wire/writer.h"
 #include "storage/commitlog/format/identity.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 #include "storage/layout/limits.h"
 
@@ -137,11 +138,8 @@ Result<std::optional<DirectoryRecord>> load_directory_record(FileSystem& files) 
 Result<void> save_directory_record(FileSystem& files, const DirectoryRecord& record) {
   const protocol::Bytes bytes = encode_directory_record(record);
   const std::string temporary = next_record_path();
-  TRY(std::unique_ptr<File> file, files.open(temporary, {.mode = OpenMode::kCreate}));
-  TRY_DO(file->write(0, bytes));
-  TRY_DO(file->truncate(bytes.size()));
-  TRY_DO(file->sync());
-  file.reset();  // frees a descriptor for the directory's fsync
+  TRY_DO(write_whole_file(files, temporary, bytes, FileSync::kContent));
+  // Unlike an error above, an error from here on may leave either record on the disk, so it is reported as `failed`.
   const Result<void> renamed = files.rename(temporary, kDirectoryRecordPath);
   if (is_disk_full(renamed)) return renamed;
   if (renamed.has_error() || files.sync_directory("").has_error()) return make_error_code(StorageErrc::failed);

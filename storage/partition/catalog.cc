@@ -6,6 +6,7 @@
 
 #include "protocol/base/crc32c.h"
 #include "storage/commitlog/format/identity.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 
@@ -15,7 +16,7 @@ namespace {
 using protocol::Reader;
 using protocol::Writer;
 
-constexpr const char* kNewCatalogPath = "catalog.tmp";
+constexpr const char* kNewCatalogSuffix = ".tmp";
 constexpr std::uint32_t kCommitMagic = 0x42524354;  // "BRCT"
 constexpr std::size_t kCommitCrcEnd = 8;
 constexpr std::size_t kCommitHeaderBytes = 32;
@@ -195,8 +196,8 @@ Result<void> Catalog::rewrite() {
   entries.reserve(live_.size());
   for (const auto& [directory, entry] : live_) entries.emplace_back(entry);
   const Bytes bytes = encode_commit(entries);
-  TRY_DO(replace_end(files_, kNewCatalogPath, 0, bytes));
-  TRY_DO(files_.rename(kNewCatalogPath, kCatalogPath));
+  TRY_DO(replace_whole_file(files_, kCatalogPath, bytes, FileSync::kContent, kNewCatalogSuffix));
+  // The next commit goes to the new file, even if the fsync of the directory fails.
   file_bytes_ = bytes.size();
   ++sequence_;
   return files_.sync_directory("");
@@ -205,7 +206,7 @@ Result<void> Catalog::rewrite() {
 Result<void> Catalog::compact() {
   if (file_bytes_ <= 2 * live_bytes_ + slack_bytes_) return protocol::ok();
   const Result<void> rewritten = rewrite();
-  return is_disk_full(rewritten) ? remove_tree(files_, kNewCatalogPath) : rewritten;
+  return is_disk_full(rewritten) ? remove_tree(files_, std::string(kCatalogPath) + kNewCatalogSuffix) : rewritten;
 }
 
 }  // namespace braid::storage

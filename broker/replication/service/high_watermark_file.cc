@@ -9,6 +9,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/whole_file.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -59,13 +60,7 @@ protocol::Result<void> save_high_watermarks(storage::FileSystem& files, std::spa
   }
   protocol::Writer(bytes).u32(protocol::crc32c(body));
 
-  const std::string temporary = std::string(kHighWatermarkPath) + ".tmp";
-  TRY(const std::unique_ptr<storage::File> file, files.open(temporary, {.mode = storage::OpenMode::kCreate}));
-  TRY_DO(file->write(0, bytes));
-  TRY_DO(file->truncate(bytes.size()));
-  TRY_DO(file->sync());
-  TRY_DO(files.rename(temporary, kHighWatermarkPath));
-  return files.sync_directory("");
+  return storage::replace_whole_file(files, kHighWatermarkPath, bytes);
 }
 
 }  // namespace braid::broker
