@@ -7,8 +7,10 @@
 #include <chrono>
 #include <cmath>
 #include <optional>
+#include <regex>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/iso_time.h"
 #include "broker/config/value.h"
 
 namespace braid::broker {
@@ -19,68 +21,6 @@ constexpr std::int64_t kMillisecondsPerDay = 86'400'000;
 constexpr std::int64_t kTypedDurationMsMax = 3653 * kMillisecondsPerDay;
 constexpr std::int64_t kYear10000Ms = 253'402'300'800'000;
 constexpr std::string_view kDigitsAndPoint = "0123456789.";
-
-/// Consumes the fields of a time and remembers whether one was malformed.
-class TimeFields {
- public:
-  explicit TimeFields(std::string_view text) : rest_(text) {}
-
-  bool complete() const { return !failed_ && rest_.empty(); }
-  bool at_digit() const { return !rest_.empty() && rest_.front() >= '0' && rest_.front() <= '9'; }
-  bool accept(char separator) {
-    if (!rest_.starts_with(separator)) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  bool require(char separator) {
-    failed_ = !accept(separator) || failed_;
-    return !failed_;
-  }
-  int digits(int count, int value_max) {
-    int value = 0;
-    for (; count > 0 && at_digit(); --count, rest_.remove_prefix(1)) value = 10 * value + (rest_.front() - '0');
-    failed_ = failed_ || count > 0 || value > value_max;
-    return value;
-  }
-  int after(char separator, int value_max) {
-    require(separator);
-    return digits(2, value_max);
-  }
-
- private:
-  std::string_view rest_;
-  bool failed_ = false;
-};
-
-std::chrono::milliseconds parse_utc_time_of_day(TimeFields& in) {
-  std::chrono::milliseconds time = std::chrono::hours(in.digits(2, 23));
-  time += std::chrono::minutes(in.after(':', 59));
-  if (in.accept(':')) {
-    time += std::chrono::seconds(in.digits(2, 59));
-    const bool has_fraction = in.accept('.') || in.accept(',');
-    for (int unit = 100; has_fraction && (unit == 100 || in.at_digit()); unit /= 10)
-      time += std::chrono::milliseconds(unit * in.digits(1, 9));
-  }
-  in.accept(' ');
-  if (in.accept('Z') || (in.accept('U') && in.require('T') && in.require('C'))) return time;
-  const bool is_east = in.accept('+');
-  if (!is_east && !in.accept('-')) return time;
-  std::chrono::minutes zone = std::chrono::hours(in.digits(2, 23));
-  if (in.accept(':') || in.at_digit()) zone += std::chrono::minutes(in.digits(2, 59));
-  return is_east ? time - zone : time + zone;
-}
-
-/// `text` is in upper case.
-std::optional<std::int64_t> parse_iso_time(std::string_view text) {
-  TimeFields in(text);
-  const std::chrono::year year(in.digits(4, 9999));
-  const int month = in.after('-', 12);
-  const std::chrono::year_month_day date = year / month / in.after('-', 31);
-  std::chrono::milliseconds time{0};
-  if (in.accept('T') || in.accept(' ')) time = parse_utc_time_of_day(in);
-  if (!in.complete() || !date.ok()) return std::nullopt;
-  return (std::chrono::sys_days(date) + time).time_since_epoch().count();
-}
 
 /// `name` is in upper case.
 std::optional<std::int64_t> duration_unit_ms(std::string_view name) {
@@ -135,9 +75,9 @@ std::optional<std::int64_t> compact_date_ms(std::string_view digits) {
       return first == std::string_view::npos ? absent : digits.substr(first, layout.rfind(letter) + 1 - first);
     };
     const std::string year = fmt::format("{}{}", field('Y', "").size() == 2 ? "20" : "", field('Y', ""));
-    const auto time =
-        parse_iso_time(fmt::format("{}-{}-{}T{}:{}:{}.{}", year, field('M', ""), field('D', "01"), field('h', "00"),
-                                   field('m', "00"), field('s', "00"), field('f', "0")));
+    const auto time = parse_iso_time(fmt::format("{}-{}-{}T{}:{}:{}.{}", year, field('M', ""), field('D', "01"),
+                                                 field('h', "00"), field('m', "00"), field('s', "00"), field('f', "0")),
+                                     IsoTimeSyntax::kTyped);
     if (time && year >= "1980" && year <= "2099") return time;
   }
   return std::nullopt;
@@ -190,12 +130,27 @@ Outcome<std::int64_t> parse_duration_ms(std::string_view text) {
   return static_cast<std::int64_t>(std::llround(*sum));
 }
 
+std::optional<std::int64_t> reset_duration_ms(std::string_view strategy) {
+  constexpr std::string_view kByDuration = "by_duration:";
+  constexpr std::size_t kResetBytesMax = 64;  // the matcher recurses, and no duration needs more
+  constexpr double kResetMsMax = 1e15;        // far longer than the age of any record
+  if (!strategy.starts_with(kByDuration)) return std::nullopt;
+  static const std::regex kResetSyntax(R"(P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+([.,]\d{1,9})?S)?)?)",
+                                       std::regex::icase);
+  std::string text(strategy.substr(kByDuration.size()));
+  if (text.size() > kResetBytesMax || !std::regex_match(text, kResetSyntax)) return std::nullopt;
+  std::ranges::replace(text, ',', '.');
+  const std::optional<double> sum = sum_of_amounts(text);
+  if (!sum) return std::nullopt;
+  return static_cast<std::int64_t>(std::min(*sum, kResetMsMax));
+}
+
 Outcome<std::int64_t> parse_time_ms(std::string_view text, std::int64_t now_ms, TimeDirection direction) {
   text = trimmed(text);
   const std::string upper = upper_case(text);
   if (upper == "NOW") return now_ms;
   if (const auto number = parse_integer(text); number && *number >= 0) return require_milliseconds(text, *number);
-  if (const auto time = parse_iso_time(upper)) return *time;
+  if (const auto time = parse_iso_time(text, IsoTimeSyntax::kTyped)) return *time;
   if (const auto time = text.starts_with('@') ? parse_epoch_seconds(text.substr(1)) : std::nullopt) return *time;
 
   constexpr std::string_view kAgo = " AGO";

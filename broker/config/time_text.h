@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,10 @@ namespace braid::broker {
 /// Parses 0, or amounts with the units ms, s, m, h, d and w: "90s", "1h30m", "1.5 hours", or ISO 8601's "PT1H". Any
 /// other number without a unit is refused, as are a negative duration and one of more than ten years.
 Outcome<std::int64_t> parse_duration_ms(std::string_view text);
+
+/// The duration of Kafka's offset reset strategy by_duration:PnDTnHnMn.nS, rounded down. It accepts only that notation,
+/// and returns nothing for a malformed duration or another strategy.
+std::optional<std::int64_t> reset_duration_ms(std::string_view strategy);
 
 /// On which side of now a duration without a sign lies.
 enum class TimeDirection { kPast, kFuture };

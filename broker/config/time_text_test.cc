@@ -66,4 +66,14 @@ TEST(TimeText, ADurationNeedsAnUnambiguousUnit) {
     EXPECT_TRUE(parse_duration_ms(text).has_error()) << text;
 }
 
+TEST(TimeText, AnOffsetResetTakesOnlyIsoDurations) {
+  EXPECT_EQ(reset_duration_ms("latest"), std::nullopt);
+  EXPECT_EQ(reset_duration_ms("by_duration:P1DT2H3M4.5S"), 93'784'500);
+  EXPECT_EQ(reset_duration_ms("by_duration:pt0,25s"), 250);
+  EXPECT_GT(reset_duration_ms("by_duration:P99999999999999999999999D"), 0);
+  EXPECT_EQ(reset_duration_ms("by_duration:PT0.0019S"), 1);
+  for (const char* const text : {"", "P", "PT", "P1DT", "1h", "P1W", "P1M", "PT1.5H", "PT1S1H", "-PT1H"})
+    EXPECT_EQ(reset_duration_ms(std::string("by_duration:") + text), std::nullopt) << text;
+}
+
 }  // namespace braid::broker::time_text_test

@@ -1,12 +1,12 @@
 #include "broker/metadata/config_rules.h"
 
 #include <algorithm>
-#include <regex>
 #include <string>
 
 #include "broker/config/client_match.h"
 #include "broker/config/excerpt.h"
 #include "broker/config/settings.h"
+#include "broker/config/time_text.h"
 #include "broker/config/value.h"
 #include "broker/config/value_rule.h"
 #include "broker/logging/warn_once.h"
@@ -101,12 +101,7 @@ Reason bounds_reason(std::string_view key, std::string_view value, const Config&
 
 /// latest, earliest, or by_duration: and a time as Java writes it, PT1H30M.
 bool is_offset_reset(std::string_view value) {
-  constexpr std::string_view kByDuration = "by_duration:";
-  if (!value.starts_with(kByDuration)) return value == "latest" || value == "earliest";
-  value.remove_prefix(kByDuration.size());
-  constexpr std::size_t kBytesMax = 64;  // the matcher recurses; no time needs more
-  static const std::regex kDuration(R"(P(?!$)(\d+D)?(T(?=\d)(\d+H)?(\d+M)?(\d+([.,]\d{1,9})?S)?)?)", std::regex::icase);
-  return value.size() <= kBytesMax && std::regex_match(value.begin(), value.end(), kDuration);
+  return value == "latest" || value == "earliest" || reset_duration_ms(value).has_value();
 }
 
 Reason one_group_reason(std::string_view key, const std::string& value, const Config& broker) {

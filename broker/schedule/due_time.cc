@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <chrono>
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/iso_time.h"
 #include "broker/partition/topic_settings.h"
 #include "protocol/records/record_scanner.h"
 
@@ -18,82 +18,18 @@ constexpr std::int64_t kDueMillisecondsMin = 100'000'000'000;
 constexpr std::int64_t kProducerClockAheadMs = 60'000;
 constexpr std::size_t kDueTimeErrorsMax = 16;
 
-/// Consumes a text from the front, and remembers whether anything did not match.
-class DueTimeText {
- public:
-  explicit DueTimeText(std::string_view text) : rest_(text) {}
-
-  bool is_consumed() const { return ok_ && rest_.empty(); }
-  /// Consumes one of these characters, if it is next.
-  bool take(std::string_view any_of) {
-    if (rest_.empty() || any_of.find(rest_.front()) == std::string_view::npos) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-  void expect(std::string_view any_of) { ok_ = take(any_of) && ok_; }
-  /// A `width` of 0 accepts any number of digits.
-  std::int64_t number(std::size_t width, std::int64_t value_max) {
-    const std::string_view text = digits();
-    std::int64_t value = 0;
-    const bool parsed = std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc();
-    ok_ = ok_ && parsed && (width == 0 || text.size() == width) && value <= value_max;
-    return ok_ ? value : 0;
-  }
-  /// An optional fraction, in units of its first `places` digits, rounded up.
-  std::int64_t fraction(std::size_t places) {
-    if (!take(".")) return 0;
-    const std::string_view text = digits();
-    ok_ = ok_ && !text.empty();
-    std::int64_t value = 0;
-    for (std::size_t i = 0; i < places; ++i) value = 10 * value + (i < text.size() ? text[i] - '0' : 0);
-    return value + (text.find_first_not_of('0', places) == std::string_view::npos ? 0 : 1);
-  }
-
- private:
-  std::string_view digits() {
-    const std::string_view text = rest_.substr(0, rest_.find_first_not_of("0123456789"));
-    rest_.remove_prefix(text.size());
-    return text;
-  }
-
-  std::string_view rest_;
-  bool ok_ = true;
-};
-
+/// Parses digits with an optional fraction, which is rounded up.
 std::optional<std::int64_t> parse_due_number(std::string_view text) {
-  DueTimeText in(text);
-  const std::int64_t whole = in.number(0, INT64_MAX - 1);
-  const std::int64_t rounding = in.fraction(0);
-  return in.is_consumed() ? std::optional(whole + rounding) : std::nullopt;
-}
-
-std::optional<std::int64_t> parse_due_date(std::string_view text) {
-  DueTimeText in(text);
-  const std::chrono::year year(static_cast<int>(in.number(4, 9999)));
-  in.expect("-");
-  const std::chrono::month month(static_cast<unsigned>(in.number(2, 12)));
-  in.expect("-");
-  const std::chrono::year_month_day date(year, month, std::chrono::day(static_cast<unsigned>(in.number(2, 31))));
-  in.expect("Tt ");
-  std::int64_t minutes = 60 * in.number(2, 23);
-  in.expect(":");
-  minutes += in.number(2, 59);
-  std::int64_t milliseconds = 0;
-  if (in.take(":")) {  // Java's OffsetDateTime omits seconds that are zero
-    milliseconds = 1000 * in.number(2, 60);
-    milliseconds += in.fraction(3);
-  }
-  if (!in.take("Zz")) {
-    const bool is_west = in.take("-");
-    if (!is_west) in.expect("+");
-    std::int64_t zone_minutes = 60 * in.number(2, 23);
-    in.expect(":");
-    zone_minutes += in.number(2, 59);
-    minutes += is_west ? zone_minutes : -zone_minutes;
-  }
-  if (!in.is_consumed() || !date.ok()) return std::nullopt;
-  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
-  return (days * 24 * 60 + minutes) * 60'000 + milliseconds;
+  const auto is_digits = [](std::string_view part) {
+    return !part.empty() && part.find_first_not_of("0123456789") == std::string_view::npos;
+  };
+  const std::string_view whole = text.substr(0, text.find('.'));
+  const std::string_view fraction = whole.size() == text.size() ? "0" : text.substr(whole.size() + 1);
+  if (!is_digits(whole) || !is_digits(fraction)) return std::nullopt;
+  std::int64_t value = 0;
+  if (std::from_chars(whole.data(), whole.data() + whole.size(), value).ec != std::errc() || value == INT64_MAX)
+    return std::nullopt;
+  return value + (fraction.find_first_not_of('0') == std::string_view::npos ? 0 : 1);
 }
 
 /// A null value counts as an empty one.
@@ -140,7 +76,7 @@ std::string due_time_problem(const protocol::Record& record, const ScheduleSetti
 
 std::optional<std::int64_t> parse_due_time(std::string_view text) {
   const std::optional<std::int64_t> number = parse_due_number(text);
-  return number ? number : parse_due_date(text);
+  return number ? number : parse_iso_time(text, IsoTimeSyntax::kDueTime);
 }
 
 std::optional<std::int64_t> due_time_of(const protocol::Record& record, const ScheduleSettings& settings) {

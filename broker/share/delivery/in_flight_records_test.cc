@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/share/delivery/limits.h"
-#include "broker/share/delivery/share_settings.h"
 
 namespace braid::broker::in_flight_records_test {
 namespace {
@@ -315,13 +314,6 @@ TEST_P(RandomDeliveries, NeverGiveARecordTwoHoldersOrBringBackAStoredAcknowledge
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomDeliveries, testing::Range(0U, 20U));
-
-TEST(OffsetReset, DurationsAreReadAsJavaWritesThem) {
-  EXPECT_EQ(reset_duration_ms("latest"), std::nullopt);
-  EXPECT_EQ(reset_duration_ms("by_duration:P1DT2H3M4.5S"), 93'784'500);
-  EXPECT_EQ(reset_duration_ms("by_duration:pt0,25s"), 250);
-  EXPECT_GT(reset_duration_ms("by_duration:P99999999999999999999999D"), 0);
-}
 
 }  // namespace
 }  // namespace braid::broker::in_flight_records_test

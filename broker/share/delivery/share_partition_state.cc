@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/config/excerpt.h"
+#include "broker/config/time_text.h"
 #include "broker/logging/log.h"
 #include "broker/partition/read/partition_reads.h"
 #include "broker/runtime/spawn.h"

@@ -1,8 +1,5 @@
 #include "broker/share/delivery/share_settings.h"
 
-#include <algorithm>
-#include <array>
-#include <cctype>
 #include <cmath>
 
 #include "broker/config/resource_key.h"
@@ -42,26 +39,6 @@ const ShareSettings& CachedShareSettings::get() {
   settings_.rules.has_dead_letter_queue =
       !settings_.dead_letter_topic.empty() && finalized_level(*image, KafkaFeature::kShare) >= kDeadLettersFromLevel;
   return settings_;
-}
-
-std::optional<std::int64_t> reset_duration_ms(std::string_view strategy) {
-  constexpr std::string_view kPrefix = "by_duration:";
-  constexpr std::string_view kUnits = "SMHD";
-  constexpr std::array kUnitMs = {1e3, 6e4, 3.6e6, 8.64e7};
-  constexpr double kMsMax = 1e15;  // far longer than the age of any record
-  if (!strategy.starts_with(kPrefix)) return std::nullopt;
-  double total_ms = 0;
-  std::string number;
-  for (const char each : strategy.substr(kPrefix.size())) {
-    const auto letter = static_cast<char>(std::toupper(static_cast<unsigned char>(each)));
-    if (const std::size_t unit = kUnits.find(letter); unit != std::string_view::npos) {
-      total_ms += kUnitMs[unit] * parse_number(number).value_or(0);
-      number.clear();
-    } else if (letter != 'P' && letter != 'T') {
-      number += letter == ',' ? '.' : letter;
-    }
-  }
-  return static_cast<std::int64_t>(std::min(total_ms, kMsMax));
 }
 
 }  // namespace braid::broker

@@ -39,7 +39,4 @@ class CachedShareSettings {
   ShareSettings settings_;
 };
 
-/// The milliseconds of a validated by_duration:PnDTnHnMn.nS, or nothing for another strategy.
-std::optional<std::int64_t> reset_duration_ms(std::string_view strategy);
-
 }  // namespace braid::broker
