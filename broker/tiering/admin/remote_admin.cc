@@ -15,14 +15,16 @@
 #include "broker/tiering/admin/adoption.h"
 #include "broker/tiering/admin/bucket_reports.h"
 #include "broker/tiering/admin/limits.h"
-#include "broker/tiering/admin/patient_store.h"
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/verification.h"
+#include "broker/tiering/store/retrying_store.h"
 
 namespace braid::broker {
 namespace {
 
 constexpr std::chrono::milliseconds kRemoteJobTick{10};
+constexpr std::chrono::milliseconds kRemoteJobFirstPause{50};
+constexpr std::chrono::milliseconds kRemoteJobLongestPause{2000};
 
 Outcome<> outcome_of_commit(const protocol::Result<void>& committed) {
   if (committed.has_error()) return Failure{commit_error_message(committed.error())};
@@ -157,7 +159,8 @@ class RemoteAdmin::RunningJob {
 
   /// On a thread of its own.
   void run(ObjectStore& shared, const protocol::Clock& clock, std::string cluster_id) {
-    PatientStore store(shared, control, clock, std::chrono::milliseconds(request.retry_ms));
+    RetryingStore store(shared, control, Backoff(kRemoteJobFirstPause, kRemoteJobLongestPause),
+                        RetryingStore::Timeout{clock, std::chrono::milliseconds(request.retry_ms)});
     const auto wall_ms = [&clock] { return clock.wall_now().milliseconds; };
     result = run_remote_job(
         {request, store, cluster, progress, std::move(cluster_id), random_uuid, wall_ms, kRemoteJobThreads});
