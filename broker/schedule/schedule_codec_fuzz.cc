@@ -16,6 +16,7 @@
 #include "protocol/base/crc32c.h"
 #include "protocol/wire/reader.h"
 #include "protocol/wire/writer.h"
+#include "storage/env/whole_file.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::broker {
@@ -75,7 +76,8 @@ void fuzz_checkpoint(ByteView input) {
   protocol::Bytes bytes(sizeof(std::uint32_t));
   protocol::Writer(bytes).u32(protocol::crc32c(input));
   bytes.insert(bytes.end(), input.begin(), input.end());
-  check(write_timer_file(original.files, kPath, bytes).has_value(), "the file is written");
+  check(storage::write_whole_file(original.files, kPath, bytes, storage::FileSync::kNothing).has_value(),
+        "the file is written");
   const auto checkpoint = TimerCheckpoint::read(original.directory);
   if (checkpoint.has_error()) return;
 
