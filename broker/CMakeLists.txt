@@ -92,7 +92,7 @@ braid_unit(groups coordinator/runtime coordinator/consumer coordinator/groups co
 braid_unit(delivery share/state share/members share/delivery schedule api/share)
 braid_unit(metadata cluster/model cluster/controller metadata metadata/topics directories/disks directories/placement directories)
 braid_unit(administration COLD security/delegation metadata/etcd cluster/service coordinator/streams api/cluster api/configs api/replicas api/security api/topics)
-braid_unit(tiering tiering/store/s3 tiering/store tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
+braid_unit(tiering partition/remote tiering/store/s3 tiering/store tiering/format tiering/manifest tiering/read tiering/rules tiering/service)
 braid_unit(simulation COLD directories/testing)
 braid_unit(test_support COLD testing)
 braid_unit(assembly COLD tiering/catalog tiering/admin telemetry api/group_reports http http/explorer .)
@@ -113,7 +113,7 @@ set(folders
   tiering/store/s3 tiering/store
   tiering/format tiering/manifest tiering/rules tiering/catalog tiering/service tiering/admin
   cluster/model cluster/controller
-  partition/producers partition tiering/read partition/read
+  partition/producers partition/remote partition tiering/read partition/read
   metadata metadata/topics metadata/etcd
   peer replication/service cluster/service
   indexing

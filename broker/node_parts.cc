@@ -9,7 +9,7 @@
 #include "broker/group_kinds.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/tiering/admin/remote_admin.h"
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/tiering/read/caching_remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 
 namespace braid::broker {
@@ -64,7 +64,7 @@ NodeParts::NodeParts(const Surroundings& of, std::function<void()> storage_faile
       telemetry(of.loop, of.clock, metadata, workers, of.config),
       directories(registry, metadata, of.directories, of.config),
       object_store(of.object_store),
-      remote_reader(std::make_shared<RemoteReader>(
+      remote_reader(std::make_shared<CachingRemoteReader>(
           registry, object_store, static_cast<std::size_t>(of.config.integer("remote.fetch.cache.bytes")),
           [this] { return metadata.image()->broker; })),
       tiering(std::make_shared<Tiering>(registry, metadata, directories, groups, share_coordinator, object_store)),

@@ -23,6 +23,7 @@
 
 namespace braid::broker {
 
+class CachingRemoteReader;
 class ObjectStore;
 
 /// What a Node refers to, wired together on an open store. Members are in the order of construction; all of them are
@@ -75,7 +76,7 @@ struct NodeParts {
   Telemetry telemetry;
   DirectorySet directories;
   const std::shared_ptr<ObjectStore> object_store;
-  std::shared_ptr<RemoteReader> remote_reader;
+  std::shared_ptr<CachingRemoteReader> remote_reader;
   const std::shared_ptr<Tiering> tiering;
   std::shared_ptr<RemoteAdmin> remote_admin;  // null without an object store
   Node node;

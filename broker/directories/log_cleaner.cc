@@ -12,8 +12,8 @@
 #include "broker/metadata/metadata_topic.h"
 #include "broker/partition/hosted_replica.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/remote/commit_rules.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/rules/commit_rules.h"
 #include "storage/cleaner/limits.h"
 
 namespace braid::broker {

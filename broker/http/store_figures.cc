@@ -15,8 +15,8 @@
 #include "broker/partition/log_figures.h"
 #include "broker/partition/read/fetch_session.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -196,7 +196,7 @@ asio::awaitable<void> add_store_figures(const Node& node, std::shared_ptr<Metric
   snapshot->all_topics = node.registry.counters();
   snapshot->fetch_sessions = node.fetch_sessions.size();
   snapshot->mapped_reads = node.mapped_reads.statistics();
-  snapshot->remote_reads = node.registry.remote_reader()->statistics();
+  snapshot->remote_reads = remote_read_statistics(node.registry);
   snapshot->waiting_for_room = node.stores.room_waiter_count();
   snapshot->request_memory = figures_of(node.request_bytes);
   snapshot->fetch_memory = figures_of(node.fetch_bytes);

@@ -28,12 +28,8 @@ inline constexpr std::size_t kIndexProgressOffsetsMin = 1'000'000;
 /// The indexer pauses while this many tag hashes (8 bytes each) wait to be written to ConsumeQueues.
 inline constexpr std::size_t kTagBacklogMax = 2 << 20;
 
-/// A view's Fetch or a page of a search starts no new round after this time, and a round ends after this many bytes.
+/// A view's Fetch or a page of a search starts no new round after this time.
 inline constexpr std::chrono::milliseconds kScanTimeMax{250};
-inline constexpr std::size_t kScanRoundBytesMax = 8 << 20;
-inline constexpr std::size_t kScanReadBytes = 1 << 20;
-/// A search waits this long for one read from the object store.
-inline constexpr std::chrono::seconds kScanRemoteWait{10};
 /// Pages of tag hashes that one round compares.
 inline constexpr std::int64_t kScanPagesMax = 4;
 /// Fewer offsets are cheaper to read than to look up, which is the case of a consumer at the end of the log.

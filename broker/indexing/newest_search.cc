@@ -11,8 +11,8 @@
 #include "broker/indexing/limits.h"
 #include "broker/indexing/record_finder.h"
 #include "broker/indexing/record_search.h"
+#include "broker/partition/read/partition_scan.h"
 #include "broker/partition/read/visibility.h"
-#include "broker/tiering/read/remote_reader.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -58,7 +58,7 @@ class NewestRun {
  public:
   NewestRun(Indexer& indexer, const RecordSearch& search, const TopicImage& topic, const TopicImage& stored,
             const NewestRange& range)
-      : finder_(indexer, search, topic, stored), remote_(indexer.registry().remote_reader()), limit_(range.limit) {
+      : finder_(indexer, search, topic, stored), registry_(indexer.registry()), limit_(range.limit) {
     const std::int32_t last = std::min(search.partition_last, stored.partition_count - 1);
     for (std::int32_t index = search.from.partition; index <= last; ++index) {
       const auto own = [place = cursors_.size()](const PartitionOffsets& offsets) -> std::int64_t {
@@ -115,14 +115,10 @@ class NewestRun {
     co_return protocol::ok();
   }
 
-  /// A remote read takes several requests in a row, and each call starts the next one. The scan reports any error.
   void prefetch(std::span<const BackwardCursor> cursors) {
     for (const BackwardCursor& cursor : cursors) {
       const Partition* const partition = cursor.is_done() ? nullptr : finder_.partition(cursor.index);
-      const Offset last{cursor.end - 1};
-      if (partition == nullptr || !is_remote(*partition, last)) continue;
-      storage::ReadBudget budget{kScanReadBytes};
-      remote_->read(*partition, {{last, Offset{cursor.end}, kScanReadBytes}, Offset{cursor.end}}, budget);
+      if (partition != nullptr) prefetch_for_scan(registry_, *partition, {Offset{cursor.end - 1}, Offset{cursor.end}});
     }
   }
 
@@ -192,7 +188,7 @@ class NewestRun {
   }
 
   RecordFinder finder_;
-  RemoteReader* const remote_;
+  const PartitionRegistry& registry_;
   const std::size_t limit_;
   std::vector<BackwardCursor> cursors_;
   std::map<Place, std::size_t> selected_;  // with the position in the results

@@ -92,16 +92,16 @@ boost::asio::awaitable<Result<Offset>> RecordFinder::scan(std::int32_t index, st
   const Partition* const scanned = partition(index);
   if (scanned == nullptr) co_return make_error_code(StorageErrc::unknown_partition);
   const LogVersion version = LogVersion::of(*scanned);
-  PartitionScan::Options options{
-      {stored_.id, storage::QueueId{index}}, span, deadline, &keys_, tags_ ? &*tags_ : nullptr};
+  PartitionScan::Options options{stored_.id, index, span, deadline};
   if (search_.since >= 0) options.timestamp_min = search_.since;
   options.awaits_remote = true;
-  PartitionScan reader(indexer_, options, std::move(visit));
+  ScanIndex candidates(indexer_, {&keys_, tags_ ? &*tags_ : nullptr});
+  PartitionScan reader(indexer_.registry(), candidates, options, std::move(visit));
   const Result<void> read = co_await reader.run();
   const bool log_changed = read.error() == make_error_code(StorageErrc::stale_read) ||
                            read.error() == make_error_code(StorageErrc::offset_out_of_range);
   if (read.has_error() && !log_changed) co_return read.error();
-  page_.used_index = page_.used_index || reader.used_index();
+  page_.used_index = page_.used_index || candidates.used_index();
   page_.read_bytes += reader.read_bytes();
   const Result<void> decided = decide_outcomes(index, version, reader.take_remote_aborts());
   if (decided.has_error()) co_return decided.error();

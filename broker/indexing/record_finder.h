@@ -6,8 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "broker/indexing/partition_scan.h"
 #include "broker/indexing/record_search.h"
+#include "broker/indexing/scan_index.h"
+#include "broker/partition/read/partition_scan.h"
 #include "broker/partition/read/visibility.h"
 #include "protocol/records/record_scanner.h"
 

@@ -6,8 +6,9 @@
 #include <utility>
 
 #include "broker/indexing/limits.h"
-#include "broker/indexing/partition_scan.h"
+#include "broker/indexing/scan_index.h"
 #include "broker/indexing/view_batches.h"
+#include "broker/partition/read/partition_scan.h"
 
 namespace braid::broker {
 namespace {
@@ -27,8 +28,9 @@ boost::asio::awaitable<VisibleReader::Outcome> read_view(Indexer& indexer, ViewQ
   if (is_late || budget.exhausted()) co_return outcome;
 
   ViewBatches batches(query.filter, request, budget);
-  PartitionScan scan(indexer,
-                     {query.id, {request.from, request.end}, query.deadline, nullptr, &query.filter, query.uses_queues},
+  ScanIndex candidates(indexer, {nullptr, &query.filter, query.uses_queues});
+  PartitionScan scan(indexer.registry(), candidates,
+                     {query.id.topic, query.id.queue.value, {request.from, request.end}, query.deadline},
                      [&](const protocol::RecordBatch& batch) { return batches.add(batch); });
   const auto scanned = co_await scan.run();
   if (!scan.stopped()) batches.skip_to(scan.next(), query.read_committed);

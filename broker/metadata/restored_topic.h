@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "broker/metadata/records.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 
 namespace braid::broker {
 

@@ -5,9 +5,9 @@
 
 #include "broker/cluster/model/partition_state.h"
 #include "broker/metadata/state.h"
+#include "broker/partition/remote/commit_rules.h"
+#include "broker/partition/remote/limits.h"
 #include "broker/runtime/random_uuid.h"
-#include "broker/tiering/rules/commit_rules.h"
-#include "broker/tiering/rules/limits.h"
 
 namespace braid::broker {
 

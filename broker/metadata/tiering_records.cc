@@ -4,8 +4,8 @@
 #include <deque>
 #include <utility>
 
-#include "broker/tiering/manifest/object_keys.h"
-#include "broker/tiering/rules/limits.h"
+#include "broker/partition/remote/limits.h"
+#include "broker/partition/remote/remote_folders.h"
 #include "protocol/base/errc.h"
 #include "protocol/messages/meta_remote_store.h"
 #include "protocol/messages/meta_remote_topic.h"

@@ -10,7 +10,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/records.h"
-#include "broker/tiering/rules/writers.h"
+#include "broker/partition/remote/writers.h"
 #include "protocol/wire/reader.h"
 
 /// The metadata of tiered storage: docs/internals/decisions/tiered_storage.md.

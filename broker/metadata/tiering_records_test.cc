@@ -12,7 +12,7 @@
 #include "broker/metadata/state.h"
 #include "broker/metadata/tiering_decisions.h"
 #include "broker/metadata/topics/topic_validation.h"
-#include "broker/tiering/rules/limits.h"
+#include "broker/partition/remote/limits.h"
 
 namespace braid::broker::tiering_records_test {
 namespace {

@@ -41,6 +41,15 @@ inline constexpr std::chrono::milliseconds kFetchMemoryWaitMin{500};
 /// that is released at once does not overshoot fetch.memory.bytes.
 inline constexpr std::size_t kFetchQueuedShareBytes = std::size_t{1} << 20;
 
+/// A response has at most about this much of one partition's remote records, because a loop copies them in one turn.
+inline constexpr std::size_t kRemoteCopyBytesMax = std::size_t{4} << 20;
+
+/// The sizes of one round of a scan, after which it checks its deadline, and of one read.
+inline constexpr std::size_t kScanRoundBytesMax = 8 << 20;
+inline constexpr std::size_t kScanReadBytes = 1 << 20;
+/// A search waits this long for one read from the object store.
+inline constexpr std::chrono::seconds kScanRemoteWait{10};
+
 /// Restoring producers reads about this much at a time, shared among at most this many partitions.
 inline constexpr std::size_t kRestoreRoundBytes = std::size_t{8} << 20;
 inline constexpr std::size_t kRestorePartitionsMax = 4096;

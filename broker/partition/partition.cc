@@ -7,7 +7,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/partition_errc.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 #include "storage/errors.h"
 
 namespace braid::broker {

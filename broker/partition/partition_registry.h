@@ -35,7 +35,7 @@ class PartitionRegistry {
   LaneServices& lane() const { return lane_; }
   StoreSet& stores() const { return stores_; }
 
-  /// Reads the remote records of tiered partitions. Null only in tests without a node. Any thread.
+  /// For partition/read, which chooses the tier. Null only in tests without a node. Any thread.
   RemoteReader* remote_reader() const { return remote_reader_; }
   /// Precedes startup. The reader must stay alive while the loops run.
   void set_remote_reader(RemoteReader* reader) { remote_reader_ = reader; }

@@ -8,7 +8,7 @@
 #include "broker/cluster/model/partition_state.h"
 #include "broker/config/value.h"
 #include "broker/partition/queue_format_setting.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 #include "protocol/base/check.h"
 
 namespace braid::broker {

@@ -5,6 +5,7 @@
 
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/producers/producer_entry.h"
+#include "broker/partition/remote/spanning_outcome.h"
 
 namespace braid::broker {
 namespace {
@@ -62,6 +63,13 @@ protocol::Result<void> TransactionGuard::check(const Partition& partition, std::
   if (!has_ended) return make_error_code(PartitionErrc::not_leader);
   if (*has_ended) return make_error_code(PartitionErrc::invalid_transaction_state);
   return protocol::ok();
+}
+
+bool awaits_remote_marker(const Partition& partition, std::int64_t producer_id) {
+  if (partition.remote() == nullptr) return false;
+  const ProducerEntry* const entry = partition.producers().find(protocol::ProducerId{producer_id});
+  return entry != nullptr && entry->transaction_first &&
+         has_remote_outcome(partition.remote(), producer_id, *entry->transaction_first);
 }
 
 }  // namespace braid::broker

@@ -61,4 +61,7 @@ class TransactionGuard {
   std::optional<storage::Offset> transaction_first_;
 };
 
+/// Whether the remote log records the outcome of the producer's open transaction, which must then not be extended.
+bool awaits_remote_marker(const Partition& partition, std::int64_t producer_id);
+
 }  // namespace braid::broker

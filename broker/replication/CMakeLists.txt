@@ -5,7 +5,7 @@ braid_fuzzers(FOLDERS protocol SOURCES protocol/stream_codec.cc DEPS braid_wire)
 
 if(BRAID_TESTS)
   braid_files(simulation *.cc testing)
-  braid_files(tiering *.cc ../tiering/manifest ../tiering/rules)
+  braid_files(tiering *.cc ../partition/remote ../tiering/manifest ../tiering/rules)
   list(FILTER tiering EXCLUDE REGEX "_(test|fuzz)\\.cc$")
   braid_program(replication_simulation
     SOURCES ${simulation} ../cluster/controller/leader_choice.cc ../cluster/controller/leadership.cc

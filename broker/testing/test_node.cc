@@ -9,7 +9,7 @@
 #include "broker/partition/store_set.h"
 #include "broker/runtime/spawn.h"
 #include "broker/tiering/admin/remote_admin.h"
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/tiering/read/caching_remote_reader.h"
 #include "broker/tiering/service/tiering.h"
 #include "broker/tiering/store/object_store.h"
 #include "protocol/messages/header_request.h"

@@ -59,6 +59,19 @@ class Layers(PlantedTree):
                 with self.subTest(path=path, line=line):
                     self.assertEqual(len(self.rules(layers.check, path, line)), findings)
 
+    def test_partition_and_metadata_do_not_include_tiering(self):
+        for lower in ["partition", "partition/read", "partition/remote", "metadata", "metadata/etcd"]:
+            for upper in ["store", "format", "manifest", "rules", "catalog", "read", "service", "admin"]:
+                with self.subTest(lower=lower, upper=upper):
+                    self.assertEqual(len(self.rules(layers.check, f"broker/{lower}/a.cc", f'#include "broker/tiering/{upper}/b.h"\n')), 1)
+
+    def test_handlers_do_not_choose_a_tier(self):
+        for line in ["registry.remote_reader()->read();\n", "if (is_remote(partition, offset)) return;\n", "auto* state = partition->remote();\n",
+                     "if (topic.settings->remote) return;\n", '#include "broker/partition/remote/remote_state.h"\n']:
+            for folder, findings in [("api/data", 1), ("http", 1), ("indexing", 1), ("share/delivery", 1), ("partition/read", 0)]:
+                with self.subTest(folder=folder, line=line):
+                    self.assertEqual(len(self.rules(layers.check, f"broker/{folder}/a.cc", line)), findings)
+
     def test_the_outside_world_is_out_of_reach(self):
         for path, header in [("protocol/wire/a.cc", "<fstream>"), ("protocol/messages/a.h", "<spdlog/spdlog.h>"), ("storage/commitlog/a.cc", "<boost/asio.hpp>")]:
             with self.subTest(path=path):

@@ -32,17 +32,17 @@ PROGRAMS = {
 ORDER = {
     "broker": ["limits", "boost", "logging", "runtime", "config", "metrics",
                "transport", "security/kerberos", "security/sasl", "client", "security/acl", "security/quota", "security/delegation",
-               "tiering/store", "tiering/store/s3", "tiering/store/open_object_store",
-               "tiering/format", "tiering/manifest", "tiering/rules", "tiering/catalog",
                "cluster/model", "replication/protocol", "cluster/controller", "replication/machine",
-               "partition/limits", "partition/partition_errc", "partition/producers", "partition", "tiering/read", "partition/read", "metadata", "metadata/etcd",
+               "partition/limits", "partition/partition_errc", "partition/producers", "partition/remote", "partition", "partition/read", "metadata", "metadata/etcd",
                "peer", "replication/service", "cluster/service", "indexing", "directories/limits", "directories/disks", "directories/placement", "directories",
                "coordinator/runtime", "coordinator/membership", "coordinator/consumer", "coordinator/groups", "coordinator/streams",
                "coordinator/transactions", "share/state", "share/members", "share/delivery",
                "schedule", "telemetry",
                "mirror/limits", "mirror/status", "mirror/source", "mirror/runtime",
                "mirror/topics", "mirror/records", "mirror/groups", "mirror/transactions", "mirror/access", "mirror/check", "mirror",
-               "tiering/service", "tiering/admin",
+               "tiering/store", "tiering/store/s3", "tiering/store/open_object_store",
+               "tiering/format", "tiering/manifest", "tiering/rules", "tiering/catalog",
+               "tiering/read", "tiering/service", "tiering/admin",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",
                "api/group_reports", "net", "http", "http/explorer", ""],
     "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare",
@@ -59,6 +59,10 @@ OUTSIDE = {
 # These folders append and read through broker/partition, never through the store itself.
 ABOVE_THE_STORE = ("broker/api/", "broker/coordinator/", "broker/metadata/", "broker/net/")
 STORE_USE = re.compile(r"\bLogStore\b|[Ss]tore_?(\(\))?(\.|->)log\(\)")
+# These folders read through broker/partition/read, which chooses between local and remote records.
+ABOVE_THE_TIERS = ("broker/api/", "broker/http/", "broker/indexing/", "broker/share/")
+TIER_USE = re.compile(r"\b(remote_reader|RemoteReader|RemoteRound|await_remote_read|is_remote|has_left_local_log)\b"
+                      r"|(\.|->)remote\(\)|settings(\(\))?(\.|->)remote\b|broker/(tiering/read|partition/remote)/")
 FOR_TESTS = re.compile(r"_test\.cc$|_fuzz\.cc$|/(testing|mutants)/|^tools/bench/(codec|storage)/|^compat-tests/")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|(<[^>]+>))')
 
@@ -117,12 +121,19 @@ def bypasses_partition(path: str, line: str) -> bool:
     return path.startswith(ABOVE_THE_STORE) and not FOR_TESTS.search(path) and bool(STORE_USE.search(line.split("//")[0]))
 
 
+def chooses_tier(path: str, line: str) -> bool:
+    """Whether a line of code uses the remote tier directly from a folder that must not."""
+    return path.startswith(ABOVE_THE_TIERS) and not FOR_TESTS.search(path) and bool(TIER_USE.search(line.split("//")[0]))
+
+
 def check(root):
     findings, sources = [], files(root, ".h", ".cc")
     for path in sources:
         for number, text in lines(root, path):
             if bypasses_partition(str(path), text):
                 findings.append(Finding(path, number, "do not call LogStore here: go through broker/partition"))
+            if chooses_tier(str(path), text):
+                findings.append(Finding(path, number, "do not choose a tier here: go through broker/partition/read"))
             match = INCLUDE.match(text)
             if match:
                 finding = check_include(path, number, match.group(1), match.group(2))

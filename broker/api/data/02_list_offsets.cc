@@ -28,14 +28,13 @@
 #include "broker/api/data/routing.h"
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
-#include "broker/partition/epoch_end.h"
+#include "broker/partition/read/offset_lookup.h"
 #include "broker/partition/read/partition_reads.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/partition/read/time_lookup.h"
 #include "broker/partition/read/visibility.h"
 #include "broker/runtime/request_hash.h"
 #include "broker/runtime/together.h"
-#include "broker/tiering/manifest/remote_state.h"
-#include "broker/tiering/read/remote_reader.h"
 #include "protocol/messages/02_list_offsets.h"
 
 namespace braid::broker {
@@ -97,24 +96,14 @@ struct Deferred {
 bool is_by_time(std::int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
 
 std::int64_t last_uploaded(const Partition& partition) {
-  const RemotePartition* const remote = partition.remote();
-  return remote != nullptr && remote->has_records() ? remote->end.value - 1 : -1;
+  const std::optional<UploadedRange> uploaded = uploaded_range(partition);
+  return uploaded ? uploaded->end.value - 1 : -1;
 }
 
 /// As in Kafka, it is a record that the client can see, so there is none once all of them have been uploaded.
 std::int64_t next_to_upload(const Partition& partition, Offset end) {
   const std::int64_t next = std::max(last_uploaded(partition) + 1, partition.log_start().value);
   return partition.settings().tiering != nullptr && next < end.value ? next : -1;
-}
-
-/// A client validates its position with this epoch, which must therefore be the record's, or -1. `of_batch` is -1 if
-/// the record has not been read. The log start must be available during an outage, so no object is read for it.
-std::int32_t epoch_of_record(const Partition& partition, Offset offset, std::int32_t of_batch) {
-  const RemotePartition* const remote = partition.remote();
-  if (remote == nullptr || offset >= partition.view().start)
-    return partition.topic().replicated ? epoch_at(partition.view(), offset).value : partition.leader_epoch().value;
-  const bool is_last_epoch = offset.value == remote->end.value - 1 || remote->last_epoch.value == 0;
-  return is_last_epoch ? remote->last_epoch.value : of_batch;
 }
 
 asio::awaitable<void> look_up_time(TimeLookup lookup, const std::int64_t timestamp, Told& told) {
@@ -159,7 +148,7 @@ asio::awaitable<Told> look_up(Node& node, const TopicImage* topic, const Asked& 
       told.offset = partition->log_start().value;
       break;
     case kEarliestLocal:
-      told.offset = std::max(partition->log_start(), partition->view().start).value;
+      told.offset = local_log_start(*partition).value;
       break;
     case kLatestTiered:
       told.offset = last_uploaded(*partition);
@@ -191,7 +180,7 @@ asio::awaitable<void> look_up_deferred(Node& node, Deferred deferred, Terms term
 
 Terms terms_of(const Node& node, const KeptRequest<ListOffsetsRequest>& request) {
   std::chrono::milliseconds timeout(request.message.timeout_ms);
-  if (timeout.count() <= 0) timeout = node.registry.remote_reader()->list_offsets_timeout();
+  if (timeout.count() <= 0) timeout = lookup_timeout(node.registry);
   return {request.head.version,
           request.message.isolation_level == 1 ? Isolation::kReadCommitted : Isolation::kReadUncommitted,
           node.clock.now() + timeout};
@@ -229,7 +218,7 @@ asio::awaitable<void> list_offsets(Node& node, std::unique_ptr<KeptRequest<ListO
         Told& bad = told[i].emplace_back();
         bad.partition_index = asked.partition_index;
         bad.error_code = ErrorCode::kInvalidRequest;
-      } else if (named != nullptr && named->settings->remote != nullptr && is_by_time(asked.timestamp)) {
+      } else if (named != nullptr && lookup_may_wait(*named->settings) && is_by_time(asked.timestamp)) {
         deferred.push_back({named, &asked, &told[i].emplace_back()});
       } else {
         const Told one = co_await look_up(node, named, asked, terms);

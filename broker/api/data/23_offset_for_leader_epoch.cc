@@ -20,7 +20,7 @@
 #include "broker/api/error_map.h"
 #include "broker/api/later.h"
 #include "broker/partition/partition_errc.h"
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/partition/read/offset_lookup.h"
 #include "protocol/messages/23_offset_for_leader_epoch.h"
 
 namespace braid::broker {
@@ -43,7 +43,7 @@ Told look_up(PartitionRegistry& registry, const TopicImage* topic, const Asked& 
     told.error_code = to_kafka(led.error());
     return told;
   }
-  const protocol::Result<EpochEnd> end = registry.remote_reader()->find_epoch_end(**led, asked.leader_epoch);
+  const protocol::Result<EpochEnd> end = find_epoch_end(registry, **led, asked.leader_epoch);
   if (end.has_error()) {
     const bool is_pending = end.error() == PartitionErrc::remote_pending;
     told.error_code = is_pending ? ErrorCode::kOffsetNotAvailable : to_kafka(end.error());

@@ -9,13 +9,13 @@
 #include "broker/api/error_map.h"
 #include "broker/indexing/view_read.h"
 #include "broker/limits.h"
-#include "broker/partition/epoch_end.h"
 #include "broker/partition/limits.h"
 #include "broker/partition/partition_errc.h"
 #include "broker/partition/read/fetch_prefetch.h"
 #include "broker/partition/read/mapped_reads.h"
+#include "broker/partition/read/offset_lookup.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -166,7 +166,7 @@ ErrorCode FetchRun::check_position(const FetchedPartition& of, Found& found) con
   const FetchPosition& asked = of.position;
   if (asked.from.value < found.start) return ErrorCode::kOffsetOutOfRange;
   if (asked.last_fetched_epoch >= 0) {
-    const auto end = node_.registry.remote_reader()->find_epoch_end(*of.partition(), asked.last_fetched_epoch);
+    const auto end = find_epoch_end(node_.registry, *of.partition(), asked.last_fetched_epoch);
     found.held_back = end.error() == PartitionErrc::remote_pending;
     if (end.has_error()) return found.held_back ? ErrorCode::kNone : to_kafka(end.error());
     if (end->end_offset < 0) return ErrorCode::kOffsetOutOfRange;
@@ -193,7 +193,7 @@ void FetchRun::forget_found() {
 
 protocol::Instant FetchRun::deadline() const {
   std::chrono::milliseconds requested(limits_.wait_ms_max);
-  if (awaits_remote_) requested = std::max(requested, node_.registry.remote_reader()->fetch_wait());
+  if (awaits_remote_) requested = std::max(requested, pending_fetch_wait(node_.registry));
   return arrived_at_ + (short_of_memory_ ? std::max(requested, kFetchMemoryWaitMin) : requested);
 }
 
@@ -393,7 +393,7 @@ void FetchRun::answer() {
 void FetchRun::prefetch_next() {
   const auto continues = [](const Found& found) {
     return found.read && found.held_back && !found.ends_waiting() && !found.of->view_settings &&
-           found.of->partition() != nullptr && !is_remote(*found.of->partition(), found.next_offset());
+           found.of->partition() != nullptr && can_prefetch(*found.of->partition(), found.next_offset());
   };
   ByteBudget& budget = node_.fetch_bytes;
   const bool has_memory = budget.used_bytes() + granted_bytes_ <= budget.limit_bytes() - budget.limit_bytes() / 4;

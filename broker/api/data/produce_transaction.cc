@@ -6,7 +6,7 @@
 #include "broker/api/error_map.h"
 #include "broker/coordinator/transactions/transaction_coordinator.h"
 #include "broker/partition/producers/producer_entry.h"
-#include "broker/tiering/rules/spanning_outcome.h"
+#include "broker/partition/transaction_guard.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {
@@ -33,13 +33,6 @@ void refuse_unverified(ProducePart& part, ErrorCode error, std::int16_t version)
 
 void expect_retry(PartitionRegistry& registry, Partition& partition, const ProducePart& part) {
   partition.producers().expect_retry(*ProducerBatch::of(protocol::RecordBatch(part.batch)), registry.lane().age_now());
-}
-
-bool awaits_remote_marker(const Partition& partition, std::int64_t producer_id) {
-  if (partition.remote() == nullptr) return false;
-  const ProducerEntry* const entry = partition.producers().find(protocol::ProducerId{producer_id});
-  return entry != nullptr && entry->transaction_first &&
-         has_remote_outcome(partition.remote(), producer_id, *entry->transaction_first);
 }
 
 }  // namespace

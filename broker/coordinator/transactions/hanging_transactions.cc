@@ -10,11 +10,11 @@
 #include "broker/metadata/features.h"
 #include "broker/partition/mirror_state.h"
 #include "broker/partition/producers/producer_entry.h"
+#include "broker/partition/remote/spanning_outcome.h"
 #include "broker/peer/leader_route.h"
 #include "broker/peer/peers.h"
 #include "broker/runtime/backoff.h"
 #include "broker/runtime/spawn.h"
-#include "broker/tiering/rules/spanning_outcome.h"
 
 namespace braid::broker {
 namespace {

@@ -8,7 +8,7 @@
 #include "broker/metadata/metadata_change.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/partition_registry.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 
 namespace braid::broker {
 

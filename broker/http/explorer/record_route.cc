@@ -11,9 +11,9 @@
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/runtime/pacer.h"
 #include "broker/runtime/system_clock.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {
@@ -203,7 +203,7 @@ boost::asio::awaitable<HttpReply> get_records(const ExplorerSources& sources, Ur
   };
   const auto failed = [&](const boost::system::error_code& error) {
     const storage::TopicId stored = image->find_stored(wanted.search.topic)->id;
-    return read_error_response(error, sources.node.registry.remote_reader()->last_failure(stored));
+    return read_error_response(error, last_remote_failure(sources.node.registry, stored));
   };
   if (!wanted.newest) {
     auto searching = search_records(sources.node.indexer, wanted.search);

@@ -27,7 +27,7 @@ enum class HttpStatus : std::uint16_t {
 /// Invalid UTF-8 in strings, which clients can put into names, becomes U+FFFD.
 HttpReply json_response(const json::object& body, HttpStatus status = HttpStatus::kOk);
 HttpReply error_response(HttpStatus status, std::string_view message);
-/// `remote_failure` is RemoteReader::last_failure(), which explains an error of the object store.
+/// `remote_failure` is last_remote_failure(), which explains an error of the object store.
 HttpReply read_error_response(const boost::system::error_code& error, const std::string& remote_failure = {});
 
 /// The part of a list that the parameters `skip` and `limit` select.

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -10,12 +11,13 @@
 #include "broker/http/explorer/response.h"
 #include "broker/http/explorer/routes.h"
 #include "broker/http/explorer/serialization.h"
+#include "broker/partition/read/offset_lookup.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/partition/read/visibility.h"
 #include "broker/partition/store_set.h"
 #include "broker/runtime/build_info.h"
 #include "broker/runtime/pacer.h"
 #include "broker/schedule/schedules.h"
-#include "broker/tiering/manifest/remote_state.h"
 
 namespace braid::broker {
 namespace {
@@ -115,13 +117,12 @@ json::value schedule_json(const std::optional<ScheduleStatus>& status) {
 
 json::value partition_tiers_json(const Partition& partition) {
   if (partition.settings().tiering == nullptr) return nullptr;
-  const RemotePartition* const remote = partition.remote();
-  const bool has_records = remote != nullptr && remote->has_records();
-  const storage::Offset uploaded_end = has_records ? remote->end : partition.log_start();
-  return json::object{{"remote_start_offset", has_records ? json::value(remote->start.value) : json::value()},
-                      {"remote_end_offset", has_records ? json::value(remote->end.value) : json::value()},
-                      {"remote_bytes", has_records ? remote->totals.bytes : 0},
-                      {"local_start_offset", std::max(partition.log_start(), partition.view().start).value},
+  const std::optional<UploadedRange> remote = uploaded_range(partition);
+  const storage::Offset uploaded_end = remote ? remote->end : partition.log_start();
+  return json::object{{"remote_start_offset", remote ? json::value(remote->begin.value) : json::value()},
+                      {"remote_end_offset", remote ? json::value(remote->end.value) : json::value()},
+                      {"remote_bytes", remote ? remote->bytes : 0},
+                      {"local_start_offset", local_log_start(partition).value},
                       {"upload_lag", std::max<std::int64_t>(0, partition.high_watermark().value - uploaded_end.value)}};
 }
 

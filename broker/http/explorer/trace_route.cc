@@ -11,8 +11,7 @@
 #include "broker/http/explorer/serialization.h"
 #include "broker/indexing/record_search.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/tiering/manifest/object_keys.h"
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/partition/read/tier_status.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/errors.h"
 #include "storage/segment/segment.h"
@@ -164,15 +163,16 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
   auto searching = search_records(sources.node.indexer, std::move(search));
   const auto searched = co_await std::move(searching);
   if (searched.has_error())
-    co_return read_error_response(searched.error(), sources.node.registry.remote_reader()->last_failure(topic.id));
+    co_return read_error_response(searched.error(), last_remote_failure(sources.node.registry, topic.id));
   const bool interrupted = searched->next && searched->next->offset <= offset.value;
   if (interrupted) co_return read_error_response(storage::StorageErrc::stale_read);
   if (!trace.empty()) trace["record"].as_object()["transaction"] = outcome_json(searched->records.front().outcome);
 
   const Partition* const traced = sources.find(topic, index);
-  if (!trace.empty() && traced != nullptr && is_remote(*traced, offset)) {
+  const std::optional<std::string> folder = traced != nullptr ? remote_folder_of(*traced, offset) : std::nullopt;
+  if (!trace.empty() && folder) {
     trace["directory"] = nullptr;
-    trace["remote"] = json::object{{"folder", partition_folder(traced->settings().remote->folder, index)}};
+    trace["remote"] = json::object{{"folder", *folder}};
     co_return json_response(trace);
   }
   const Locator locator = prepare_locator(sources, topic, index, offset);

@@ -4,6 +4,7 @@
 
 #include "broker/partition/lane_services.h"
 #include "broker/partition/limits.h"
+#include "broker/partition/read/remote_reader.h"
 
 namespace braid::broker {
 
@@ -35,5 +36,7 @@ void FetchPrefetch::when_finished(std::function<void(VisibleReader&)> use) {
   if (!is_running_) return use(reader_);
   waiter_ = std::move(use);
 }
+
+bool can_prefetch(const Partition& partition, storage::Offset offset) { return !is_remote(partition, offset); }
 
 }  // namespace braid::broker

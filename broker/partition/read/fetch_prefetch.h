@@ -33,4 +33,7 @@ class FetchPrefetch : public std::enable_shared_from_this<FetchPrefetch> {
   Timer expiry_;
 };
 
+/// Whether a FetchPrefetch helps a read from this offset. Remote records have their own read-ahead.
+bool can_prefetch(const Partition& partition, storage::Offset offset);
+
 }  // namespace braid::broker

@@ -8,9 +8,9 @@
 #include "broker/limits.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/planned_reads.h"
+#include "broker/partition/read/remote_reader.h"
 #include "broker/partition/read/visibility.h"
-#include "broker/tiering/manifest/remote_state.h"
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/partition/remote/remote_state.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -52,7 +52,7 @@ struct TimedBatches {
 
 asio::awaitable<Result<TimedBatches>> read_remote_by_time(TimeLookup lookup, Partition& partition,
                                                           storage::ReadRequest request) {
-  auto reading = lookup.registry.remote_reader()->await_read(partition, {request}, lookup.remote_deadline);
+  auto reading = await_remote_read(lookup.registry, partition, {request}, lookup.remote_deadline);
   RemoteBatches step = co_await std::move(reading);
   if (step.error) co_return step.error;
   co_return TimedBatches{{{}, std::move(step.batches)}, step.next, std::move(step.memory)};

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "broker/tiering/read/limits.h"
+#include "broker/partition/limits.h"
 #include "protocol/records/record_batch.h"
 
 namespace braid::broker {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "broker/partition/read/fetched_batches.h"
+#include "broker/partition/read/remote_reader.h"
 #include "broker/partition/read/visibility.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 

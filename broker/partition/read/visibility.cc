@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/tiering/read/remote_reader.h"
+#include "broker/partition/read/remote_reader.h"
 
 namespace braid::broker {
 namespace {

@@ -12,9 +12,9 @@
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/read/planned_reads.h"
 #include "broker/partition/read/remote_round.h"
+#include "broker/partition/remote/remote_state.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
-#include "broker/tiering/manifest/remote_state.h"
 #include "storage/errors.h"
 
 namespace braid::broker {

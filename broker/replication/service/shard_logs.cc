@@ -9,7 +9,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 #include "protocol/base/check.h"
 #include "storage/env/mapped_file.h"
 #include "storage/errors.h"

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "broker/cluster/model/partition_state.h"
+#include "broker/partition/remote/remote_state.h"
 #include "broker/replication/machine/ports.h"
 #include "broker/replication/testing/safety_checker.h"
 #include "broker/replication/testing/seeded_random.h"
-#include "broker/tiering/manifest/remote_state.h"
 #include "protocol/base/clock.h"
 
 namespace braid::broker {

@@ -8,9 +8,9 @@
 #include "broker/config/excerpt.h"
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/read/offset_lookup.h"
 #include "broker/runtime/spawn.h"
 #include "broker/share/delivery/limits.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 
@@ -101,8 +101,7 @@ SharePartition::PlannedRead SharePartition::plan_read(std::int64_t records_max, 
   storage::ReadRequest request{storage::Offset{records_->next_offset()}, storage::Offset{readable_end()},
                                kShareReadBytesMax};
   const std::size_t expected_bytes = average_record_bytes(*source_) * static_cast<std::size_t>(wanted);
-  // Remote records may have been compacted before their upload, which the local log of a restored topic does not know.
-  if (is_view || request.from < source_->view().compacted_end || is_remote(*source_, request.from)) {
+  if (is_view || may_be_compacted(*source_, request.from)) {
     request.bytes_max = std::min(request.bytes_max, std::max(kSparseReadBytesMin, expected_bytes));
   } else {
     request.end.value = std::min(request.end.value, records_->end_offset() + wanted);

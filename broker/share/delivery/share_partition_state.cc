@@ -6,13 +6,14 @@
 #include "broker/config/excerpt.h"
 #include "broker/config/time_text.h"
 #include "broker/logging/log.h"
+#include "broker/partition/read/offset_lookup.h"
 #include "broker/partition/read/partition_reads.h"
+#include "broker/partition/read/tier_status.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "broker/runtime/wake.h"
 #include "broker/share/delivery/limits.h"
 #include "broker/share/delivery/share_partition.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 
@@ -99,9 +100,7 @@ boost::asio::awaitable<ErrorCode> SharePartition::rewind_to_log(ShareState& kept
 
   const std::int32_t epoch = summary.state.leader_epoch;
   if (epoch > leader_epoch_.value && source_->topic().replicated) co_return ErrorCode::kFencedLeaderEpoch;
-  RemoteReader& remote = *context_.registry.remote_reader();
-  const auto epoch_end = co_await remote.await_epoch_end(*source_, std::min(epoch, leader_epoch_.value),
-                                                         lane().clock().now() + remote.list_offsets_timeout());
+  const auto epoch_end = co_await await_epoch_end(context_.registry, *source_, std::min(epoch, leader_epoch_.value));
   if (has_ended()) co_return ErrorCode::kNone;
   if (epoch_end.has_error()) co_return ErrorCode::kOffsetNotAvailable;
   const std::int64_t valid_end = epoch_end->end_offset;
@@ -144,7 +143,7 @@ boost::asio::awaitable<std::optional<std::int64_t>> SharePartition::choose_start
   if (!duration_ms) co_return latest;
   const std::int64_t since = std::max<std::int64_t>(0, lane().clock().wall_now().milliseconds - *duration_ms);
   const TimeLookup lookup{context_.registry, context_.workers, source_->topic().id, key_.partition,
-                          lane().clock().now() + context_.registry.remote_reader()->list_offsets_timeout()};
+                          lane().clock().now() + lookup_timeout(context_.registry)};
   const auto found = co_await find_time(lookup, since);
   if (found.has_error()) co_return std::nullopt;
   co_return *found ? (*found)->offset.value : latest;

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "broker/metadata/tiering_records.h"
+#include "broker/partition/remote/commit_rules.h"
 #include "broker/tiering/admin/restore_journal.h"
 #include "broker/tiering/admin/stored_partition.h"
 #include "broker/tiering/manifest/manifest_builder.h"
-#include "broker/tiering/rules/commit_rules.h"
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/log_comparison.h"
 #include "protocol/wire/reader.h"

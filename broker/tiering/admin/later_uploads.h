@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/remote/remote_state.h"
 #include "broker/tiering/admin/remote_job.h"
 #include "broker/tiering/catalog/catalog_format.h"
-#include "broker/tiering/manifest/remote_state.h"
 
 /// Finds what other writers have uploaded under this cluster's keys: a copy of the cluster, or the broker itself after
 /// the backup on which it now runs. These functions block.

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/remote/remote_state.h"
 #include "broker/tiering/admin/limits.h"
 #include "broker/tiering/admin/remote_job.h"
-#include "broker/tiering/manifest/remote_state.h"
 
 namespace braid::broker {
 

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/partition/remote/writers.h"
 #include "broker/tiering/catalog/catalog_format.h"
 #include "broker/tiering/catalog/limits.h"
-#include "broker/tiering/rules/writers.h"
 #include "broker/tiering/store/object_store.h"
 
 /// Writes and reads a cluster's catalog in the bucket. It has one section for the topics, and one for each partition of

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/partition/remote/spanning_transaction.h"
 #include "broker/runtime/outcome.h"
 #include "protocol/base/bytes.h"
 #include "protocol/wire/reader.h"
@@ -43,16 +44,6 @@ struct ObjectBlock {
   std::int64_t max_timestamp = -1;
 
   bool operator==(const ObjectBlock&) const = default;
-};
-
-/// A transaction that began before the end of an object, and whose marker comes after it.
-struct SpanningTransaction {
-  std::int64_t producer_id = 0;
-  std::int16_t producer_epoch = 0;
-  storage::Offset first;
-  bool is_committed = false;
-
-  bool operator==(const SpanningTransaction&) const = default;
 };
 
 struct ObjectIndex {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/tiering/format/object_index.h"
 #include "broker/tiering/manifest/object_keys.h"
 #include "protocol/base/bytes.h"
 

@@ -5,17 +5,13 @@
 #include <string>
 #include <string_view>
 
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_folders.h"
+#include "broker/partition/remote/remote_state.h"
 
 /// The keys of a bucket, relative to the prefix in its URL: docs/internals/formats/remote_manifest.md. Every folder
 /// ends in a slash.
 namespace braid::broker {
 
-std::string cluster_folder(std::string_view cluster_id);
-/// Everything in it is deleted when the generation ends.
-std::string generation_folder(std::string_view cluster_id, const protocol::Uuid& topic,
-                              const protocol::Uuid& generation);
-std::string partition_folder(std::string_view generation_folder, std::int32_t index);
 /// Manifests have a folder of their own, so that a short listing finds them.
 std::string manifests_folder(std::string_view partition_folder);
 

@@ -18,9 +18,6 @@ inline constexpr std::size_t kRemoteAheadObjectsMax = 4;
 /// A walk of the manifest keeps this many entries, so that a sequential reader rarely needs another walk.
 inline constexpr std::size_t kRemoteListedObjectsMax = 32;
 
-/// A response has at most about this much of one partition's remote records, because a loop copies them in one turn.
-inline constexpr std::size_t kRemoteCopyBytesMax = std::size_t{4} << 20;
-
 /// The cache of indexes and search results, and what an entry is assumed to take until it is loaded.
 inline constexpr std::size_t kRemoteIndexCacheBytes = std::size_t{16} << 20;
 inline constexpr std::size_t kRemoteIndexBytesExpected = std::size_t{16} << 10;

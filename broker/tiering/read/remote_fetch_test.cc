@@ -4,10 +4,10 @@
 #include <numeric>
 
 #include "broker/metrics/remote_read_statistics.h"
+#include "broker/partition/read/remote_reader.h"
 #include "broker/testing/manual_tiering.h"
 #include "broker/testing/test_fetches.h"
 #include "broker/tiering/read/remote_loader.h"
-#include "broker/tiering/read/remote_reader.h"
 #include "protocol/messages/10_find_coordinator.h"
 #include "protocol/messages/78_share_fetch.h"
 #include "protocol/messages/91_alter_share_group_offsets.h"

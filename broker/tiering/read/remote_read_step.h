@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "broker/partition/read/remote_reader.h"
 #include "broker/tiering/read/remote_loader.h"
-#include "broker/tiering/read/remote_reader.h"
 
 namespace braid::broker {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/remote/writers.h"
 #include "broker/tiering/rules/tiering_machine.h"
-#include "broker/tiering/rules/writers.h"
 
 /// Carries out the tasks of a TieringMachine on an object store. These functions block and keep no state. None of them
 /// changes the log, so any of them may be abandoned at any point. With `suspects` in its result, a task has done

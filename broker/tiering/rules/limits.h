@@ -21,9 +21,4 @@ inline constexpr std::int64_t kSweepPauseMsPerObject = 10;
 /// Bounds the memory of a sweep to about 400 MiB, which is reached at 256 TiB in one partition.
 inline constexpr std::size_t kSweptObjectsMax = std::size_t{4} << 20;
 
-/// The metadata forgets the oldest writers beyond these. Each start of a broker adds one.
-inline constexpr std::size_t kRemoteWritersMax = 2048;
-/// One foreign writer stops all uploads, so a look at the bucket need not report more than these.
-inline constexpr std::size_t kSuspectManifestsMax = 64;
-
 }  // namespace braid::broker

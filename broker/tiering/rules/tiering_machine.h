@@ -7,10 +7,10 @@
 #include <optional>
 #include <vector>
 
+#include "broker/partition/remote/commit_rules.h"
 #include "broker/runtime/backoff.h"
 #include "broker/tiering/manifest/manifest_builder.h"
 #include "broker/tiering/rules/backlog.h"
-#include "broker/tiering/rules/commit_rules.h"
 
 namespace braid::broker {
 

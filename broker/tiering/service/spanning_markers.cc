@@ -7,7 +7,7 @@
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/mirror_state.h"
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 #include "protocol/records/control_batch.h"
 
 namespace braid::broker {

@@ -4,8 +4,8 @@
 #include <span>
 #include <vector>
 
+#include "broker/partition/remote/remote_state.h"
 #include "broker/runtime/shared_index.h"
-#include "broker/tiering/manifest/remote_state.h"
 
 /// Detects another cluster that writes under this cluster's keys, as one does that runs on a copied data directory.
 namespace braid::broker {

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/remote/spanning_transaction.h"
 #include "broker/runtime/shared_index.h"
-#include "broker/tiering/format/object_index.h"
 #include "protocol/base/uuid.h"
 #include "storage/types.h"
 

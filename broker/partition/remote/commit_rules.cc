@@ -1,4 +1,4 @@
-#include "broker/tiering/rules/commit_rules.h"
+#include "broker/partition/remote/commit_rules.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,22 +5,16 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "broker/metrics/remote_read_statistics.h"
 #include "broker/partition/epoch_end.h"
-#include "broker/partition/partition.h"
+#include "broker/partition/partition_registry.h"
 #include "storage/aborted_transaction.h"
 
 namespace braid::broker {
-
-class Config;
-class ObjectStore;
-class PartitionRegistry;
-class RemoteLoader;
 
 /// Whether the local log of a tiered partition has dropped the offset, or is dropping it.
 bool has_left_local_log(const Partition& partition, storage::Offset offset);
@@ -50,37 +44,28 @@ struct RemoteBatches {
 /// No call waits for the object store. What is not cached is requested, and the call fails with remote_pending. The
 /// partition's followers are woken when it is worth calling again. An outage only prolongs this, whereas
 /// remote_missing and remote_damaged are logged with the object's key. Lane only.
+///
+/// broker/tiering/read implements it. Handlers use the other headers of this folder, which cover both tiers.
 class RemoteReader {
  public:
-  /// The registry must outlive this object. `store` may be null. `config` returns the broker's current configuration.
-  RemoteReader(PartitionRegistry& registry, std::shared_ptr<ObjectStore> store, std::size_t cache_bytes,
-               std::function<std::shared_ptr<const Config>()> config);
-  ~RemoteReader();
+  virtual ~RemoteReader() = default;
 
   /// Takes the next step of a read whose range is not empty and begins at a remote offset, and charges the budget.
-  RemoteBatches read(const Partition& partition, const RemoteReadRequest& request, storage::ReadBudget& budget);
-  /// Like read(), but waits until the deadline while the result is pending. Fails with unknown_partition if the
-  /// partition is closed meanwhile, and with stale_read if the offset is no longer remote.
-  boost::asio::awaitable<RemoteBatches> await_read(Partition& partition, RemoteReadRequest request,
-                                                   protocol::Instant deadline);
+  virtual RemoteBatches read(const Partition& partition, const RemoteReadRequest& request,
+                             storage::ReadBudget& budget) = 0;
+  /// The end of an epoch that precedes the last epoch of the partition's remote records.
+  virtual protocol::Result<EpochEnd> find_epoch_end(const Partition& partition, std::int32_t epoch) = 0;
 
-  /// find_epoch_end() over both tiers. It reads nothing unless the epoch has ended below the local start.
-  protocol::Result<EpochEnd> find_epoch_end(const Partition& partition, std::int32_t asked);
-  boost::asio::awaitable<protocol::Result<EpochEnd>> await_epoch_end(Partition& partition, std::int32_t asked,
-                                                                     protocol::Instant deadline);
-
-  /// remote.fetch.max.wait.ms and remote.list.offsets.request.timeout.ms.
-  std::chrono::milliseconds fetch_wait() const;
-  std::chrono::milliseconds list_offsets_timeout() const;
-  /// Why a recent read of the topic has failed, with the object's key. Empty if none has.
-  std::string last_failure(const storage::TopicId& topic) const;
-  RemoteReadStatistics statistics() const;
-  /// Cancels the store and ends the threads.
-  void stop();
-
- private:
-  PartitionRegistry& registry_;
-  const std::unique_ptr<RemoteLoader> loader_;
+  // See tier_status.h.
+  virtual std::chrono::milliseconds fetch_wait() const = 0;
+  virtual std::chrono::milliseconds list_offsets_timeout() const = 0;
+  virtual std::string last_failure(const storage::TopicId& topic) const = 0;
+  virtual RemoteReadStatistics statistics() const = 0;
 };
+
+/// Like RemoteReader::read(), but waits until the deadline while the result is pending. Fails with unknown_partition if
+/// the partition is closed meanwhile, and with stale_read if the offset is no longer remote.
+boost::asio::awaitable<RemoteBatches> await_remote_read(PartitionRegistry& registry, Partition& partition,
+                                                        RemoteReadRequest request, protocol::Instant deadline);
 
 }  // namespace braid::broker

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 
 /// How the committed state of a partition changes. A partition without a state has a default RemotePartition. The
 /// caller has checked the generation and the leader epoch. See docs/internals/decisions/tiered_storage.md.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "broker/tiering/manifest/remote_state.h"
+#include "broker/partition/remote/remote_state.h"
 
 namespace braid::broker {
 

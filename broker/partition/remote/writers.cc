@@ -1,6 +1,6 @@
-#include "broker/tiering/rules/writers.h"
+#include "broker/partition/remote/writers.h"
 
-#include "broker/tiering/rules/limits.h"
+#include "broker/partition/remote/limits.h"
 
 namespace braid::broker {
 
