@@ -17,6 +17,23 @@
 #include "storage/cleaner/limits.h"
 
 namespace braid::broker {
+namespace {
+
+/// The lowest floor among the partition's holders of retention.
+storage::Offset lowest_retention_floor(const Partition& partition) {
+  const TopicSettings& settings = partition.settings();
+  const RetentionFloors& floors = partition.retention_floors();
+  storage::Offset lowest{INT64_MAX};
+  if (settings.schedule && partition.is_writable()) lowest = floors.of(RetentionHolder::kSchedule);
+  if (settings.tiering) {
+    lowest = std::min(lowest, local_deletion_end(partition.remote(), *settings.tiering));
+    // A single broker applies its metadata before that is durable, so the tiering service says what is.
+    if (!partition.topic().replicated) lowest = std::min(lowest, floors.of(RetentionHolder::kTiering));
+  }
+  return lowest;
+}
+
+}  // namespace
 
 LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const ReplicaMover& mover,
                        HostedStore& store, std::function<void()> rewrite_internal)
@@ -107,12 +124,10 @@ std::optional<storage::CleanerHost::Cleanable> LogCleaner::cleanable(const stora
   if (partition == nullptr || partition->topic().name == kMetadataTopic) return std::nullopt;
   if (mover_.copy_target({key.topic, key.queue.value}) != nullptr) return std::nullopt;
   const storage::Offset stable_end = std::max(partition->last_stable_offset(), partition->view().start);
-  if (partition->settings().schedule && partition->is_writable())
-    return Cleanable{partition->settings().cleaning, stable_end, true, partition->high_watermark(),
-                     partition->retained_from()};
   if (partition->settings().tiering) return tiered_cleanable(*partition, stable_end);
   if (!is_internal_topic(partition->topic().name))
-    return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark()};
+    return Cleanable{partition->settings().cleaning, stable_end, partition->is_writable(), partition->high_watermark(),
+                     lowest_retention_floor(*partition)};
   // The live records of an internal partition are rewritten by its leader, unless an open transaction or a missing
   // replica holds its log start. Otherwise they are relocated to free their files.
   if (partition->is_writable() && partition->status().has_enough_replicas &&
@@ -126,9 +141,7 @@ storage::CleanerHost::Cleanable LogCleaner::tiered_cleanable(const Partition& pa
   const TieringSettings& tiering = *partition.settings().tiering;
   const RemotePartition* const remote = partition.remote();
   Cleanable local{partition.settings().cleaning, stable_end, partition.is_writable(), partition.high_watermark(),
-                  local_deletion_end(remote, tiering)};
-  // A single broker applies its metadata before that is durable, so the tiering service says what is.
-  if (!partition.topic().replicated) local.retained_from = std::min(local.retained_from, partition.retained_from());
+                  lowest_retention_floor(partition)};
   if (!tiering.copy_disabled) {
     local.policy.retention_ms = tiering.local_retention_ms;
     local.policy.retention_bytes = tiering.local_retention_bytes;

@@ -10,6 +10,7 @@
 #include "broker/partition/deadlines.h"
 #include "broker/partition/producers/producer_table.h"
 #include "broker/partition/replica_role.h"
+#include "broker/partition/retention_floors.h"
 #include "broker/partition/topic_counters.h"
 #include "broker/partition/topic_settings.h"
 #include "protocol/base/result.h"
@@ -118,10 +119,8 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   storage::Offset requested_start() const { return requested_start_; }
   void request_start(storage::Offset start) { requested_start_ = start; }
 
-  /// In a schedule topic or a tiered topic, retention keeps the records from this offset on. It is 0 until the
-  /// scheduler or the tiering service has set it.
-  storage::Offset retained_from() const { return retained_from_; }
-  void set_retained_from(storage::Offset offset) { retained_from_ = offset; }
+  RetentionFloors& retention_floors() { return retention_floors_; }
+  const RetentionFloors& retention_floors() const { return retention_floors_; }
 
   ProducerTable& producers() { return producers_; }
   const ProducerTable& producers() const { return producers_; }
@@ -153,7 +152,7 @@ class Partition : public boost::intrusive::list_base_hook<boost::intrusive::tag<
   HostedReplica* replica_ = nullptr;
   CommitWaiters commit_waiters_;  // by offset
   storage::Offset high_watermark_;
-  storage::Offset retained_from_{0};
+  RetentionFloors retention_floors_;
   storage::Offset requested_start_{0};
   std::int64_t appended_bytes_ = 0;
   ProducerTable producers_;

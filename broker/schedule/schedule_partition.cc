@@ -61,7 +61,7 @@ void SchedulePartition::resign() {
   if (is_leader_ && context_.metadata.image()->find(key_.topic) == nullptr) report_deleted_records();
   is_leader_ = false;
   ++term_;
-  if (partition_ != nullptr) partition_->set_retained_from(storage::Offset{0});
+  if (partition_ != nullptr) partition_->retention_floors().reset(RetentionHolder::kSchedule);
   wake();
 }
 
@@ -153,7 +153,7 @@ boost::asio::awaitable<void> SchedulePartition::run_scheduler() {
     }
     publish(*step);
     if (!is_current()) break;
-    partition_->set_retained_from(storage::Offset{step->scheduler.retained_from()});
+    partition_->retention_floors().set(RetentionHolder::kSchedule, storage::Offset{step->scheduler.retained_from()});
     if (step->corrupt_offset)  // in a cluster, this has the batch fetched again
       store.report_read_error(*partition_, storage::Offset{*step->corrupt_offset}, storage::StorageErrc::corrupt);
     co_await act(step->action);

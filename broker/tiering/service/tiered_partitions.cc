@@ -98,7 +98,7 @@ void TieredPartitions::retire(Pointer& tiered) {
   if (tiered->task != nullptr) tiered->task->cancel();
   if (tiered->may_leave_objects && abandoned_.size() < kTieringReportsMax)
     abandoned_[tiered->generation] = {tiered->topic, tiered->generation, INT64_MAX};
-  std::exchange(tiered->partition, nullptr)->set_retained_from(storage::Offset{0});
+  std::exchange(tiered->partition, nullptr)->retention_floors().reset(RetentionHolder::kTiering);
   to_commit_.erase(tiered);
   tiered = nullptr;
 }
@@ -246,7 +246,7 @@ void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
       (partition.remote() != nullptr && partition.last_stable_offset() < partition.remote()->end))
     tiered->has_markers = write_spanning_markers(partition, context_.lane.clock().wall_now());
   const TieringFacts facts = facts_of(topic, partition);
-  partition.set_retained_from(local_deletion_end(&facts.remote, facts.settings));
+  partition.retention_floors().set(RetentionHolder::kTiering, local_deletion_end(&facts.remote, facts.settings));
   report_tier_gap(*tiered, facts.remote);
   if (const storage::Offset start = std::min(facts.remote.start, partition.high_watermark()); start > facts.local_start)
     static_cast<void>(partition.store().trim(partition, start));  // or in the next round
