@@ -8,10 +8,10 @@
 #include "broker/metadata/features.h"
 #include "broker/mirror/limits.h"
 #include "broker/mirror/transactions/transaction_copier.h"
+#include "broker/partition/closing_marker.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
-#include "protocol/records/control_batch.h"
 
 namespace braid::broker {
 namespace {
@@ -20,11 +20,8 @@ namespace asio = boost::asio;
 
 /// Fails if the log has no space for a marker now.
 protocol::Result<void> abort_open_transactions(Partition& partition, protocol::WallTime now) {
-  for (const ProducerTable::Listed& open : partition.producers().list()) {
-    if (!open.transaction_first) continue;
-    const protocol::Bytes marker =
-        protocol::build_end_txn_batch({protocol::ControlType::kAbort, open.producer.value, open.epoch}, now);
-    TRY_DO(partition.store().append_internal(partition, marker, now, storage::Purpose::kEssential));
+  for (const ProducerTable::Listed& open : producers_in_transaction(partition)) {
+    TRY_DO(append_closing_marker(partition, {open.producer, open.epoch}, now));
     log(LogLevel::kWarning, "mirror", "aborted a transaction that was open on the source",
         {{"topic", partition.topic().name},
          {"partition", std::to_string(partition.place().index)},

@@ -7,6 +7,7 @@
 #include "broker/metadata/metadata_errc.h"
 #include "broker/mirror/limits.h"
 #include "broker/mirror/status/causes.h"
+#include "broker/partition/closing_marker.h"
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/write_retry.h"
 #include "broker/runtime/spawn.h"
@@ -22,14 +23,6 @@ bool is_recorded(const MirrorState& state, const MirrorWrite& write) {
   const MirroredPartition& saved = state.partition(write.led->index);
   return extended_history(saved.epochs, write.extension) == saved.epochs &&
          (saved.has_caught_up || !write.extension.catches_up);
-}
-
-/// A marker that aborts one of the open transactions. Empty if there is none.
-protocol::Bytes next_abort_marker(const Partition& partition, protocol::WallTime timestamp) {
-  for (const ProducerTable::Listed& open : partition.producers().list())
-    if (open.transaction_first)
-      return protocol::build_end_txn_batch({protocol::ControlType::kAbort, open.producer.value, open.epoch}, timestamp);
-  return {};
 }
 
 }  // namespace
@@ -152,10 +145,19 @@ protocol::Result<std::size_t> MirrorWriter::append_one(Partition& partition, con
   const std::int64_t gap = (batch != nullptr ? batch->base_offset() : extension.end) - end;
   protocol::check(end >= extension.begin && gap >= 0, "only the mirror appends to a mirrored partition");
   const std::int64_t timestamp = batch != nullptr ? batch->max_timestamp() : protocol::kNoTimestamp;
-  protocol::Bytes filler;
   // The markers take skipped offsets. The log start then passes them, and the records of their transactions.
-  if (gap > 0 && next == 0 && extension.aborts_transactions) filler = next_abort_marker(partition, {timestamp});
-  if (gap > 0 && filler.empty()) {
+  if (gap > 0 && next == 0 && extension.aborts_transactions) {
+    if (const auto open = producers_in_transaction(partition); !open.empty()) {
+      const ClosingMarker marker{.producer = open.front().producer,
+                                 .producer_epoch = open.front().epoch,
+                                 .timestamp = protocol::WallTime{timestamp},
+                                 .purpose = storage::Purpose::kProduce};
+      TRY_DO(append_closing_marker(partition, marker, context_.wall_now()));
+      return protocol::kEndTxnBatchBytes;
+    }
+  }
+  protocol::Bytes filler;
+  if (gap > 0) {
     const storage::GapBatch covering =
         storage::make_gap_batch(static_cast<std::int32_t>(std::min<std::int64_t>(gap, INT32_MAX)), timestamp);
     filler.assign(covering.begin(), covering.end());
