@@ -14,6 +14,7 @@
 #include "broker/partition/hosted_store.h"
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/runtime/spawn.h"
+#include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
 
 namespace braid::broker {
@@ -172,7 +173,11 @@ storage::CompactionConstraints LogCleaner::constraints(const storage::PartitionK
 }
 
 void LogCleaner::keep_producers(const storage::PartitionKey& key, storage::Offset end) {
-  if (Partition* const partition = find(key)) store_.producer_keeper().keep_below(*partition, end);
+  Partition* const partition = find(key);
+  if (partition == nullptr) return;
+  if (!partition->settings().cleaning.compacts)
+    protocol::check(end <= lowest_retention_floor(*partition), "retention deletes only below every holder's floor");
+  store_.producer_keeper().keep_below(*partition, end);
 }
 
 void LogCleaner::compacted(const storage::PartitionKey& key, storage::Offset end) {

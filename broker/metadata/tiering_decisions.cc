@@ -8,6 +8,7 @@
 #include "broker/partition/remote/commit_rules.h"
 #include "broker/partition/remote/limits.h"
 #include "broker/runtime/random_uuid.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 
@@ -27,7 +28,14 @@ RemotePartition TieringDecision::state(const TopicImage& topic, std::int32_t ind
 }
 
 void TieringDecision::set_state(const TopicImage& topic, RemotePartition state) {
-  if (state == this->state(topic, state.index)) return;
+  const RemotePartition before = this->state(topic, state.index);
+  if (state == before) return;
+  protocol::check(state.start >= before.start, "a committed log start never decreases");
+  protocol::check(state.end >= before.end, "a committed remote end never decreases");
+  protocol::check(state.manifest.sequence >= before.manifest.sequence, "a manifest is never replaced by an older one");
+  // Replay rejects a record that breaks either of these.
+  protocol::check(state.manifest_start <= state.start, "a manifest covers the log start");
+  protocol::check(state.start <= state.end, "the log start does not pass the remote end");
   bytes_ += recorded_bytes(state);
   const std::int32_t index = state.index;
   topics_[topic.id].insert_or_assign(index, std::move(state));

@@ -200,5 +200,21 @@ TEST(TieringRecords, ABrokerAddsBackWhatRestoredMetadataLacks) {
   EXPECT_TRUE(lost(older).empty());
 }
 
+TEST(TieringDecision, AStateThatGoesBackOrCannotBeReplayedFailsACheck) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  MetadataState state = with_topic(kTiered);
+  set_remote(state, state_after(2));
+  const auto image = state.image();
+  const auto decide = [&](Offset RemotePartition::* member, std::int64_t value) {
+    RemotePartition changed = state_after(2);
+    changed.*member = Offset{value};
+    TieringDecision(*image, 0).set_state(*image->find("t"), changed);
+  };
+  EXPECT_DEATH(decide(&RemotePartition::start, 4), "log start never decreases");
+  EXPECT_DEATH(decide(&RemotePartition::end, 19), "remote end never decreases");
+  EXPECT_DEATH(decide(&RemotePartition::manifest_start, 6), "covers the log start");
+  EXPECT_DEATH(decide(&RemotePartition::start, 21), "does not pass the remote end");
+}
+
 }  // namespace
 }  // namespace braid::broker::tiering_records_test

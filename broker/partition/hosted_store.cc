@@ -216,6 +216,9 @@ void HostedStore::sync_by(Partition& partition, std::chrono::milliseconds interv
 }
 
 Result<LogPosition> HostedStore::trim(Partition& partition, Offset start) {
+  // A follower may learn of its leader's trim before it learns of the commit.
+  if (partition.settings().tiering != nullptr && partition.is_writable())
+    protocol::check(start <= partition.log_start(), "a tiered leader commits its log start before it trims");
   if (partition.is_paused()) return make_error_code(storage::StorageErrc::not_yet);
   if (start <= partition.view().end) producer_keeper_.keep_below(partition, start);
   TRY(const LogPosition position, log().trim(partition.place().stored, start));

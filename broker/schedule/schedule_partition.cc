@@ -12,6 +12,7 @@
 #include "broker/runtime/spawn.h"
 #include "broker/schedule/schedule_router.h"
 #include "broker/schedule/schedule_step.h"
+#include "protocol/base/check.h"
 #include "protocol/wire/reader.h"
 
 namespace braid::broker {
@@ -153,6 +154,7 @@ boost::asio::awaitable<void> SchedulePartition::run_scheduler() {
     }
     publish(*step);
     if (!is_current()) break;
+    protocol::check(partition_->is_writable(), "only a leader's scheduler releases records to retention");
     partition_->retention_floors().set(RetentionHolder::kSchedule, storage::Offset{step->scheduler.retained_from()});
     if (step->corrupt_offset)  // in a cluster, this has the batch fetched again
       store.report_read_error(*partition_, storage::Offset{*step->corrupt_offset}, storage::StorageErrc::corrupt);

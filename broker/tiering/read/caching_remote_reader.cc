@@ -5,6 +5,7 @@
 #include "broker/partition/partition_errc.h"
 #include "broker/tiering/read/remote_loader.h"
 #include "broker/tiering/read/remote_read_step.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 
@@ -18,6 +19,8 @@ CachingRemoteReader::~CachingRemoteReader() = default;
 RemoteBatches CachingRemoteReader::read(const Partition& partition, const RemoteReadRequest& request,
                                         storage::ReadBudget& budget) {
   const storage::Offset from = request.read.from;
+  protocol::check(partition.remote() != nullptr, "a remote read has a committed remote state");
+  protocol::check(from >= partition.log_start(), "a remote read begins at or above the log start");
   if (from >= partition.remote()->end) {
     // A follower may learn of its leader's trim before it learns of the upload.
     if (!partition.is_leader()) return {make_error_code(PartitionErrc::not_leader), from};

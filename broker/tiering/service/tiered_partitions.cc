@@ -11,6 +11,7 @@
 #include "broker/tiering/rules/limits.h"
 #include "broker/tiering/service/limits.h"
 #include "broker/tiering/service/spanning_markers.h"
+#include "protocol/base/check.h"
 
 namespace braid::broker {
 namespace {
@@ -241,6 +242,7 @@ TieringFacts TieredPartitions::facts_of(const TopicImage& topic, const Partition
 
 void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
   Partition& partition = *tiered->partition;
+  protocol::check(partition.leader_epoch() == tiered->epoch, "tiering state does not outlive its leader epoch");
   // A later remote state can arrive within a leader epoch, when metadata is restored or uploads are adopted.
   if (!tiered->has_markers ||
       (partition.remote() != nullptr && partition.last_stable_offset() < partition.remote()->end))
@@ -248,8 +250,8 @@ void TieredPartitions::visit(const TopicImage& topic, const Pointer& tiered) {
   const TieringFacts facts = facts_of(topic, partition);
   partition.retention_floors().set(RetentionHolder::kTiering, local_deletion_end(&facts.remote, facts.settings));
   report_tier_gap(*tiered, facts.remote);
-  if (const storage::Offset start = std::min(facts.remote.start, partition.high_watermark()); start > facts.local_start)
-    static_cast<void>(partition.store().trim(partition, start));  // or in the next round
+  const storage::Offset start = std::min({facts.remote.start, partition.log_start(), partition.high_watermark()});
+  if (start > facts.local_start) static_cast<void>(partition.store().trim(partition, start));  // or in the next round
   if (facts.settings.copy_disabled && tiered->task != nullptr && tiered->machine.is_uploading()) tiered->task->cancel();
 
   const Task task = observe_partition(*tiered, facts);
