@@ -110,17 +110,21 @@ function(braid_test name)
   gtest_discover_tests(${name} TEST_PREFIX "${name}." NO_PRETTY_VALUES PROPERTIES TIMEOUT ${test_seconds_max} DISCOVERY_TIMEOUT 60)
 endfunction()
 
-# braid_script_test(name COMMAND ...): a ctest test that runs a command; exit code 77 means "not run" and is counted as skipped.
+# braid_script_test(name [FULL] COMMAND ...): a ctest test that runs a command; exit code 77 means "not run" and is counted as skipped.
+# A FULL test is left to ./dev full.
 function(braid_script_test name)
   if(NOT BRAID_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "TIMEOUT;AFTER" "COMMAND" ${ARGN})
+  cmake_parse_arguments(ARG "FULL" "TIMEOUT;AFTER" "COMMAND" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT ${test_seconds_max})
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT ${ARG_TIMEOUT})
+  if(ARG_FULL)
+    set_tests_properties(${name} PROPERTIES LABELS full)
+  endif()
   if(ARG_AFTER)
     set_tests_properties(${name} PROPERTIES DEPENDS ${ARG_AFTER})
   endif()

@@ -156,8 +156,6 @@ def available():
     """The clients that this machine has."""
     found = []
     for name, find in CLIENTS.items():
-        if name == "node_rdkafka" and os.environ.get("BRAID_EVERYDAY"):
-            continue  # it compiles librdkafka, which is left to ./dev full
         try:
             find()
             found.append(name)

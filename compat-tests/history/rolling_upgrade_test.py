@@ -1,7 +1,7 @@
 """A running cluster of the previous release is upgraded one broker at a time, under load and with faults in between. Every replication mode's history
 must keep the rules, on every replica.
 
-BRAID_PREVIOUS_PROGRAM names that release's broker. Without it, the test builds it from the git history into build/previous-release.
+harness/releases.py provides the old brokers. BRAID_PREVIOUS_PROGRAM may name that of PREVIOUS_RELEASE, the last one with feature level 1.
 """
 
 import contextlib
@@ -25,6 +25,7 @@ from harness.cluster_calls import await_isr
 from harness.cluster_faults import FAULTS, Fault
 from harness.odd_batches import batch, record
 from harness.records_on_the_wire import record_batch
+from harness.releases import released_program
 from harness.schema_client import call
 from harness.server_process import clean_environment, wait_until
 from harness.share_calls import GROUP_RESOURCE, RELEASE, ShareSession, delivery_counts, progress, set_start_offsets, topic_id
@@ -36,7 +37,7 @@ from security.token_client import TokenClient, token_settings
 
 PREVIOUS_RELEASE = "8c9d365"
 PREVIOUS_LEVEL, LEVEL = 1, 4
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+LATEST_RELEASE, LATEST_RELEASE_LEVEL = "8810ecb7", 4
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
 ENTRIES_PER_SNAPSHOT = 1024
@@ -46,18 +47,7 @@ COMPACTED = {"cleanup.policy": "compact", "segment.ms": 1, "min.cleanable.dirty.
 
 
 def previous_program():
-    if given := os.environ.get("BRAID_PREVIOUS_PROGRAM"):
-        return given
-    source = ROOT / "build/previous-release" / PREVIOUS_RELEASE
-    if not (source / "unpacked").exists():
-        source.mkdir(parents=True, exist_ok=True)
-        archive = subprocess.run(["git", "archive", PREVIOUS_RELEASE], cwd=ROOT, capture_output=True, check=False)
-        assert archive.returncode == 0, f"the git history lacks {PREVIOUS_RELEASE}; fetch it or set BRAID_PREVIOUS_PROGRAM: {archive.stderr.decode()}"
-        subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True)
-        (source / "unpacked").touch()
-    subprocess.run(["cmake", "--preset", "release", "-DBRAID_TESTS=OFF", "-DBRAID_WERROR=OFF"], cwd=source, check=True)
-    subprocess.run(["cmake", "--build", "build/release", "--target", "braid", "--parallel", str(os.cpu_count() or 1)], cwd=source, check=True)
-    return str(source / "build/release/braid")
+    return os.environ.get("BRAID_PREVIOUS_PROGRAM") or released_program(PREVIOUS_RELEASE)
 
 
 def feature_levels(cluster):
@@ -68,6 +58,11 @@ def feature_levels(cluster):
 
 
 class RollingUpgrade(unittest.TestCase):
+    old_level = PREVIOUS_LEVEL
+
+    def old_program(self):
+        return previous_program()
+
     def put(self, key, value):
         data = [{"index": 0, "records": batch(record(0, sized(key), sized(value), b"\0"), 1)}]
         self.session.call(("compacted", 0), "produce", 7, acks=-1, timeout_ms=30_000, topic_data=[{"name": "compacted", "partition_data": data}])
@@ -85,7 +80,7 @@ class RollingUpgrade(unittest.TestCase):
     def replace_program(self, name, node, program):
         def inject(cluster, _victim):
             self.delete_a_key(cluster)
-            self.assertEqual(feature_levels(cluster), {PREVIOUS_LEVEL}, "the level rose in a mixed cluster")
+            self.assertEqual(feature_levels(cluster), {self.old_level}, "the level rose in a mixed cluster")
             self.assertEqual(cluster.brokers[node].stop(), 0)
             cluster.brokers[node].program = program
         return Fault(f"{name} of broker {node}", inject, stays_writable=True)
@@ -98,8 +93,9 @@ class RollingUpgrade(unittest.TestCase):
 
     def await_level(self, cluster, _victim):
         wait_until(lambda: feature_levels(cluster) == {LEVEL}, "the new feature level")
-        for broker in cluster.brokers.values():
-            broker.logged(LEVEL_RAISED)
+        if self.old_level < LEVEL:
+            for broker in cluster.brokers.values():
+                broker.logged(LEVEL_RAISED)
         self.delete_a_key(cluster)
 
     def steps(self, previous):
@@ -110,7 +106,7 @@ class RollingUpgrade(unittest.TestCase):
                 self.replace_program("upgrade", 3, PROGRAM), Fault("the new feature level", self.await_level, True), fault["kill -9"], fault["new disk"]]
 
     def test_no_record_is_lost_and_writes_continue(self):
-        previous, directory = previous_program(), pathlib.Path(tempfile.mkdtemp(prefix="braid-upgrade-"))
+        previous, directory = self.old_program(), pathlib.Path(tempfile.mkdtemp(prefix="braid-upgrade-"))
         print(f"BRAID_SEED={SEED}\nkept after a failure: {directory}", flush=True)
         settings = SETTINGS | {"log.cleaner.backoff.ms": 100, "log.cleaner.grace.ms": 0}
         with Cluster(0, settings) as cluster, contextlib.ExitStack() as stack:
@@ -119,7 +115,7 @@ class RollingUpgrade(unittest.TestCase):
                 broker.program = previous
                 stack.callback(shutil.copy, broker.log_path, directory)
             cluster.start_brokers()
-            wait_until(lambda: feature_levels(cluster) == {PREVIOUS_LEVEL}, "the previous release's feature level")
+            wait_until(lambda: feature_levels(cluster) == {self.old_level}, "the previous release's feature level")
             self.session = stack.enter_context(contextlib.closing(Session(*(broker.port for broker in cluster.brokers.values()))))
             self.session.create("compacted", configs=COMPACTED, replicas=3)
             self.put("kept", "value")
@@ -134,6 +130,13 @@ class RollingUpgrade(unittest.TestCase):
             self.assertEqual({send.type for send in history.sends.values() if send.proc == WRITER}, {"ok"}, f"{mode}: the producer must deliver everything")
             print(f"counted: {mode}: {sum(send.type == 'ok' for send in history.sends.values())} records")
         shutil.rmtree(directory)
+
+
+class UpgradeFromTheLatestRelease(RollingUpgrade):
+    old_level = LATEST_RELEASE_LEVEL
+
+    def old_program(self):
+        return released_program(LATEST_RELEASE)
 
 
 class QueueFormatInAMixedCluster(unittest.TestCase):

@@ -1,12 +1,15 @@
 """The README's commands on a minimal Debian root made by debootstrap, from a `git clone` of HEAD, as a user with sudo.
 
 usage: fresh_root_test.py SUITE [test] [unoptimized]
+       fresh_root_test.py packages
 
 SUITE is bookworm or trixie. `test` also runs `./dev test` there. `unoptimized` compiles with -O0, which is much faster.
+`packages` compiles nothing: it installs the packages of build/release on a root of this machine's Debian version.
 """
 
 import os
 import pathlib
+import platform
 import shutil
 import subprocess
 import sys
@@ -58,10 +61,22 @@ def check_packages(server, packages):
     inside(server, "dpkg --purge braid; test ! -e /etc/braid; test -d /var/lib/braid/shard-0", user="root")
 
 
+def check_built_packages():
+    suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
+    with debian_root.memory_directory() as memory:
+        subprocess.run(["cpack", "--config", ROOT / "build/release/CPackConfig.cmake", "-B", memory / "packages"], check=True)
+        create_root(memory / "server", suite)
+        check_packages(memory / "server", memory / "packages")
+    print(f"{suite}: the tarball and the .deb work")
+
+
 def main(suite, *options):
     if os.geteuid() != 0 or not all(map(shutil.which, ("debootstrap", "ip"))):
         print("this test needs root, debootstrap and iproute2")
         return 77
+    if suite == "packages":
+        check_built_packages()
+        return 0
     with tempfile.TemporaryDirectory(prefix="braid-root-", dir="/var/tmp") as folder:
         builder, server = pathlib.Path(folder, "builder"), pathlib.Path(folder, "server")
         create_root(builder, suite)

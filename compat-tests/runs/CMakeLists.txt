@@ -1,2 +1,2 @@
 # What `./dev test` and `./dev full` run, in which order, and how it is counted.
-braid_python_test(runs.are_counted runs_test.py)
+braid_python_test(runs.are_counted *_test.py DISCOVER)

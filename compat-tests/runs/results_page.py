@@ -1,16 +1,24 @@
-"""The table in docs/internals/test_results.md. The page names the commit of most rows, and any other row names its own."""
+"""The table in docs/internals/test_results.md. Its rows are in the order in which they ran, oldest first, which the rotation relies on."""
 
-import collections
 import itertools
 import re
-from collections.abc import Iterable
+from typing import NamedTuple
 
-from steps import Outcome
+from builds import ROOT
+from inputs import RESULTS_PAGE
+from outcomes import Outcome
 
-TABLE_HEAD = "| step | result | seconds | counts |\n| --- | --- | --- | --- |\n"
-PAGE_COMMIT = re.compile(r"(?<=Measured at commit )[^.]+")
-ROW = re.compile(r"\| (?P<step>.*?) \| (?P<result>.*?)(?: at commit (?P<commit>.*?))? \| (?P<rest>.*) \|\n")
-WITHOUT_INFORMATION = re.compile(r"OK|all ran|none failed|seed .*|")  # seeds only matter after a failure, and build/logs has them
+PAGE = ROOT / RESULTS_PAGE
+TABLE_HEAD = "| step | result | commit | seconds | counts |\n| --- | --- | --- | --- | --- |\n"
+WITHOUT_INFORMATION = re.compile(r"OK|seed .*|")  # seeds only matter after a failure, and build/logs has them
+
+
+class Row(NamedTuple):
+    step: str
+    result: str
+    commit: str
+    seconds: str
+    counts: str
 
 
 def counts(detail: str) -> str:
@@ -29,15 +37,16 @@ def result(outcome: Outcome) -> str:
     return next(iter(kinds)) if sum(kinds.values()) == 1 else ", ".join(f"{count} {kind}" for kind, count in kinds.items())
 
 
-def with_rows(page: str, outcomes: Iterable[Outcome], commit: str) -> str:
-    """Each outcome replaces the row of the same name, and the other rows stay."""
+def rows_of(page: str) -> dict[str, Row]:
+    assert TABLE_HEAD in page, f"{RESULTS_PAGE} has no table of steps"
+    lines = itertools.takewhile(bool, page.partition(TABLE_HEAD)[2].splitlines())
+    return {row.step: row for row in (Row(*map(str.strip, line.split("|")[1:-1])) for line in lines)}
+
+
+def with_row(page: str, outcome: Outcome, commit: str) -> str:
+    """Appends the outcome's row, and removes an older one of the same name."""
     before, head, rest = page.partition(TABLE_HEAD)
-    named = PAGE_COMMIT.search(before)
-    assert head and named, "docs/internals/test_results.md must name a commit, and have a table of steps"
-    old = list(itertools.takewhile(bool, map(ROW.fullmatch, rest.splitlines(keepends=True))))
-    rows = {row["step"]: (row["result"], row["commit"] or named[0], row["rest"]) for row in old if row}
-    rows |= {outcome.name: (result(outcome), commit, f"{outcome.seconds} | {counts(outcome.detail)}") for outcome in outcomes}
-    commits = collections.Counter(at for _, at, _ in rows.values())
-    common = max(commits, key=commits.__getitem__, default=commit)
-    table = "".join(f"| {step} | {verdict}{'' if at == common else f' at commit {at}'} | {cells} |\n" for step, (verdict, at, cells) in rows.items())
-    return PAGE_COMMIT.sub(common, before) + head + table + "".join(rest.splitlines(keepends=True)[len(old):])
+    old = rows_of(page)
+    rows = [*(row for row in old.values() if row.step != outcome.name),
+            Row(outcome.name, result(outcome), commit, f"{outcome.seconds:.0f}", counts(outcome.detail))]
+    return before + head + "".join(f"| {' | '.join(row)} |\n" for row in rows) + "".join(rest.splitlines(keepends=True)[len(old):])

@@ -15,5 +15,5 @@ braid_security_test(sasl_on_kafka sasl BRAID_ON_KAFKA=1)
 braid_security_test(kerberos_with_java kerberos BRAID_FULL=1)
 braid_security_test(kerberos_on_kafka kerberos BRAID_FULL=1 BRAID_ON_KAFKA=1)
 set_tests_properties(security.librdkafka_pypi security.java security.franz_go security.kafkajs security.sasl_on_kafka security.cluster_with_faults
-  security.kerberos_with_java security.kerberos_on_kafka PROPERTIES LABELS full)
+  security.kerberos_with_java security.kerberos_on_kafka security.kafka_differential PROPERTIES LABELS full)
 add_subdirectory(conformance)

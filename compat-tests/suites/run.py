@@ -180,7 +180,7 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument("--layout", choices=("commitlog", "partition"), default="commitlog", help="Braid's storage.layout")
     parser.add_argument("--cluster", action="store_true", help="three brokers for every test; those that assume one will fail")
     parser.add_argument("--tests", default="*", help="a pattern of names, as in a shell")
-    parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test` runs")
+    parser.add_argument("--everyday", action="store_true", help="the selection that `./dev test suite` runs")
     parser.add_argument("--format", choices=("text", "json"), default="text", help="of the summary on standard output")
     parser.add_argument("--publish", action="store_true", help="record the results in braid.tsv or kafka_4_4.tsv, and in docs/reference/compatibility.md")
     parser.add_argument("--page", action="store_true", help="run nothing; only write docs/reference/compatibility.md from the tables")

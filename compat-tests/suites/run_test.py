@@ -219,8 +219,8 @@ class Command(unittest.TestCase):
                 self.main("--publish", *arguments)
 
     def test_the_other_commands_of_dev_do_not_publish(self):
-        for path in (recorded.ROOT / "compat-tests/runs/full.py", recorded.ROOT / "compat-tests/runs/test.py"):
-            self.assertNotRegex(path.read_text(), r'(compat|suites/run\.py)".*--(publish|page)')
+        for path in (recorded.ROOT / "compat-tests/runs/parts.py", recorded.ROOT / "compat-tests/runs/test.py"):
+            self.assertNotRegex(path.read_text(), "--(publish|page)")
 
     def test_quick_shows_progress_and_names_its_revision(self):
         self.main("--quick", "--format", "json")

@@ -180,6 +180,26 @@ class LintCache(PlantedTree):
             self.assertEqual(digest() == before, name == "other.h", name)
 
 
+class LintOfChanges(PlantedTree):
+    def test_every_changed_file_is_covered_and_new_checks_cover_everything(self):
+        root = pathlib.Path(self.folder.name)
+        (root / "x/tidy").mkdir(parents=True)
+        texts = {"a.cc": '#include "b.h"\n', "b.cc": '#include "b.h"\n', "b.h": '#include "inline.h"\n', "inline.h": "", "c.cc": "", ".clang-tidy": "",
+                 "x/tidy/linters.py": "", "x/tidy/exempt.txt": "old.cc\n"}
+        for name, text in texts.items():
+            (root / name).write_text(text)
+        subprocess.run("git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm first", shell=True, cwd=root, check=True)
+        self.assertIsNone(lint.changed_since(root, "0123456789ab"))
+        for name, text, expected in (("c.cc", "", set()), ("c.cc", "//", {"c.cc"}), ("new.cc", "", {"new.cc"}), ("b.h", "//", {"b.cc"}),
+                                     ("inline.h", "//", {"a.cc"}), (".clang-tidy", "#", None), ("x/tidy/linters.py", "#", set()),
+                                     ("x/tidy/linters.py", '{"clang-tidy": "99"}', None), ("x/tidy/exempt.txt", "", None)):
+            subprocess.run("git checkout -q . && git clean -qf", shell=True, cwd=root, check=True)
+            (root / name).write_text(text)
+            lint.scan.cache_clear()
+            changed = lint.changed_since(root, "HEAD")
+            self.assertEqual(changed and {path.name for path in lint.covering_sources(root, set(root.glob("*.cc")), changed)}, expected, name)
+
+
 class LintReport(unittest.TestCase):
     def test_findings_are_counted_and_progress_is_printed_once_a_minute(self):
         now = [0]

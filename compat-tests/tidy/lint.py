@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """clang-format and clang-tidy over the sources that people write (not the generated ones).
 
-usage: lint.py --build BUILD_DIR [--clang-tidy PROGRAM] [--jobs N] [--quick] [FILE ...]
+usage: lint.py --build BUILD_DIR [--clang-tidy PROGRAM] [--jobs N] [--quick] [--since COMMIT] [FILE ...]
 
 BUILD_DIR needs compile_commands.json and the generated headers. What passed once is not checked again until the file, a
 header that it includes, its flags or the configuration changes: its stamp is kept in BUILD_DIR/lint.
@@ -28,7 +28,7 @@ from source_tree import files
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 CLANG_FORMAT = "clang-format-19"
 CPU_SECONDS_PER_UNIT_MAX = 1200
-SECONDS_PER_UNIT_MAX = 5400  # at a low priority, a unit may wait until the tests have ended
+SECONDS_PER_UNIT_MAX = 5400  # it may share the processors with many tests
 HUGE_PAGES = {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864"}
 # The commands are g++'s: clang takes them but for these.
 EXTRA = ["--extra-arg=-Wno-unknown-warning-option", "--extra-arg=-Wno-error"]
@@ -51,15 +51,19 @@ def scan(path: pathlib.Path, include_dirs: tuple[pathlib.Path, ...]) -> tuple[by
     return hashlib.sha256(content).digest(), [folder / name for name in names for folder in include_dirs if (folder / name).is_file()]
 
 
-def inputs_digest(sources: list[pathlib.Path], flags: list[str]) -> str:
-    """Covers the sources, their flags and every header that they reach, besides those of the system."""
-    include_dirs = tuple(pathlib.Path(flag[2:]) for flag in flags if flag.startswith("-I"))
+def reached_files(sources: Iterable[pathlib.Path], include_dirs: tuple[pathlib.Path, ...]) -> dict[pathlib.Path, bytes]:
+    """The digests of the sources and of every header that they reach, besides those of the system."""
     digests, left = {}, list(sources)
     while left:
         if (path := left.pop()) not in digests:
             digests[path], included = scan(path, include_dirs)
             left += included
-    return hashlib.sha256(repr((sorted(digests.items()), flags)).encode()).hexdigest()
+    return digests
+
+
+def inputs_digest(sources: list[pathlib.Path], flags: list[str]) -> str:
+    include_dirs = tuple(pathlib.Path(flag[2:]) for flag in flags if flag.startswith("-I"))
+    return hashlib.sha256(repr((sorted(reached_files(sources, include_dirs).items()), flags)).encode()).hexdigest()
 
 
 def build_units(build: pathlib.Path) -> list[tuple[list[pathlib.Path], list[str]]]:
@@ -89,6 +93,28 @@ def translation_units(build: pathlib.Path, wanted: set[pathlib.Path], unified: b
             tests[tuple(flags)] = sources
         units += [(sources, flags)] if unified and sources else [([source], flags) for source in sources]
     return sorted(units, key=lambda unit: -len(unit[0]))
+
+
+def changed_since(root: pathlib.Path, commit: str) -> set[pathlib.Path] | None:
+    """None if every file needs a check, because git does not know the commit or the checks have changed."""
+    listings = [subprocess.run(["git", *words], cwd=root, capture_output=True, text=True, check=False)
+                for words in (["diff", "--name-only", "-z", commit, "--"], ["ls-files", "-z", "--others", "--exclude-standard"],
+                              ["diff", "--name-only", '-G"clang-tidy": |\\.(cc|h)$', commit, "--", "*/tidy/linters.py", "*/tidy/exempt.txt"])]
+    names = {name for listing in listings[:2] for name in listing.stdout.split("\0") if name}
+    if any(listing.returncode for listing in listings) or ".clang-tidy" in names or listings[2].stdout:
+        return None
+    return {root / name for name in names}
+
+
+def covering_sources(root: pathlib.Path, sources: set[pathlib.Path], changed: set[pathlib.Path]) -> set[pathlib.Path]:
+    """The changed sources, and for each changed header its own source, or else one that includes it."""
+    chosen = sources & {path.with_suffix(".cc") for path in changed if path.suffix in (".h", ".cc")}
+    headers = {path for path in changed if path.suffix == ".h" and path.exists()} - set(reached_files(chosen, (root,)))
+    for source in sorted(sources):
+        if headers and (included := headers & set(reached_files([source], (root,)))):
+            chosen.add(source)
+            headers -= included
+    return chosen
 
 
 def tidy_one(command, sources, flags, configuration, stamps):
@@ -126,6 +152,7 @@ def main():
     options.add_argument("--clang-tidy", help="default: the one from PyPI. Version 22 or later: earlier ones take three times as long")
     options.add_argument("--jobs", type=int, default=2)
     options.add_argument("--quick", action="store_true", help="check the sources in the build's units, with a shallower static analysis")
+    options.add_argument("--since", metavar="COMMIT", help="clang-tidy checks only the files that differ from this commit")
     options.add_argument("file", nargs="*", help="these alone (default: all)")
     given = options.parse_args()
 
@@ -139,6 +166,9 @@ def main():
     if not to_tidy:
         print("clang-tidy: no source of the project is in compile_commands.json; build first")
         return 1
+    if given.since and (changed := changed_since(ROOT, given.since)) is not None:
+        to_tidy = covering_sources(ROOT, set(to_tidy), changed)
+        units = translation_units(build, to_tidy, given.quick)
 
     well_formed, format_text = format_findings(written)
     print(format_text, end="")

@@ -4,6 +4,7 @@
 usage: linters.py ruff|mypy|eslint|tsc        The exit code is 77 if the tool cannot be installed.
 """
 
+import fcntl
 import pathlib
 import shutil
 import subprocess
@@ -38,14 +39,17 @@ def source_files(suffix: str) -> list[str]:
 def install(folder: pathlib.Path, *commands: list[str]) -> None:
     """Runs the commands unless they have already filled the folder. Exits with NOT_RUN if one fails."""
     stamp = folder / "installed"
-    if stamp.exists() and stamp.read_text() == str(commands):
-        return
-    shutil.rmtree(folder, ignore_errors=True)
-    for command in commands:
-        if shutil.which(command[0]) is None or subprocess.run(command, check=False).returncode != 0:
-            print(f"cannot install {folder.name}: {command[0]} is missing or failed")
-            sys.exit(NOT_RUN)
-    stamp.write_text(str(commands))
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    with folder.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # concurrent checks share a tool
+        if stamp.exists() and stamp.read_text() == str(commands):
+            return
+        shutil.rmtree(folder, ignore_errors=True)
+        for command in commands:
+            if shutil.which(command[0]) is None or subprocess.run(command, check=False).returncode != 0:
+                print(f"cannot install {folder.name}: {command[0]} is missing or failed")
+                sys.exit(NOT_RUN)
+        stamp.write_text(str(commands))
 
 
 def python_tool(name: str) -> str:

@@ -51,5 +51,5 @@ set(codegen ${PROJECT_SOURCE_DIR}/protocol/codegen)
 set(python ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1 ${Python3_EXECUTABLE})
 braid_script_test(codegen.generator_and_importer COMMAND ${python} -m unittest discover -t ${codegen} -s ${codegen}/tests -p "*_test.py")
 braid_script_test(codegen.coverage_page_is_current COMMAND ${python} ${codegen}/coverage.py --check)
-braid_script_test(codegen.schema_is_what_kafkas_jars_say COMMAND ${python} ${codegen}/import_from_kafka.py --check
+braid_script_test(codegen.schema_is_what_kafkas_jars_say FULL COMMAND ${python} ${codegen}/import_from_kafka.py --check
   AFTER codec_conformance.kafka)  # which fetches the jars

@@ -1,0 +1,215 @@
+"""The parts of `./dev full` and of its rotation. A part is a list of jobs with one row on the results page."""
+
+import dataclasses
+import os
+import random
+import re
+import sys
+from collections.abc import Callable
+
+import fuzz
+import lint_jobs
+import registered
+from builds import ROOT
+from jobs import Job
+from pool import LOGS
+from summaries import count_of_microbenchmarks, coverage_by_folder, last_line, last_line_with_test_counts, last_table_row, seed_and_counts
+
+RELEASE = ROOT / "build/release"
+TESTS = ROOT / "compat-tests"
+SYSTEM_PYTHON = "/usr/bin/python3"  # the interpreter that has python3-confluent-kafka
+PROGRAMS = {"BRAID_PROGRAM": str(RELEASE / "braid"), "BRAID_CLIENTS_WORK": str(RELEASE / "clients"),
+            "BRAID_FAULTY_MACHINE": str(RELEASE / "compat-tests/harness/libfaulty_machine.so")}
+PROGRAMS_OF_SCRIPTS = {"crashes/kill_test.py": {"BRAID_STORE_LOAD": str(RELEASE / "compat-tests/crashes/store_load")},
+                       "crashes/cut_test.py": {"BRAID_STORE_LOAD": str(RELEASE / "compat-tests/crashes/store_load")},
+                       "tiering/object_store_test.py": {"BRAID_UNIT_TESTS": str(RELEASE / "broker/broker_test")}}
+FUZZ_SECONDS = os.environ.get("BRAID_FUZZ_SECONDS", "600")
+SUITES = ("librdkafka", "librdkafka-848", "franz-go", "kafka-go", "node-rdkafka", "rust-rdkafka", "kafka-tools", "kafka-applications")
+# Unit tests that start no thread, so ThreadSanitizer has nothing to find in them.
+SINGLE_THREADED = re.compile(r"(wire|records|messages|recode|replication|rebalance)_test\.")
+
+
+@dataclasses.dataclass(frozen=True)
+class Part:
+    title: str
+    jobs: Callable[[], list[Job]]  # called after the preset is built
+    preset: str = "release"
+
+
+def single(job: Job) -> Part:
+    return Part(job.name, lambda: [job])
+
+
+def with_new_seeds(part: Part) -> Part:
+    return dataclasses.replace(part, jobs=lambda: [dataclasses.replace(job, repeats=True) for job in part.jobs()])
+
+
+def selected_tests(title: str, preset: str, is_wanted: Callable[[registered.Test], object]) -> Part:
+    return Part(title, lambda: registered.jobs_of(preset, is_wanted), preset)
+
+
+def registered_tests(title: str, prefix: str = "", preset: str = "release") -> Part:
+    """A test that is in several parts still runs once."""
+    return selected_tests(title, preset, lambda test: test.name.startswith(prefix))
+
+
+def random_test(title: str, program: str, tests: str) -> Part:
+    """The long version of random unit tests."""
+    return single(Job(title, [str(RELEASE / program), f"--gtest_filter={tests}"], {"BRAID_FULL": "1"}, RELEASE, summary=seed_and_counts))
+
+
+def script(title: str, path: str, *arguments: str, **environment: str) -> Part:
+    """The long version of a test that starts processes. The files that it keeps after a failure are in build/logs."""
+    variables = {"BRAID_FULL": "1", "BRAID_LOOPS": "3", "BRAID_LAYOUT": "commitlog", **PROGRAMS, **PROGRAMS_OF_SCRIPTS.get(path, {}), **environment}
+    return single(Job(title, [SYSTEM_PYTHON, "-B", str(TESTS / path), *arguments], variables, LOGS))
+
+
+def alone(title: str, path: str, *arguments: str, summary: Callable[[str], str] = last_line) -> Part:
+    return single(Job(title, [sys.executable, "-B", str(TESTS / path), *arguments], summary=summary, alone=True))
+
+
+def dev(title: str, *arguments: str, summary: Callable[[str], str] = last_line) -> Part:
+    return single(Job(title, [str(ROOT / "dev"), *arguments], summary=summary, alone=True))
+
+
+def benchmark(title: str, *arguments: str) -> Part:
+    return dev(title, "bench", *arguments, summary=last_table_row)
+
+
+def suites(title: str, *arguments: str) -> Part:
+    return single(Job(title, [str(ROOT / "dev"), "compat", *arguments], summary=last_line, alone=True, script=TESTS / "suites/run.py"))
+
+
+def fresh_root(title: str, *arguments: str) -> Part:
+    return alone(title, "installation/fresh_root_test.py", *arguments, summary=last_line_with_test_counts)
+
+
+def cluster_faults(name: str, test: str) -> Part:
+    return script(f"cluster under 100 faults, {name}", "history/cluster_faults_test.py", "-k", test)
+
+
+def simulated_clusters(title: str, command: str, count: int) -> Part:
+    first_seed = os.environ.get("BRAID_SEED") or str(random.randrange(1 << 32))
+    return single(Job(title, [str(RELEASE / "replication_simulation"), command, str(count), first_seed], summary=seed_and_counts, repeats=True))
+
+
+def conformance_jobs() -> list[Job]:
+    """They share a folder, so each runs alone."""
+    seeds = os.environ.get("BRAID_FULL_SEEDS", "").split() or map(str, random.sample(range(1 << 30), 5))
+    return [Job(f"codec conformance, seed {seed}", [sys.executable, "-B", str(TESTS / "codec_conformance/run.py"), "--seed", seed], expected_seconds=40,
+                alone=True) for seed in seeds]
+
+
+def long_fuzzing(target: str) -> Part:
+    return Part(f"fuzzing of {target}", lambda: [fuzz.fuzz_job(target, FUZZ_SECONDS, repeats=True)], "fuzz")
+
+
+FULL = {
+    "release tests": registered_tests("tests of the release build"),
+    "lint of changes": Part(lint_jobs.CHANGES_ROW, lambda: [lint_jobs.clang_on_changes()]),
+    "lint of scripts": Part("ruff, mypy, eslint and tsc", lambda: [lint_jobs.linter(name) for name in lint_jobs.LINTERS]),
+    "asan unit tests": selected_tests("unit tests under ASan and UBSan", "asan", lambda test: test.case),
+    "asan with all features": registered_tests("the soak under ASan and UBSan", "history.soak", "asan"),
+    "tsan threaded tests": selected_tests("threaded unit tests under TSan", "tsan", lambda test: test.case and not SINGLE_THREADED.match(test.name)),
+    "tsan with all features": registered_tests("the soak under TSan", "history.soak", "tsan"),
+    "fuzz corpus": Part("each fuzz target on its corpus, and for five seconds", lambda: [fuzz.fuzz_job(name, "5") for name in fuzz.TARGETS], "fuzz"),
+    "short suites": suites("the short selection of the clients' own suites", "--quick"),
+    "packages": script("this build's .deb and tarball on a clean root", "installation/fresh_root_test.py", "packages"),
+    "container image of this build": script("the Dockerfiles with this build's program", "installation/container_image_test.py", str(RELEASE / "braid")),
+    "rolling upgrade": script("rolling upgrade from 8810ecb7, under load", "history/rolling_upgrade_test.py", "UpgradeFromTheLatestRelease"),
+    "rolling upgrade from level 1": script("rolling upgrade from 8c9d365, and features in a mixed cluster", "history/rolling_upgrade_test.py",
+                                           "-k", "RollingUpgrade", "-k", "InAMixedCluster", "-k", "TieredDirectories"),
+    "security": registered_tests("TLS and SASL with every client, and on Apache Kafka", "security."),
+    "etcd snapshots": script("snapshots and compaction in a real etcd", "cluster/etcd_test.py", "-k", "snapshot"),
+    "deployment": script("Compose file, Kubernetes manifest, alerts and dashboard", "installation/deployment_test.py"),
+    "power cuts": random_test("power loss and I/O errors at every call", "storage/store_test", "*StoreCrash*:*StoreFault*"),
+    "cleaner power loss": random_test("power loss during relocation and compaction", "storage/cleaner_test", "*CleanerFaults*"),
+    "random stores": random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
+    "random queues": random_test("random operations on queues", "storage/commitlog_test", "ConsumeQueueModel*"),
+    "damage to stores": random_test("random corruption of stores", "storage/store_test", "StoreDamage*:StoreDerived*"),
+    "damage to what is inspected": random_test("inspection of corrupt stores", "storage/inspect_test", "InspectDamage*"),
+    "readers beside a lane": random_test("concurrent reads and appends", "storage/store_test", "*Stress*"),
+    "schema registry": script("the recipe for a schema registry", "clients/schema_registry_test.py"),
+    "object stores": script("the object store on versitygw, MinIO and Garage, with faults and TLS", "tiering/object_store_test.py"),
+    "client logins": script("SASL logins and session renewal of Braid's clients", "security/client_login_test.py"),
+    "Kerberos renewals": script("three brokers on Kerberos alone, with one-minute tickets", "security/kerberos_renewal_test.py"),
+    "mirror failovers": script("a mirror's first copy and promotion over failovers", "mirror/cluster_test.py"),
+    "planner and moves": random_test("plans, their time for 100,000 partitions, and moves under faults", "tools/rebalance/rebalance_test", "*"),
+    "cluster commands": script("braid cluster with interruptions and elections", "cli/cluster_test.py"),
+    "cluster commands on Kafka": script("braid cluster against Apache Kafka 4.4", "cli/cluster_test.py", BRAID_SERVER="kafka"),
+    "addresses that hang": script("a name whose first address accepts connections and hangs", "cli/addresses_test.py"),
+    "kills of the broker": script("kill -9 of the broker under producers and readers", "history/history_test.py"),
+    "kills of one loop": script("the same with one loop", "history/history_test.py", BRAID_LOOPS="1"),
+    "kills of Apache Kafka": script("the same rules with Apache Kafka", "history/kafka_test.py"),
+    "transactions under faults": script("transactions over kills and failovers", "history/transactions_test.py"),
+    "partition layout transactions": script("partition layout: transactions over kills and failovers", "history/transactions_test.py",
+                                            BRAID_LAYOUT="partition"),
+    "share groups under faults": script("share groups over kills and failovers", "history/share_groups_test.py"),
+    "partition layout share groups": script("partition layout: share groups over kills and failovers", "history/share_groups_test.py",
+                                            BRAID_LAYOUT="partition"),
+    "delayed delivery under faults": script("schedule topics and back-off over kills and failovers", "history/delayed_delivery_test.py"),
+    "directories with Kafka's tools": registered_tests("moving a partition between directories with Kafka's tools", "directories.kafka_tools"),
+    "directories with hung reads": registered_tests("a directory whose reads hang", "directories.hung_reads"),
+    "directories from a backup": registered_tests("a restored metadata directory", "directories.restore"),
+    "directories in a cluster": registered_tests("a failed, full or hung directory in a cluster", "directories.cluster"),
+    "full disks": registered_tests("the ways out of a full disk", "directories.full_disk"),
+    "authorization matrix": script("every API denied and allowed, beside Apache Kafka", "authorization/matrix_test.py"),
+    "token matrix": script("delegation tokens and Kafka's tool, beside Apache Kafka", "authorization/token_matrix_test.py"),
+    "delegation tokens": script("delegation tokens with the Java client, a mirror and a restore", "security/delegation_test.py"),
+    "client metrics of franz-go": registered_tests("the metrics that franz-go pushes", "clients.telemetry_franz_go"),
+    "client metrics tool": registered_tests("kafka-client-metrics.sh beside Apache Kafka", "clients.client_metrics_tool"),
+    "admin scale": script("admin requests for 100,000 topics", "frames/admin_scale_test.py"),
+    "fsync order": script("no acknowledgement before its fsync", "crashes/sync_order_test.py"),
+    "zero copy": script("zero-copy reads, with the limit on deleted bytes", "frames/zero_copy_test.py"),
+    "read cost": script("cost of fetch, producer restore and topic deletion", "frames/read_cost_test.py"),
+    "kills of a store": script("kill -9 of a store", "crashes/kill_test.py"),
+    "cuts of ext4": script("power loss on ext4", "crashes/cut_test.py"),
+    "partition layout power loss": random_test("partition layout: power loss at every call", "storage/layout_test", "PartitionCrash*"),
+    "partition layout kills": script("partition layout: kill -9 of the broker", "history/history_test.py", BRAID_LAYOUT="partition"),
+    "partition layout ext4": script("partition layout: power loss on ext4", "crashes/cut_test.py", BRAID_LAYOUT="partition"),
+    "tiering beside Kafka": script("validation and special offsets of tiered topics, beside Apache Kafka", "tiering/kafka_test.py"),
+    "tiered backups": registered_tests("brokers with tiered topics on older directories", "tiering.backup"),
+    "restores": script("restores from a bucket, also after an interruption", "tiering/restore_test.py"),
+    "tiered read model": random_test("reads of both tiers under faults", "broker/broker_test", "RemoteLookup.*Model*"),
+    "tiered reads": registered_tests("remote records as clients see them", "tiering.reading"),
+    "partition layout tiered reads": script("partition layout: remote records as clients see them", "tiering/reading_test.py", BRAID_LAYOUT="partition"),
+    "tiered replicas": script("tiered topics over elections and a restore of the metadata", "tiering/replication_test.py"),
+    "mirror check": script("a check against Apache Kafka", "mirror/check_test.py"),
+    "mirror": registered_tests("mirroring from Apache Kafka 4.4 and 2.8, and the way back", "mirror.from_kafka"),
+    "mirrored transactional ids": script("promotion with 100,000 transactional ids", "mirror/transactional_ids_test.py"),
+    "mirrored groups": script("promotion with 10,000 groups that are 40 ms away", "mirror/groups_test.py"),
+    "mirrored groups simulation": random_test("copying of groups under faults", "broker/broker_test", "GroupCopySimulation.*"),
+    "whole site": registered_tests("moving a whole site from Apache Kafka 4.4 under traffic", "mirror.whole_site"),
+    "outdated replicas": script("outdated replicas, and Kafka's DumpLogSegments on discarded records", "cluster/outdated_replica_test.py"),
+    "cluster faults commitlog": cluster_faults("commitlog layout", "commitlog_layout"),
+    "cluster faults partition layout": cluster_faults("partition layout", "partition_layout"),
+    "cluster faults async flush": cluster_faults("flush.mode=async", "without_fsync"),
+}
+
+ROTATION = {
+    "groups under kills": with_new_seeds(script("groups whose members and broker are killed", "frames/group_soak_test.py")),
+    "directory simulation": with_new_seeds(random_test("simulated data directories", "broker/directory_simulation_test", "*")),
+    "schedule simulation": with_new_seeds(random_test("schedule topics under faults", "broker/broker_test", "ScheduleSimulation.*")),
+    "soak": with_new_seeds(script("every feature at once, under faults for 30 minutes", "history/soak_test.py")),
+    "replication simulation": simulated_clusters("simulated clusters", "run", 10_000),
+    "tiering simulation": simulated_clusters("simulated clusters with a bucket", "run-tiered", 5000),
+    "frames": with_new_seeds(script("a million bad frames", "frames/frames_test.py", BRAID_RANDOM_FRAMES="1000000")),
+    "conformance": with_new_seeds(Part("codec conformance", conformance_jobs)),
+    "side by side": with_new_seeds(alone("the same requests to Apache Kafka", "side_by_side/run.py", "--pairs", "4", "--seeds",
+                                         os.environ.get("BRAID_FULL_MIXES", "300"))),
+    **{f"fuzz {target}": long_fuzzing(target) for target in fuzz.TARGETS},
+    **{f"suite {name}": suites(f"tests of {name} itself", name) for name in SUITES},
+    "partition layout suites": suites("partition layout: the clients' own suites", "--layout", "partition"),
+    "cluster applications": suites("exactly-once applications on three brokers, partition layout", "kafka-applications", "--cluster", "--layout", "partition"),
+    "asan tests": registered_tests("tests of the asan build", preset="asan"),
+    "tsan tests": registered_tests("tests of the tsan build", preset="tsan"),
+    "coverage": dev("coverage", "coverage", summary=coverage_by_folder),
+    "lint of all files": Part(lint_jobs.ALL_ROW, lint_jobs.clang_on_all),
+    "container image": alone("the Dockerfiles, built and run with buildah", "installation/container_image_test.py"),
+    "maintenance cost": random_test("cost of maintenance at scale", "storage/store_test", "*StoreCost*:*DoNotWaitFor*"),
+    "fresh Debian 12": fresh_root("README commands and .deb on a fresh Debian 12", "bookworm", "test"),
+    "fresh Debian 13": fresh_root("./dev serve and .deb on a fresh Debian 13", "trixie"),
+    "transaction scale": benchmark("100,000 transactional ids and a million aborted transactions", "transactions"),
+    "authorization cost": benchmark("throughput with 10,000 ACLs", "security", "--cases", "acls"),
+    "micro-benchmarks": dev("micro-benchmarks", "bench", "micro", summary=count_of_microbenchmarks),
+}
