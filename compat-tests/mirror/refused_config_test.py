@@ -48,6 +48,15 @@ class TieredCopy(MirrorCase):
         self.assertIn("config_refused", forced.stdout + forced.stderr)
         self.assert_keys_outlive_retention()
 
+    def test_the_advised_remedy_copies_all_keys_anew(self) -> None:
+        self.assertIn("delete the local topic", self.await_cause("table", "config_refused")["error"]["message"])
+        self.write_keys()
+        self.ours.call(None, "delete_topics", 5, topic_names=["table"], timeout_ms=30_000)
+        self.await_status("table", lambda row: not row["error"])
+        self.await_copy(self.theirs, self.ours, "table")
+        self.command("promote", "table")
+        self.assert_keys_outlive_retention()
+
     def test_the_change_is_applied_once_the_copy_is_no_longer_tiered(self) -> None:
         self.await_cause("table", "config_refused")
         self.assertEqual(Admin(self.mirror.port).configure(TOPIC, "table", {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}), 0)

@@ -27,7 +27,8 @@ MirrorConfigUpdate decide_config_update(const MetadataImage& image, const TopicI
   if (!can_disable) plan.configs = topic.configs;
   const std::string message = "cannot apply the source's configuration: " + refusal.message +
                               " Records are still copied, and the copy " +
-                              (can_disable ? "has unlimited retention" : "keeps its previous retention");
+                              (can_disable ? "has unlimited retention" : "keeps its previous retention") +
+                              ". Undo the change on the source, or delete the local topic to have it copied anew";
   return {std::move(plan), mirror_error(MirrorCause::kConfigRefused, message)};
 }
 
