@@ -7,6 +7,7 @@ import os
 import pathlib
 import posixpath
 import re
+import time
 from collections.abc import Iterable, Iterator
 
 from jobs import Job
@@ -14,7 +15,7 @@ from tidy.source_tree import files
 
 PROGRAM = ("CMakeLists.txt", "CMakePresets.json", "cmake/", "protocol/", "storage/", "broker/", "tools/", "packaging/")
 TEST = re.compile(r"_(test|fuzz)\.\w+$")
-TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/internals/formats/")  # unit tests read the formats' examples
+TEST_SUPPORT = re.compile(r"/(testing|mutants|fixtures)/|^docs/(internals/formats/|reference/topic_kinds)")  # with the pages that unit tests read
 READS_EVERYTHING = ("dev", "compat-tests/tidy", "compat-tests/installation", "compat-tests/runs")
 RESULTS_PAGE = "docs/internals/test_results.md"  # a run writes it
 
@@ -39,7 +40,7 @@ class Inputs:
     """A snapshot of the source tree. Paths are relative to its root."""
 
     def __init__(self, root: pathlib.Path) -> None:
-        self.root = root
+        self.root, self.taken_ns = root, time.time_ns()
         self.digests = {path: hashlib.sha256((root / path).read_bytes()).hexdigest() for path in map(str, files(root)) if path != RESULTS_PAGE}
         self.below: dict[str, set[str]] = {}
         for path in self.digests:
@@ -91,6 +92,10 @@ class Inputs:
         words = [str(job.script)] if job.script else [*job.command, *job.environment.values()]
         values = [word.split("=")[-1] for word in words if not word.startswith("PYTHONPATH=")]
         return self.program.union(*(self.of_argument(os.path.relpath(os.path.realpath(value), self.root)) for value in values if value.startswith("/")))
+
+    def is_current(self, job: Job) -> bool:
+        """False if one of the job's files was written after the snapshot, so that the job may have seen other contents."""
+        return all(file.exists() and file.stat().st_ctime_ns <= self.taken_ns for file in map(self.root.joinpath, self.of(job)))
 
     def digest(self, job: Job) -> str:
         variables = {name: value for name, value in os.environ.items() if name.startswith(("BRAID_", "GTEST_")) and name != "BRAID_TEST_JOBS"}

@@ -10,6 +10,7 @@ from outcomes import Outcome, last_lines
 from summaries import verdict_and_counts
 
 NOT_RUN = 77  # the exit code of a test that cannot run on this machine
+ALL_CASES_SKIPPED = re.compile(r"^Ran (?:0 tests .*\n\nOK|(\d+) tests? .*\n\nOK \(skipped=\1\))", re.MULTILINE)  # by unittest, which exits with 0
 CASE_START = re.compile(r"\[ RUN      ] (\S+)\n")
 
 
@@ -40,7 +41,7 @@ def outcomes_of(job: Job, status: int | None, output: str, seconds: float) -> li
         # A process can also fail outside its cases, as it does when LeakSanitizer reports at exit.
         explained = any(each.failed for each in outcomes) or (status == 0 and outputs.keys() >= job.cases.keys())
         return outcomes if explained else [*outcomes, failure]
-    if status == NOT_RUN:
+    if status == NOT_RUN or (status == 0 and ALL_CASES_SKIPPED.search(output)):
         return [Outcome(job.name, skipped=1, seconds=seconds, detail=job.summary(output))]
     return [Outcome(job.name, passed=1, seconds=seconds, detail=job.summary(output)) if status == 0 else failure]
 

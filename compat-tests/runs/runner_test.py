@@ -34,6 +34,7 @@ class InATemporaryTree(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.enterContext(mock.patch.object(pool, "LOGS", self.root / "build/logs"))
         self.enterContext(mock.patch.multiple(pool, JOBS_MIN=2, JOBS_MAX=3))
+        self.enterContext(mock.patch("runner.PACKAGE_DATABASE", self.root / "build/packages"))
         self.report, self.counts = self.enterContext(contextlib.redirect_stderr(io.StringIO())), self.enterContext(contextlib.redirect_stdout(io.StringIO()))
 
     def append(self, name, text="# changed\n"):
@@ -107,6 +108,24 @@ class Passes(InATemporaryTree):
         self.assertFalse(self.run_jobs(job)[0].reused)
         self.append("build/broken")
         self.assertEqual([self.run_jobs(job, reuse=reuse)[0].failed for reuse in (True, False, True)], [0, 1, 1])
+
+    def test_a_unit_test_that_fails_by_itself_invalidates_its_programs_pass(self):
+        whole = shell("whole", "echo '[ RUN      ] S.a'; echo '[ OK ] S.a (1 ms)'", cases={"S.a": "a"})
+        self.assertEqual([self.run_jobs(whole)[0].reused for _ in range(2)], [False, True])
+        self.run_jobs(shell("selected", "echo '[ RUN      ] S.a'; exit 1", cases={"S.a": "a"}))
+        self.assertFalse(self.run_jobs(whole)[0].reused)
+
+    def test_a_pass_is_not_kept_if_its_files_were_written_during_the_run(self):
+        self.append("broker/a.cc")
+        job = shell("a", "sleep 0.1; touch broker/a.cc", folder=self.root)  # file times are coarse
+        self.assertEqual([self.run_jobs(job)[0].reused for _ in range(2)], [False, False])
+
+    def test_a_script_with_skipped_cases_runs_again_after_an_installation_and_does_not_pass_without_a_case(self):
+        scripts = [shell(f"{count} cases", f"printf 'Ran {count} tests in 1s\n\nOK (skipped=2)'") for count in (0, 2, 3)]
+        self.assertEqual([(each.passed, each.skipped) for each in self.run_jobs(*scripts)], [(0, 1), (0, 1), (1, 0)])
+        self.assertTrue(self.run_jobs(scripts[2])[0].reused)
+        self.append("build/packages")
+        self.assertFalse(self.run_jobs(scripts[2])[0].reused)
 
 
 class Commands(InATemporaryTree):
@@ -206,6 +225,12 @@ class ThisProject(unittest.TestCase):
                 self.assertTrue(jobs)
                 if re.search(r"skipUnless\(.*FULL", script.read_text()):
                     self.assertTrue(any("BRAID_FULL" in job.environment or "BRAID_FULL=1" in job.command for job in jobs))
+
+    def test_the_pages_that_unit_tests_read_are_among_their_inputs(self):
+        tree = inputs.Inputs(builds.ROOT)
+        pages = {page for path in tree.digests if path.endswith("_test.cc") for page in re.findall(r'"/?(docs/\S+\.md)"', (tree.root / path).read_text())}
+        self.assertTrue(pages)
+        self.assertEqual(pages - tree.support, set())
 
     def test_names_and_titles_are_unique_and_every_part_has_a_job(self):
         every = (parts.FULL | parts.ROTATION).values()
