@@ -31,3 +31,16 @@ class BenchOnACluster(unittest.TestCase):
     def test_it_follows_the_handover_of_a_stopping_broker(self):
         with Cluster() as cluster:
             self.run_while(cluster, cluster.brokers[2].stop, "produce")
+
+    def test_the_site_writes_each_record_once_while_a_broker_is_killed(self) -> None:
+        with Cluster() as cluster:
+            command = [PROGRAM, "bench", "-b", cluster.bootstrap, "--site", "--partitions", "6", "--site-topics", "2", "--replication-factor", "3",
+                       "--rate", "500", "--until-input", "--steady-seconds", "3600", "--warm-up", "0.2", "--format", "json"]
+            process = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+            self.addCleanup(process.kill)
+            self.assertIn("measuring\n", process.stderr or ())
+            cluster.brokers[2].kill()
+            output, progress = process.communicate("\n", timeout=PATIENCE_SECONDS)
+        self.assertEqual(process.returncode, 0, progress)
+        result = json.loads(output)
+        self.assertEqual((result["verified"], result["reconnects"] > 0, len(result["phases"])), (True, True, 4))

@@ -1,16 +1,15 @@
-"""The README's chart: the case that favours the shared log beside the case that favours separate logs, as a static SVG."""
+"""The README's chart: write latency over time in the site workload, with the replay marked, as a static SVG."""
 
 import html
 import math
-from collections.abc import Iterator
 from typing import Any
 
 Json = dict[str, Any]
 
-CHARTED = ("durable_rate", "cold_one_rate")
+BROKER_TITLES = {"commitlog": "Braid, default", "partition": "Braid, log per partition", "kafka": "Kafka, no fsync"}
 COLOURS = {"commitlog": "#1565c0", "partition": "#c75b00", "kafka": "#5f6b7a"}
-PANEL_WIDTH, HEIGHT = 450, 350
-LEFT, RIGHT, TOP, BOTTOM = 70, 430, 70, 265  # the plot within a panel
+WIDTH, HEIGHT = 900, 350
+LEFT, RIGHT, TOP, BOTTOM = 70, 880, 70, 265  # the plot
 
 
 def number_text(value: float) -> str:
@@ -28,43 +27,38 @@ def ticks(highest: float) -> list[float]:
     return [step * i for i in range(math.ceil(highest / step) + 1)]
 
 
-def panel(metric: Json) -> Iterator[str]:
-    rows = metric["rows"]
-    scale = ticks(max(cell.get("max", 0) for row in rows for cell in row["cells"].values()) or 1)
-    slot = (RIGHT - LEFT) / len(rows)
-
-    def height(value: float) -> float:
-        return round(BOTTOM - (BOTTOM - TOP) * value / scale[-1], 1)
-
-    yield label(20, 30, metric["title"], attributes='font-size="16" font-weight="600" fill="#1b2330"')
-    yield label(20, 49, f"{metric['unit']}, {metric['better']} is better; median and range")
-    yield label((LEFT + RIGHT) / 2, BOTTOM + 37, "partitions", "middle")
-    for value in scale:
-        yield f'<path d="M{LEFT} {height(value)} H{RIGHT}" stroke="#e0e4ea"/>'
-        yield label(LEFT - 8, height(value) + 4, number_text(value), "end")
-    for i, row in enumerate(rows):
-        yield label(LEFT + slot * (i + 0.5), BOTTOM + 18, number_text(row["partitions"]), "middle")
-        bar = slot / (len(row["cells"]) + 1)
-        for j, (broker, cell) in enumerate(row["cells"].items(), start=1):
-            x = round(LEFT + slot * i + bar * j, 1)
-            if "median" in cell:
-                faded = ' opacity="0.3"' if "mark" in cell else ""
-                yield f'<path d="M{x} {BOTTOM} V{height(cell["median"])}" stroke="{COLOURS[broker]}" stroke-width="{bar - 1:.1f}"{faded}/>'
-                yield f'<path d="M{x} {height(cell["min"])} V{height(cell["max"])}" stroke="#1b2330"/>'
-            if "median" not in cell or "mark" in cell:
-                yield label(x + 4, BOTTOM + 4, cell.get("mark", "no result"), attributes=f'transform="rotate(-90 {x} {BOTTOM})"')
+def disk_text(results: Json) -> str:
+    return f"a modelled disk ({results['disk_model']})" if results.get("disk_model") else "the local disk"
 
 
 def chart_svg(results: Json) -> str:
-    width = PANEL_WIDTH * len(CHARTED)
-    metrics = {metric["id"]: metric for metric in results["metrics"]}
-    lines = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {HEIGHT}" font-family="system-ui, sans-serif" font-size="12" fill="#586374">',
-             f'<rect width="{width}" height="{HEIGHT}" rx="8" fill="#ffffff"/>']
-    for i, name in enumerate(CHARTED):
-        lines += [f'<g transform="translate({i * PANEL_WIDTH})">', *panel(metrics[name]), "</g>"]
-    for i, broker in enumerate(results["brokers"]):
-        x = 20 + 190 * i
-        lines.append(f'<rect x="{x}" y="{HEIGHT - 28}" width="12" height="12" rx="2" fill="{COLOURS[broker["id"]]}"/>')
-        lines.append(label(x + 18, HEIGHT - 18, broker["version"] if broker["id"] == "kafka" else f"Braid, {broker['id']} layout"))
-    lines.append(label(width - 20, HEIGHT - 18, f"{results['machine']['cores']} cores, shared with the load generator", "end"))
+    """Shows the first round at the lowest partition count."""
+    partitions = min(site["partitions"] for site in results["sites"])
+    sites = [site for site in results["sites"] if (site["partitions"], site["round"]) == (partitions, 1)]
+    points = [point for site in sites for point in site["timeline"]]
+    end = max(point["second"] for point in points) + 1
+    decades = max(1, math.ceil(math.log10(max(point["p99"] for point in points))))
+
+    def x(seconds: float) -> float:
+        return round(LEFT + (RIGHT - LEFT) * seconds / float(end), 1)
+
+    def y(milliseconds: float) -> float:
+        return round(BOTTOM - (BOTTOM - TOP) * math.log10(max(milliseconds, 1)) / decades, 1)
+
+    lines = [f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {HEIGHT}" font-family="system-ui, sans-serif" font-size="12" fill="#586374">',
+             f'<rect width="{WIDTH}" height="{HEIGHT}" rx="8" fill="#ffffff"/>',
+             label(20, 30, "Write latency over time: p99 in ms", attributes='font-size="16" font-weight="600" fill="#1b2330"'),
+             label(20, 49, f"{partitions:,} partitions on {disk_text(results)}. Shading marks each broker's replay of all topics."),
+             label((LEFT + RIGHT) / 2, BOTTOM + 37, "seconds", "middle"),
+             *(label(x(tick), BOTTOM + 18, number_text(tick), "middle") for tick in ticks(end) if tick <= end)]
+    for value in (10**power for power in range(decades + 1)):
+        lines += [f'<path d="M{LEFT} {y(value)} H{RIGHT}" stroke="#e0e4ea"/>', label(LEFT - 8, y(value) + 4, number_text(value), "end")]
+    for i, site in enumerate(sites):
+        colour, replay = COLOURS[site["broker"]], site["phases"][-1]
+        left, right = x(replay["begin_seconds"]), x(replay["begin_seconds"] + replay["seconds"])
+        curve = " ".join(f"{x(point['second'] + 0.5)},{y(point['p99'])}" for point in site["timeline"])
+        lines += [f'<path d="M{left} {TOP} H{right} V{BOTTOM} H{left}" fill="{colour}" opacity="0.12"/>',
+                  f'<polyline points="{curve}" fill="none" stroke="{colour}" stroke-width="2"/>',
+                  f'<rect x="{20 + 210 * i}" y="{HEIGHT - 28}" width="12" height="12" rx="2" fill="{colour}"/>',
+                  label(38 + 210 * i, HEIGHT - 18, BROKER_TITLES[site["broker"]])]
     return "\n".join([*lines, "</svg>\n"])

@@ -14,13 +14,14 @@ import unittest
 from xml.etree import ElementTree
 
 from harness.broker import PATIENCE_SECONDS, PROGRAM, Broker, eventually, run
-from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT, SUMMARY, speedup_text, summary_table
+from publish import BEGIN, CHART, COSTS, END, PAGE, ROOT, SITE_MARKERS, SUMMARY, speedup_text, summary_table
 
 TINY = ("--seconds", "0.02", "--bytes", "4MiB", "--override", "commitlog.tail.bytes=1048576")
 
 
 # They need a block device, which a container's overlay does not show.
-DEVICE_METRICS = {"cold_one_disk_reads", "cold_all_disk_reads", "replay_disk_reads", "relocated_disk_reads", "like_disk_reads"}
+DEVICE_METRICS = {"cold_one_disk_reads", "cold_all_disk_reads", "replay_disk_reads", "relocated_disk_reads", "like_disk_reads",
+                  "site_write_amplification", "site_disk_reads", "site_disk_writes", "lagging_operations", "cold_topic_disk_reads"}
 
 
 def has_block_device(directory):
@@ -82,7 +83,7 @@ class Runs(CompareTest):
     def test_every_case_measures_both_layouts_and_can_be_published(self):
         ended, results = self.compare("--partitions", "70", "--lifecycle-partitions", "1", "--rounds", "1", "--bytes", "6MiB")
         self.assertTrue(results["complete"])
-        self.assertEqual(len({metric["case"] for metric in results["metrics"]}), 15)
+        self.assertEqual(len({metric["case"] for metric in results["metrics"]}), 14)
         for metric in results["metrics"]:
             self.assertIn(metric["title"], ended.stdout)
             if metric["id"] in DEVICE_METRICS and not has_block_device(self.directory):
@@ -92,11 +93,11 @@ class Runs(CompareTest):
                 self.assertEqual(metric["rows"][0]["versus"]["partition"], {"winner": None, "factor": None, "text": "too small", "mark": "too small"})
                 self.assertRegex(metric["minimum_size"], r"\d+ MiB")
         self.assertIn("commitlog, 70 partitions, cold-one: too small: 5.49 batches per partition, and the minimum is 64", results["marks"])
-        self.assertTrue(ended.stdout.startswith("Recommendation\n"))
+        self.assertRegex(ended.stdout, r"\nRecommendation\n(  .*\n|\n)+\Z")
         said = {statement["topic"]: statement["text"] for statement in results["recommendation"]["statements"]}
         self.assertNotIn("replay", " ".join(said.values()))
         self.assertIn("Verdict: commitlog against partition", ended.stdout)
-        self.assertIn("[15/15", ended.stderr)
+        self.assertIn("[14/14", ended.stderr)
 
         fsyncs = medians(results, "fsyncs_per_commit", 16)
         self.assertLess(fsyncs["commitlog"], fsyncs["partition"])
@@ -117,14 +118,12 @@ class Runs(CompareTest):
         self.assertTrue(all(min(each["after"].values()) > 0 for each in results["conditions"]["rounds"]))
         if results["machine"]["file_system"] == "ext4":
             self.assertGreater(min(medians(results, "cold_all_read_amplification", 70).values()), 0.9)
-            lagging = medians(results, "lagging_disk_reads", 70)
-            self.assertLess(lagging["commitlog"], lagging["partition"] + 0.9, "async writes stay in the page cache, unless blocks are being zeroed")
 
         page, readme = self.directory / PAGE, self.directory / "README.md"
         page.parent.mkdir(parents=True)
         (self.directory / CHART).parent.mkdir()
         readme.write_text((ROOT / "README.md").read_text())
-        page.write_text(f"above\n{BEGIN}outdated\n{END}below\n")
+        page.write_text(f"above\n{''.join(SITE_MARKERS)}{BEGIN}outdated\n{END}below\n")
         before = page.read_text(), readme.read_text()
         for arguments, status in (([], 0), (["--no-publish"], 0), (["--publish", "--no-kafka"], 2)):
             self.assertEqual(self.dev_compare(*arguments), status)
@@ -150,7 +149,7 @@ class Runs(CompareTest):
         self.assertIn(summary_table(results), readme.read_text())
         self.assertEqual(readme.read_text().count("| bulk writes |"), 1)
         self.assertNotIn("outdated", page.read_text())
-        self.assertIn("Durable writes", ElementTree.parse(self.directory / CHART).getroot().itertext())
+        self.assertIn("Write latency over time: p99 in ms", ElementTree.parse(self.directory / CHART).getroot().itertext())
 
     def test_workload_options_replace_the_standard_cases(self):
         data = self.directory / "data"
@@ -187,7 +186,7 @@ class Runs(CompareTest):
         verdicts = {metric["id"]: metric["rows"][0]["versus"]["partition"] for metric in results["metrics"]}
         self.assertEqual((verdicts["durable_rate"]["mark"], verdicts["fsyncs_per_ack"]["winner"]), ("busy machine", "commitlog"))
         self.assertEqual((results["recommendation"]["layout"], results["recommendation"]["busy"]), ("commitlog", True))
-        self.assertTrue(ended.stdout.startswith("Recommendation\n  The machine was busy, so stop other programs"), ended.stdout)
+        self.assertIn("\nRecommendation\n  The machine was busy, so stop other programs", ended.stdout)
         self.assertRegex(ended.stdout, "No winner: .*busy machine: other programs used")
         self.assertRegex(ended.stderr, r"\[ 0/1 .*The machine was busy at the start")
 
@@ -322,7 +321,8 @@ class BadInput(CompareTest):
     def test_bad_options(self):
         for words in ("--partitions 1,0", "--cases fast", "--rounds 0", "--kafka-override a=b", "--topic-config flush.messages=1",
                       "--simulate-disk tape", "--simulate-disk hdd --kafka-home .", "--topics a", "--cases like-disk", "--like nowhere",
-                      "--like 127.0.0.1:1 --partitions 3", "--like 127.0.0.1:1 --durable", "--topics ( --like 127.0.0.1:1"):
+                      "--like 127.0.0.1:1 --partitions 3", "--like 127.0.0.1:1 --durable", "--topics ( --like 127.0.0.1:1",
+                      "--brokers kafka", "--brokers other", "--site-rate 0", "--disk-model slow --simulate-disk hdd"):
             with self.subTest(words):
                 self.assert_refused(2, words.split()[0], *words.split())
 

@@ -14,8 +14,8 @@ class KafkaColumn(CompareTest):
         self.assertIn("Verdict: partition against kafka", ended.stdout)
         missing = {metric["id"] for metric in results["metrics"] for row in metric["rows"] if "median" not in row["cells"]["kafka"]}
         self.assertEqual(missing - DEVICE_METRICS, {"fsyncs_per_ack", "defaults_fsyncs", "fsyncs_per_commit", "replay_fsyncs"})
-        self.assertEqual([(each["load"], each["steady"]) for each in results["jvm_warm_ups"]], [("records", False), ("transactions", False)],
-                         "one JVM serves both partition counts")
+        self.assertEqual([(each["load"], each["steady"]) for each in results["jvm_warm_ups"]], [("records", False)] * 3 + [("transactions", False)],
+                         "each turn of the site has its own JVM, and one more serves both partition counts")
         self.assertIn("had not levelled off", results["warnings"][0])
         self.assertTrue(all("implementation" in row for metric in results["metrics"] for row in metric["rows"]))
         self.assertGreaterEqual(int(results["brokers"][2]["settings"]["num.io.threads"]), 16)

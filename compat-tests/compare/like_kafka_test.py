@@ -86,7 +86,7 @@ class FromKafka(LikeTest):
         self.assertLess(topics["profiles"]["records_per_batch"], 20, "the sample has batches that compaction thinned out")
         self.assertEqual(topics["profiles"]["configs"]["cleanup.policy"], "compact")
 
-        self.assertEqual((results["failures"], len({metric["case"] for metric in results["metrics"]})), ([], 5))
+        self.assertEqual((results["failures"], len({metric["case"] for metric in results["metrics"]})), ([], 6))
         index = medians(results, "like_index_size", 28)
         self.assertGreater(index["commitlog"], 50 * index["partition"])
 

@@ -13,7 +13,7 @@ from harness.schema_client import call
 from harness.secure_broker import AUTHORIZER, PASSWORD, PLAIN_MODULE, TRUST, SecureBroker
 from harness.wire import Client
 
-CASES = ("like-durable", "like-async", "like-read", "like-disk")  # like_kafka_test.py also has like-retention, which waits for the cleaner
+CASES = ("site", "like-durable", "like-async", "like-read", "like-disk")  # like_kafka_test.py also has like-retention, which waits for the cleaner
 SECRET = b"hush-payload"
 
 

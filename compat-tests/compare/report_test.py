@@ -60,6 +60,15 @@ class Report(CompareTest):
         overflowing = "return [...document.querySelectorAll('html, .scroll')].filter((node) => node.scrollWidth > node.clientWidth).length"
         self.assertEqual(browser.execute_script(overflowing), 0, "at 390 px, neither the page nor a table scrolls sideways")
 
+    def test_the_advice_is_followed_by_the_write_latency_over_time(self) -> None:
+        _, results = self.compare("--cases", "site", "--partitions", "2", "--disk-model", MARKUP)
+        browser = self.open_report()
+        self.assertEqual(browser.get_log("browser"), [])
+        drawn = "return Chart.getChart(document.querySelector('#recommendation + #site canvas')).data.datasets.map((set) => set.data.map(({y}) => y))"
+        self.assertEqual(browser.execute_script(drawn), [[point["p99"] for point in site["timeline"]] for site in results["sites"]])
+        self.assertEqual(browser.execute_script("return document.querySelectorAll('#site-phases tbody tr').length"), 8)
+        self.assertIn(MARKUP, browser.execute_script("return document.getElementById('simulation').textContent"))
+
     def test_a_long_topic_name_breaks_no_column_heading(self):
         with Broker() as source:
             fill(source.port, "x" * 200, [1], record_batch())

@@ -45,7 +45,7 @@ ORDER = {
                "tiering/read", "tiering/service", "tiering/admin",
                "api", "api/data", "api/configs", "api/topics", "api/groups", "api/share", "api/transactions", "api/replicas", "api/security", "api/cluster",
                "api/group_reports", "net", "http", "http/explorer", ""],
-    "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/report", "bench/compare",
+    "tools": ["bench/host", "bench/client", "bench/workload", "bench/sample", "bench/site", "bench/report", "bench/compare",
               "rebalance/plan", "rebalance/execution", "rebalance/requests", "cli", "main"],
     "storage": ["limits", "errors", "env", "", "segment", "consumequeue", "index", "commitlog/format", "commitlog/state", "commitlog/write",
                 "commitlog/read", "commitlog/recovery", "commitlog/open_shard", "commitlog/maintenance", "commitlog", "partition", "layout",

@@ -30,9 +30,12 @@ int run_bench(const BenchCommand& command) {
   if (!command.usage_error.empty()) return fail_bench_command("bench", command.usage_error, kExitUsage);
   client::catch_interrupts();
   bench::tune_load_generator();
-  const auto result = bench::run_benchmark(command.options, print_bench_message);
-  if (result.has_error()) return fail_bench_command("bench", result.error().message);
-  return print(command.json ? benchmark_json(command.options, *result) : benchmark_text(command.options, *result));
+  const auto finish = [&](const auto& result) {
+    if (result.has_error()) return fail_bench_command("bench", result.error().message);
+    return print(command.json ? benchmark_json(command.options, *result) : benchmark_text(command.options, *result));
+  };
+  if (command.runs_site) return finish(bench::run_site_benchmark(command.options, command.site, print_bench_message));
+  return finish(bench::run_benchmark(command.options, print_bench_message));
 }
 
 int run_compare(const CompareCommand& command) {

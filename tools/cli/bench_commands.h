@@ -10,6 +10,8 @@ struct BenchCommand {
   bench::BenchOptions options = {};
   bool json = false;
   std::string usage_error = {};  // options that contradict each other
+  bool runs_site = false;
+  bench::SiteOptions site = {};
 };
 
 /// `braid compare` as it was typed.

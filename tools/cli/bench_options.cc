@@ -17,6 +17,8 @@ namespace braid::broker {
 namespace {
 
 constexpr const char* kWorkloadGroup = "Workload";
+constexpr const char* kSiteGroup = "Site";
+constexpr double kSiteRateMax = 1e7;
 constexpr double kBenchPartitionsMax = 100'000;
 constexpr double kBenchSecondsMax = 7 * 24 * 3600;
 
@@ -110,6 +112,85 @@ void add_workload_options(CLI::App& command, bench::Workload& workload) {
       ->default_str("");
 }
 
+void add_site_options(CLI::App& command, bench::SiteOptions& site) {
+  add_number(command, "--site-topics", site.topics, 1, 10'000, "topics that share the partitions");
+  add_number(command, "--steady-seconds", site.steady_seconds, 0.001, bench::kSitePhaseSecondsMax,
+             "length of the steady phase; --seconds also sets it");
+  add_number(command, "--read-seconds", site.read_seconds, 0.001, bench::kSitePhaseSecondsMax,
+             "a read ends with the first response after this time");
+}
+
+void add_bench_site_options(CLI::App& parser, BenchCommand& command) {
+  bench::SiteOptions& site = command.site;
+  parser.option_defaults()->group(kSiteGroup);
+  parser.add_flag("--site", command.runs_site,
+                  "write 8,000 keyed records/s to 120 partitions, and read old ones meanwhile");
+  add_site_options(parser, site);
+  parser.add_flag("--steady-only", site.steady_only, "leave out the read phases");
+  parser.add_flag("--until-input", site.until_input, "end the steady phase at a line or the end of standard input");
+  parser
+      .add_option("--data", site.data_directory,
+                  "a local broker's data directory, for disk counters and to evict it from the page cache")
+      ->type_name("DIR")
+      ->check(CLI::Validator(CLI::ExistingDirectory).description(""));
+  add_number(parser, "--pid", site.process, 1, INT32_MAX,
+             "that broker's process, to evict the pages that it has mapped")
+      ->default_str("")
+      ->needs("--data");
+}
+
+void add_compare_site_options(CLI::App& parser, bench::CompareOptions& options) {
+  parser.add_option("--brokers", options.brokers, "measure only these, separated by commas")
+      ->delimiter(',')
+      ->check(CLI::IsMember(std::vector<std::string>(bench::kColumnNames.begin(), bench::kColumnNames.end())));
+  parser
+      .add_option("--disk-model", options.disk_model, "report that --data is on a modelled disk with this description")
+      ->excludes("--simulate-disk");
+  parser.option_defaults()->group(kSiteGroup);
+  add_number(parser, "--site-rate", options.site.records_per_second, 1, kSiteRateMax, "records per second");
+  add_site_options(parser, options.site);
+}
+
+/// Without --steady-seconds, --seconds applies to the site too.
+void apply_seconds_to_site(const CLI::App& parser, const bench::Quota& quota, bench::SiteOptions& site) {
+  if (parser.count("--steady-seconds") == 0 && parser.count("--seconds") > 0)
+    site.steady_seconds = std::min(quota.seconds, bench::kSitePhaseSecondsMax);
+}
+
+/// Returns a usage error or nothing.
+std::string finish_bench_site(const CLI::App& parser, BenchCommand& command) {
+  for (const CLI::Option* const option : parser.get_options()) {
+    if (option->count() == 0) continue;
+    const std::string name = option->get_name();
+    if (!command.runs_site && option->get_group() == kSiteGroup) return name + " needs --site";
+    const bool shapes_load = option->get_group() == kWorkloadGroup || name == "--bytes";
+    if (command.runs_site && shapes_load && name != "--rate" && name != "--durable")
+      return name + " cannot be combined with --site";
+  }
+  if (!command.runs_site) return {};
+  bench::BenchOptions& options = command.options;
+  bench::SiteOptions& site = command.site;
+  if (parser.count("--partitions") == 0) options.topic.partitions = bench::kSitePartitions;
+  if (parser.count("--rate") > 0) site.records_per_second = options.workload.produce.records_per_second;
+  apply_seconds_to_site(parser, options.quota, site);
+  site.warm_up_seconds = options.warm_up_seconds;
+  site.timeout_seconds = options.timeout_seconds;
+  site.verify = options.workload.consume.verify;
+  site.is_compacted = bench::enables_compaction(options.topic.configs);
+  return {};
+}
+
+void finish_compare_site(const CLI::App& parser, bench::CompareOptions& options) {
+  constexpr double kQuickSteadySeconds = 15;
+  constexpr double kQuickReadSeconds = 3;
+  for (std::string& name : options.cases)
+    if (std::ranges::count(bench::kSiteAliases, name) > 0) name = bench::kSiteCase;
+  if (options.quick && parser.count("--steady-seconds") == 0) options.site.steady_seconds = kQuickSteadySeconds;
+  if (options.quick && parser.count("--read-seconds") == 0) options.site.read_seconds = kQuickReadSeconds;
+  apply_seconds_to_site(parser, options.quota, options.site);
+  if (parser.count("--rounds") > 0) options.site_rounds = options.rounds;
+}
+
 /// Shrinks the default request so that it holds at most 10 ms of the schedule, or one record.
 void fit_requests_to_rate(const CLI::App& command, bench::ProduceShape& shape) {
   constexpr double kRequestsPerSecondMin = 100;
@@ -148,10 +229,10 @@ std::string finish_bench(const CLI::App& command, bench::BenchOptions& options) 
 std::string check_sample_cases(const bench::CompareOptions& options) {
   const bool samples = !options.like.bootstrap_servers.empty();
   for (const std::string& name : options.cases) {
-    if (name.starts_with(bench::kSampleCasePrefix) == samples) continue;
+    if (name == bench::kSiteCase || name.starts_with(bench::kSampleCasePrefix) == samples) continue;
     if (!samples) return "--cases " + name + " needs --like";
     return name == bench::kCustomCase ? "--like replays the sampled batches, so it takes no workload option"
-                                      : "--like runs only the cases like-*, not " + name;
+                                      : "--like runs only the cases site and like-*, not " + name;
   }
   return {};
 }
@@ -159,6 +240,10 @@ std::string check_sample_cases(const bench::CompareOptions& options) {
 /// Returns a usage error or nothing.
 std::string finish_compare(const CLI::App& command, bench::CompareOptions& options) {
   constexpr double kSlowDiskSeconds = 4;  // enough for the minimum number of requests at 150 IOPS
+  finish_compare_site(command, options);
+  for (std::size_t column = bench::kKafkaColumn; column < bench::kColumnNames.size(); ++column)
+    if (options.kafka_home.empty() && std::ranges::count(options.brokers, bench::kColumnNames[column]) > 0)
+      return fmt::format("--brokers {} needs --kafka-home", bench::kColumnNames[column]);
   options.has_given_seconds = command.count("--seconds") > 0;
   if (command.count("--log-bytes") == 0 && command.count("--bytes") > 0) options.log_bytes = options.quota.bytes;
   const auto is_given_workload = [](const CLI::Option* option) {
@@ -242,9 +327,13 @@ CLI::App* add_bench_command(CLI::App& app, BenchCommand& command) {
   parser.add_flag("--pause", options.pause, "in consume mode, wait for Enter before and after each read");
   add_run_options(parser, options.quota, options.timeout_seconds, command.json);
   add_workload_options(parser, options.workload);
-  parser.callback([&parser, &command] { command.usage_error = finish_bench(parser, command.options); });
+  add_bench_site_options(parser, command);
+  parser.callback([&parser, &command] {
+    command.usage_error = finish_bench_site(parser, command);
+    if (command.usage_error.empty()) command.usage_error = finish_bench(parser, command.options);
+  });
   parser.footer(
-      "Creates one topic named braid-bench-*, touches no other, and deletes it at the end.\n"
+      "Creates topics named braid-bench-*, touches no others, and deletes them at the end.\n"
       "Latency mode defaults to 2,000 single records per second on one connection.\n"
       "\nExamples:\n"
       "  braid bench -b localhost:9092 --partitions 128 --compression zstd\n"
@@ -268,7 +357,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   add_directory("--out", options.out, "where to write report.html and results.json");
   add_directory("--data", options.data, "a directory on the disk to measure; default: --out");
   add_number(parser, "--partitions", options.partitions, 1, kBenchPartitionsMax,
-             "partition counts, separated by commas; default: from 1 to 1,024, depending on the case")
+             "partition counts, separated by commas; default: from 1 to 2,400, depending on the case")
       ->default_str("")
       ->delimiter(',');
   add_number(parser, "--lifecycle-partitions", options.lifecycle_partitions, 1, kBenchPartitionsMax,
@@ -277,7 +366,8 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   parser.add_option("--cases", options.cases, "run only these, separated by commas")
       ->delimiter(',')
       ->check(CLI::IsMember(bench::case_names()));
-  add_number(parser, "--rounds", options.rounds, 1, 100, "measurements per case and broker");
+  add_number(parser, "--rounds", options.rounds, 1, 100,
+             "measurements per case and broker; the site has one unless this is given");
   add_run_options(parser, options.quota, options.timeout_seconds, command.json);
   add_byte_size(parser, "--log-bytes", options.log_bytes, 1024 * bench::kMiB * bench::kMiB,
                 "size of the log of the read cases; default: --bytes if given, otherwise 0.5 to 2 GiB")
@@ -295,6 +385,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
   add_settings(parser, "--override", options.overrides, "set a key of both Braid brokers");
   add_settings(parser, "--topic-config", options.topic_configs, "set a key of the measured topics");
   CLI::Option* const simulated = add_simulated_disk(parser, options.simulated_disk);
+  add_compare_site_options(parser, options);
   add_source_options(parser, options.like);
   parser.option_defaults()->group("Apache Kafka");
   CLI::Option* const kafka =

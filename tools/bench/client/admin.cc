@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/messages/22_init_producer_id.h"
 #include "tools/bench/client/limits.h"
 
 namespace braid::bench {
@@ -26,6 +27,25 @@ Outcome<std::int16_t> Admin::version_of(ApiKey key, const Deadline& deadline) {
 
 Outcome<> Admin::refresh_leaders(Topic& topic, const Deadline& deadline) {
   return cluster_.retry(deadline, [&] { return find_leaders(topic, deadline); });
+}
+
+Outcome<> Admin::refresh_cluster_leaders(std::span<Topic> topics, const Deadline& deadline) {
+  if (!is_cluster()) return {};
+  for (Topic& topic : topics) {
+    TRY_DO(refresh_leaders(topic, deadline));
+  }
+  return {};
+}
+
+Outcome<ProducerIdentity> Admin::new_producer(const Deadline& deadline) {
+  const protocol::InitProducerIdRequest request{.transactional_id = std::nullopt,
+                                                .transaction_timeout_ms = kRequestTimeoutMs};
+  return cluster_.retry(deadline, [&]() -> Outcome<ProducerIdentity> {
+    TRY(client::Connection* const broker, cluster_.any_broker(deadline));
+    TRY(const auto response, broker->call<protocol::InitProducerIdResponse>(request, deadline));
+    TRY_DO(client::require_no_error("get a producer id", response.error_code));
+    return ProducerIdentity{response.producer_id.value, response.producer_epoch};
+  });
 }
 
 Outcome<> Admin::await_transaction_log(const Deadline& deadline) {

@@ -22,6 +22,11 @@ struct NewTopic {
   std::int16_t replication_factor = 1;
 };
 
+struct ProducerIdentity {
+  std::int64_t id = -1;
+  std::int16_t epoch = -1;
+};
+
 /// Manages the topics of a benchmark on any Kafka-compatible cluster. The object stays valid when a broker restarts.
 class Admin {
  public:
@@ -45,6 +50,10 @@ class Admin {
 
   /// Waits until every partition has a leader, and updates the topic. The leaders may already be out of date again.
   Outcome<> refresh_leaders(Topic& topic, const Deadline& deadline);
+  /// The same for several topics. It does nothing with a single broker.
+  Outcome<> refresh_cluster_leaders(std::span<Topic> topics, const Deadline& deadline);
+  /// Registers an idempotent producer.
+  Outcome<ProducerIdentity> new_producer(const Deadline& deadline);
   /// Makes the cluster create its transaction log, and waits for that.
   Outcome<> await_transaction_log(const Deadline& deadline);
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "tools/bench/client/fetcher.h"
 #include "tools/bench/client/ledger.h"
 #include "tools/bench/client/load.h"
 #include "tools/bench/client/producers.h"
@@ -47,19 +48,19 @@ class Consumers {
   bool reads(std::int32_t partition) const {
     return topic_.has_partition(partition) && shape_.only_partition.value_or(partition) == partition;
   }
-  Outcome<> take_batches(std::int32_t partition, ByteView records, double now);
+  Outcome<> take_batch(std::int32_t partition, const protocol::RecordBatch& batch, double now);
 
   const Topic& topic_;
   const ConsumeShape shape_;
   const Ledger& written_;
   EndToEnd* const end_to_end_;
   Ledger read_;
-  Offsets positions_;
-  std::uint64_t records_seen_ = 0;  // including those of unacknowledged batches
+  std::vector<FetchCursor> cursors_;  // by partition
+  std::uint64_t records_seen_ = 0;    // including those of unacknowledged batches
   std::uint64_t unacknowledged_seen_ = 0;
-  protocol::Arena arena_;
   std::vector<std::unique_ptr<Consumer>> consumers_;
   double begin_ = kNever;
+  bool was_reset_ = false;
   Transfer transfer_;
 };
 

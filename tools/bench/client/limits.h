@@ -28,4 +28,13 @@ inline constexpr std::int32_t kPartitionsPerRequestMax = 5000;
 /// Batches that were acknowledged but not yet consumed, when end-to-end latency is measured. Each takes 64 bytes.
 inline constexpr std::size_t kUnmatchedBatchesMax = 4'000'000;
 
+/// A broker recognises a resent batch only among a producer's last five.
+inline constexpr std::size_t kIdempotentInFlightMax = 5;
+/// This keeps the site's batches below the default max.message.bytes.
+inline constexpr std::size_t kSiteBatchRecordsMax = 900;
+/// The site's unacknowledged records, of about 32 bytes each. Later ones keep their due times, but are not queued yet.
+inline constexpr std::size_t kSiteArrivalsMax = 4'000'000;
+/// The site keeps a histogram of 19 KB for each second of a phase.
+inline constexpr double kSitePhaseSecondsMax = 3600;
+
 }  // namespace braid::bench

@@ -173,4 +173,16 @@ Outcome<> Load::handle_events() {
   return {};
 }
 
+Outcome<> retry_in_cluster(bool retries, std::uint64_t& reconnects, const std::function<Outcome<>(Load&)>& session) {
+  constexpr double kRetryPauseSeconds = 0.02;
+  for (std::string cause;; wait_for_events(-1, 0, kRetryPauseSeconds)) {
+    Load load(retries ? kRequestTimeoutMs / kMillisecondsPerSecond : kNever);
+    const Outcome<> outcome = session(load);
+    if (outcome.has_value()) return {};
+    if (!retries || !outcome.error().retriable) return Failure{outcome.error().message + cause};
+    cause = " (after reconnecting because of: " + outcome.error().message + ")";
+    ++reconnects;
+  }
+}
+
 }  // namespace braid::bench

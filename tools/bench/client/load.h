@@ -54,4 +54,8 @@ class Load {
   std::vector<std::unique_ptr<Connection>> connections_;
 };
 
+/// Calls `session` with a new Load. With `retries`, it repeats that after the errors of a failover, and counts them.
+/// The session must have a deadline.
+Outcome<> retry_in_cluster(bool retries, std::uint64_t& reconnects, const std::function<Outcome<>(Load&)>& session);
+
 }  // namespace braid::bench

@@ -7,6 +7,7 @@
 #include "tools/bench/compare/minimum_size.h"
 #include "tools/bench/compare/read_cases.h"
 #include "tools/bench/compare/sample_cases.h"
+#include "tools/bench/compare/site_case.h"
 #include "tools/bench/compare/throughput_cases.h"
 #include "tools/bench/compare/transaction_case.h"
 
@@ -19,9 +20,17 @@ constexpr std::int32_t kDozens = 48;
 /// Where the partition count is not the case's choice, Case::quick says only whether a quick run has the case.
 constexpr Case::Counts kAlsoQuick = {kDozens};
 
-// With one partition, both layouts read one sequential file. With 10,000, no case but the first two reaches its minimum
-// size in reasonable time.
+// With one partition, both layouts read one sequential file. With 10,000, no case but create and durable reaches its
+// minimum size in reasonable time.
 constexpr Case kCases[] = {
+    {.name = kSiteCase,
+     .measure = measure_site,
+     .minimum = kSiteMinimum,
+     .full = {kSitePartitions, 2400},
+     .standard = {kSitePartitions, 2400},
+     .quick = {kSitePartitions},
+     .stage = Stage::Kind::kSite,
+     .stops_broker = true},
     {.name = "create",
      .measure = measure_creation,
      .full = {1, kDozens, 1024, 10'000},
@@ -64,14 +73,6 @@ constexpr Case kCases[] = {
      .standard = {1, kDozens, 1024},
      .quick = {1, kDozens},
      .writes_each_round = true},
-    {.name = "lagging",
-     .prepare = use_shared_log,
-     .measure = measure_lagging,
-     .minimum = kReadMinimum,
-     .full = {kDozens},
-     .standard = {kDozens},
-     .repeats = false,
-     .reads_log = true},
     {.name = "warm",
      .prepare = prepare_warm,
      .measure = measure_warm,
@@ -86,7 +87,6 @@ constexpr Case kCases[] = {
      .minimum = kSingleReadMinimum,
      .full = {kDozens, 1024},
      .standard = {kDozens},
-     .quick = {kDozens},
      .source = ReadSource::kDisk,
      .reads_log = true},
     {.name = "cold-all",
@@ -94,14 +94,6 @@ constexpr Case kCases[] = {
      .measure = measure_cold_all,
      .minimum = kReadMinimum,
      .full = {kDozens, 1024},
-     .standard = {kDozens},
-     .source = ReadSource::kDisk,
-     .reads_log = true},
-    {.name = "replay",
-     .prepare = prepare_replay,
-     .measure = measure_replay,
-     .minimum = kReplayMinimum,
-     .full = {kDozens},
      .standard = {kDozens},
      .source = ReadSource::kDisk,
      .reads_log = true},
@@ -173,7 +165,8 @@ constexpr Case kCases[] = {
 };
 
 bool is_selected(const CompareOptions& options, const Case& experiment) {
-  if (experiment.name.starts_with(kSampleCasePrefix) != (options.sample != nullptr)) return false;
+  if (experiment.name != kSiteCase && experiment.name.starts_with(kSampleCasePrefix) != (options.sample != nullptr))
+    return false;
   if (experiment.name == "like-retention" && options.sample->topics_that_expire_first().empty()) return false;
   if (!options.cases.empty()) return std::ranges::count(options.cases, experiment.name) > 0;
   return experiment.name != kCustomCase && (!options.quick || experiment.quick.front() != 0);
@@ -201,12 +194,14 @@ int rank_of(const Stage& stage) {
   switch (stage.kind) {
     case kLifecycle:
       return 0;
+    case Stage::Kind::kSite:
+      return 1;
     case Stage::Kind::kThroughput:
-      return stage.is_huge() ? 3 : 1;
+      return stage.is_huge() ? 4 : 2;
     case Stage::Kind::kTransactions:
-      return 2;
+      return 3;
     case kStop:
-      return 4;
+      return 5;
   }
   return 0;
 }
@@ -216,7 +211,12 @@ int rank_of(const Stage& stage) {
 std::vector<std::string> case_names() {
   std::vector<std::string> names;
   for (const Case& each : kCases) names.emplace_back(each.name);
+  names.insert(names.end(), kSiteAliases.begin(), kSiteAliases.end());
   return names;
+}
+
+bool takes_part(const CompareOptions& options, std::size_t column) {
+  return options.brokers.empty() || std::ranges::count(options.brokers, kColumnNames[column]) > 0;
 }
 
 std::vector<Case> cases_of(const CompareOptions& options, const Stage& stage) {
@@ -247,6 +247,7 @@ bool bulk_fills_log(const CompareOptions& options, const Stage& stage) {
 }
 
 int rounds_of(const CompareOptions& options, const Case& experiment, const Stage& stage) {
+  if (experiment.name == kSiteCase) return options.site_rounds;
   const bool deletes_huge_topic = experiment.measure == measure_creation && stage.is_huge();
   return experiment.repeats && !deletes_huge_topic ? options.rounds : 1;
 }

@@ -31,10 +31,15 @@ struct Case {
   bool stops_broker = false;
 };
 
-/// The cases of --like, and only they, begin with this.
+/// The cases that need --like begin with this. The site runs both with and without it.
 inline constexpr std::string_view kSampleCasePrefix = "like-";
 
+/// Names that --cases also accepts for the site, which has these measurements as phases.
+inline constexpr std::array<std::string_view, 2> kSiteAliases = {"lagging", "replay"};
+
 std::vector<std::string> case_names();
+/// Whether the broker of a column is measured.
+bool takes_part(const CompareOptions& options, std::size_t column);
 /// The selected cases of a stage, in the order in which they must run.
 std::vector<Case> cases_of(const CompareOptions& options, const Stage& stage);
 /// The stages that have cases. Those that need a warm JVM are adjacent, and a time limit cuts off the slowest of them.

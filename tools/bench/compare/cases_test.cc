@@ -28,6 +28,13 @@ TEST(Cases, AQuickRunHasFewerOfTheFullRunsCells) {
   EXPECT_TRUE(std::ranges::includes(full, standard));
 }
 
+TEST(Cases, TheSiteRunsAtTwoPartitionCountsAndInAQuickRun) {
+  EXPECT_EQ(cells_of({.cases = {"site"}}), (decltype(cells_of({})){{"site", 120}, {"site", 2400}}));
+  EXPECT_TRUE(cells_of({.quick = true}).contains({"site", 120}));
+  EXPECT_EQ(site_partition_counts(7, 3), (std::vector{3, 2, 2}));
+  EXPECT_EQ(site_partition_counts(2, 20), (std::vector{1, 1}));
+}
+
 TEST(Cases, BulkWritesFillTheLogOnlyIfItIsReadAndHasRoomForThem) {
   constexpr Stage kStage{.partitions = 48};
   EXPECT_TRUE(bulk_fills_log({}, kStage));
@@ -52,7 +59,7 @@ TEST_P(DefaultLog, IsLargeEnoughWhereverItIsRead) {
 TEST(Cases, TheStagesThatNeedAWarmJvmAreAdjacent) {
   std::string order;
   for (const Stage& stage : stages_of({.full = true})) order += stage.needs_warm_jvm() ? 'w' : 'c';
-  EXPECT_EQ(order, "cwwwwwcc");
+  EXPECT_EQ(order, "cccwwwwwcc");
 }
 
 TEST(Cases, EveryResultHasACauseFromItsOwnCaseAndEveryCauseAResult) {

@@ -37,7 +37,8 @@ class Comparison {
     results_.load_warning = load_warning(results_.foreign_cores, foreign_cores_max());
     const std::vector<Stage> stages = stages_of(options_);
     for (const Stage& stage : stages) cases_total_ += cases_of(options_, stage).size();
-    progress(fmt::format("comparing {} brokers, with temporary data in {}", ports_.size(), options_.data_parent()));
+    progress(fmt::format("comparing {} brokers, with temporary data in {}",
+                         options_.brokers.empty() ? ports_.size() : options_.brokers.size(), options_.data_parent()));
     for (const std::string& warning : warnings_about(results_)) progress(warning);
     TRY(directory_, create_unique_directory(options_.data_parent() + "/braid-compare-data-"));
     const Outcome<> outcome = run_stages(stages);

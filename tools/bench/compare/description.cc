@@ -21,13 +21,17 @@ std::string shown_value(const std::string& key, const std::string& value) {
   return known == nullptr || known->sensitive ? "[hidden]" : value;
 }
 
+std::string shell_quoted(const std::string& text) {
+  std::string quoted = "'";
+  for (const char character : text) quoted += character == '\'' ? "'\\''" : std::string(1, character);
+  return quoted + "'";
+}
+
 std::string source_options_text(const SourceOptions& source) {
   std::vector<std::string> servers;
   servers.reserve(source.bootstrap_servers.size());
   for (const Address& address : source.bootstrap_servers) servers.push_back(address.text());
-  std::string quoted;
-  for (const char character : source.topics) quoted += character == '\'' ? "'\\''" : std::string(1, character);
-  return fmt::format(" --like {} --topics '{}' --sample-bytes {}{}", fmt::join(servers, ","), quoted,
+  return fmt::format(" --like {} --topics {} --sample-bytes {}{}", fmt::join(servers, ","), shell_quoted(source.topics),
                      size_option_text(source.sample_bytes_max),
                      source.command_config.empty() ? "" : " --command-config FILE");
 }
@@ -42,7 +46,12 @@ std::string equivalent_command(const CompareOptions& options) {
   if (!options.partitions.empty()) text += fmt::format(" --partitions {}", fmt::join(options.partitions, ","));
   if (options.lifecycle_partitions != defaults.lifecycle_partitions)
     text += fmt::format(" --lifecycle-partitions {}", fmt::join(options.lifecycle_partitions, ","));
-  if (options.rounds != defaults.rounds) text += fmt::format(" --rounds {}", options.rounds);
+  if (options.site_rounds == options.rounds) text += fmt::format(" --rounds {}", options.rounds);
+  if (!options.disk_model.empty()) text += " --disk-model " + shell_quoted(options.disk_model);
+  if (!options.brokers.empty()) text += fmt::format(" --brokers {}", fmt::join(options.brokers, ","));
+  if (std::ranges::count(stages_of(options), Stage::Kind::kSite, &Stage::kind) > 0)
+    text += fmt::format(" --site-topics {} --site-rate {} --steady-seconds {} --read-seconds {}", options.site.topics,
+                        options.site.records_per_second, options.site.steady_seconds, options.site.read_seconds);
   if (options.has_given_seconds) text += fmt::format(" --seconds {}", options.quota.seconds);
   if (options.quota.bytes != options.default_quota().bytes) text += " --bytes " + size_option_text(options.quota.bytes);
   if (options.log_bytes != 0) text += " --log-bytes " + size_option_text(options.log_bytes);
@@ -74,12 +83,13 @@ Outcome<BrokerDescription> describe_broker(const CompareOptions& options, std::s
   return description;
 }
 
-/// The medians of a column in all metrics whose id ends with `suffix`.
+/// The medians of a column in all metrics whose id ends with `suffix`, except the site's.
 std::vector<double> medians_of(const Results& results, std::string_view suffix, std::size_t column) {
   std::vector<double> medians;
   for (const auto& [id, series] : results.series)
     for (const auto& [partitions, cells] : series)
-      if (id.ends_with(suffix) && cells[column].measured() && cells[column].mark != kTooSmall)
+      if (id.ends_with(suffix) && metric_of(id).case_name != kSiteCase && cells[column].measured() &&
+          cells[column].mark != kTooSmall)
         medians.push_back(cells[column].median());
   return medians;
 }
@@ -101,6 +111,7 @@ Outcome<Results> describe_comparison(const CompareOptions& options, const std::v
                   .command = equivalent_command(options),
                   .machine = describe_machine(options.data_parent()),
                   .simulated_disk = options.simulated_disk};
+  results.disk_model = options.disk_model;
   if (options.sample) results.traffic = options.sample->summary();
   for (std::size_t column = 0; column < ports.size(); ++column) {
     TRY(results.brokers.emplace_back(), describe_broker(options, column, ports[column]));
@@ -113,6 +124,9 @@ std::vector<std::string> warnings_about(const Results& results) {
   if (results.simulated_disk != nullptr)
     warnings.push_back(fmt::format("The disk is SIMULATED ({}). These figures are not those of a real device.",
                                    results.simulated_disk->description()));
+  if (!results.disk_model.empty())
+    warnings.push_back(
+        fmt::format("The disk is MODELLED ({}). These figures are not those of a real device.", results.disk_model));
   for (const WarmUp& warm_up : results.warm_ups)
     if (!warm_up.steady)
       warnings.push_back(fmt::format(

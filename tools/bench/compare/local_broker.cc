@@ -59,6 +59,12 @@ Outcome<> LocalBroker::restart(const Deadline& deadline) {
   return wait_until_serving(deadline);
 }
 
+Outcome<> LocalBroker::discard() {
+  process_.kill();
+  TRY_DO(remove_tree(directory_));
+  return sync_file_system(directory_.substr(0, directory_.rfind('/')));
+}
+
 Outcome<> LocalBroker::require_running() {
   if (process_.running()) return {};
   return exit_failure(process_.exit_code());

@@ -26,6 +26,8 @@ class LocalBroker {
   Outcome<> start(const Deadline& deadline);
   /// Starts it again on its data, after the process has ended.
   Outcome<> restart(const Deadline& deadline);
+  /// Kills the broker and removes its directory, after which it can be set up again.
+  Outcome<> discard();
   /// Fails with the end of the broker's log if the process has exited.
   Outcome<> require_running();
 

@@ -9,6 +9,11 @@
 /// above it to the reader of the report.
 namespace braid::bench {
 
+inline constexpr double kSiteSecondsMin = 10;
+inline constexpr std::uint64_t kSiteReadMibMin = 2;
+inline constexpr std::uint64_t kSiteWritesMin = 500;
+inline constexpr std::string_view kSiteMinimum = "10 s of steady writes, 500 writes in each phase, and 2 MiB to read";
+
 inline constexpr double kRoundSecondsMin = 0.5;
 inline constexpr std::uint64_t kRoundRequestsMin = 250;
 inline constexpr std::string_view kTimedRoundMinimum = "0.5 s and 250 requests per round";
@@ -30,11 +35,6 @@ inline constexpr std::uint64_t kLogMibMin = 512;
 inline constexpr std::string_view kIndexMinimum = "64 batches in each partition";
 inline constexpr std::string_view kReadMinimum =
     "a log of 512 MiB, 64 batches in each partition, and at least half of the ConsumeQueues in files";
-inline constexpr std::uint64_t kReplayWritesMin = 100;
-inline constexpr std::string_view kReplayMinimum =
-    "a log of 512 MiB, 64 batches in each partition, at least half of the ConsumeQueues in files, and 100 writes "
-    "during "
-    "the replay";
 inline constexpr std::uint64_t kSingleReadsMibMin = 8;
 inline constexpr std::string_view kSingleReadMinimum =
     "a log of 512 MiB, 64 batches in each partition, at least half of the ConsumeQueues in files, and 8 MiB read per "

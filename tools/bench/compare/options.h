@@ -9,6 +9,7 @@
 
 #include "storage/env/disk_model.h"
 #include "tools/bench/sample/source_sampler.h"
+#include "tools/bench/site/site.h"
 #include "tools/bench/workload/workload.h"
 
 namespace braid::bench {
@@ -17,6 +18,7 @@ namespace braid::bench {
 inline constexpr Quota kStandardQuota{.seconds = 0.6, .bytes = 128 * kMiB};
 inline constexpr Quota kFullQuota{.seconds = 1.5, .bytes = 256 * kMiB};
 inline constexpr std::string_view kCustomCase = "custom";
+inline constexpr std::string_view kSiteCase = "site";
 
 /// The options of `braid compare`. `braid compare --help` describes them.
 struct CompareOptions {
@@ -42,6 +44,11 @@ struct CompareOptions {
   double cell_seconds = 15;
   double timeout_seconds = 300;
   double time_limit_seconds = kNever;
+
+  std::vector<std::string> brokers = {};  // the columns that are measured; empty: all
+  SiteOptions site = {};
+  int site_rounds = 1;
+  std::string disk_model = {};  // describes the modelled device that holds the data; empty for a real one
 
   Workload workload = {};  // of the case "custom"
   Settings topic_configs = {};
@@ -83,6 +90,7 @@ struct Stage {
     kThroughput,
     kLifecycle,     // small CommitLog files and frequent retention checks, so that cleaning happens within seconds
     kTransactions,  // internal topics that the other cases should not pay for
+    kSite,          // each turn has a new broker, and no other runs meanwhile
     kStop,          // its case stops the broker, which discards the JVM's compiled code
   };
 

@@ -6,13 +6,14 @@
 #include <filesystem>
 
 #include "tools/bench/compare/cases.h"
+#include "tools/bench/compare/site_case.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
 namespace {
 
-/// Estimates from above what one broker stores in the largest stage. The data of each stage is removed before the next.
-std::uint64_t disk_bytes_per_broker(const CompareOptions& options) {
+/// Estimates from above what the brokers store in the largest stage. The data of each stage is removed before the next.
+std::uint64_t disk_bytes_needed(const CompareOptions& options, std::size_t brokers) {
   constexpr std::uint64_t kPreallocatedBytes = 128 * kMiB;
   constexpr std::uint64_t kBytesPerPartition = 64 * kKiB;  // directories and partly filled blocks
   std::uint64_t most = 0;
@@ -20,14 +21,19 @@ std::uint64_t disk_bytes_per_broker(const CompareOptions& options) {
     const auto partitions = static_cast<std::uint64_t>(stage.partitions);
     const std::uint64_t volume = std::max(options.quota.bytes, partitions * kBulkWorkload.produce.batch.batch_bytes);
     const std::vector<Case> cases = cases_of(options, stage);
-    std::uint64_t bytes = partitions * kBytesPerPartition;
+    std::uint64_t bytes = partitions * kBytesPerPartition + kPreallocatedBytes + tail_displacement_bytes(options);
+    if (stage.kind == Stage::Kind::kSite) {  // one broker at a time, which may hold relocated records twice
+      const auto records = static_cast<std::uint64_t>(site_seconds(options) * options.site.records_per_second);
+      most = std::max(most, bytes + 2 * records * kSiteRecordBytes);
+      continue;
+    }
     if (std::ranges::any_of(cases, &Case::reads_log)) bytes += options.log_bytes_at(stage.partitions);
     for (const Case& each : cases)
       if (!each.reads_log)
         bytes += volume * (each.writes_each_round ? static_cast<std::uint64_t>(options.rounds) + 1 : 3);
-    most = std::max(most, bytes);
+    most = std::max(most, brokers * bytes);
   }
-  return most + kPreallocatedBytes + tail_displacement_bytes(options);
+  return most;
 }
 
 Outcome<> prepare_directory(const std::string& directory) {
@@ -46,7 +52,7 @@ Outcome<> require_disk_space(const std::string& directory, std::uint64_t needed_
   if (available >= needed_bytes) return {};
   return Failure{
       fmt::format("not enough disk space in {}: {} MiB are needed and {} MiB are free; choose another disk with "
-                  "--data, or lower --bytes and --log-bytes",
+                  "--data, or lower --bytes, --log-bytes and --steady-seconds",
                   directory, number_text(to_mib(needed_bytes)), number_text(to_mib(available)))};
 }
 
@@ -63,7 +69,7 @@ Outcome<std::vector<BrokerPorts>> preflight(const CompareOptions& options) {
     TRY_DO(plan_launch(options, column, {}, ports[column]));
   }
   TRY_DO(prepare_directory(options.data_parent()));
-  TRY_DO(require_disk_space(options.data_parent(), ports.size() * disk_bytes_per_broker(options)));
+  TRY_DO(require_disk_space(options.data_parent(), disk_bytes_needed(options, ports.size())));
   TRY_DO(prepare_directory(options.out));
   return ports;
 }

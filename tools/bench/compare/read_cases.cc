@@ -1,8 +1,6 @@
 #include "tools/bench/compare/read_cases.h"
 
 #include <algorithm>
-#include <atomic>
-#include <future>
 
 #include "tools/bench/compare/disk_usage.h"
 #include "tools/bench/compare/minimum_size.h"
@@ -45,23 +43,6 @@ Outcome<> move_queues_to_files(Trial& trial) {
   });
 }
 
-/// The producers get a thread of their own, or checking a large Fetch response would count as their latency.
-Outcome<Transfer> consume_beside(Trial& trial, Producers& producers) {
-  Load load;
-  TRY_DO(producers.connect(load, trial.deadline));
-  std::atomic<bool> consumed{false};
-  const auto done = [&] {
-    if (consumed && producers.transfer().requests > 0) producers.stop();
-    return producers.finished();
-  };
-  producers.start({});
-  std::future<Outcome<>> writing = std::async(std::launch::async, [&] { return load.run_until(done, trial.deadline); });
-  Outcome<Transfer> read = trial.data_set->consume({}, trial.deadline);
-  consumed = true;
-  TRY_DO(writing.get());
-  return read;
-}
-
 }  // namespace
 
 Outcome<> use_shared_log(Trial& trial) {
@@ -77,19 +58,6 @@ Outcome<> prepare_warm(Trial& trial) {
   TRY_DO(use_shared_log(trial));
   TRY_DO(trial.data_set->consume({}, trial.deadline));
   return {};
-}
-
-Outcome<> prepare_replay(Trial& trial) {
-  TRY_DO(use_shared_log(trial));
-  return trial.use_topic(true);
-}
-
-Outcome<Samples> measure_lagging(Trial& trial) {
-  require_large_log(trial);
-  const std::uint64_t before = trial.broker.process().statistics().read_bytes;
-  TRY(const Transfer read, trial.data_set->consume({}, trial.deadline));
-  const std::uint64_t from_disk = trial.broker.process().statistics().read_bytes - before;
-  return Samples{{"lagging_rate", read.mib_per_second()}, {"lagging_disk_reads", ratio(from_disk, read.bytes)}};
 }
 
 Outcome<Samples> measure_warm(Trial& trial) {
@@ -119,28 +87,6 @@ Outcome<Samples> measure_cold_all(Trial& trial) {
                   {"cold_all_read_amplification", read.amplification},
                   {"cold_all_cached", read.cached_percent_max}};
   if (read.disk_reads_per_mib) samples.emplace_back("cold_all_disk_reads", *read.disk_reads_per_mib);
-  return samples;
-}
-
-Outcome<Samples> measure_replay(Trial& trial) {
-  constexpr ProduceShape kLiveWrites{
-      .batch = kDurableWorkload.produce.batch, .batches_per_request = 1, .connections = 64, .records_per_second = 1000};
-  require_large_log(trial);
-  TRY(Traffic live, trial.begin_traffic());
-  Producers producers(live.topic(), kLiveWrites, live.ledger());
-  TRY(const auto fsyncs_before, trial.broker.fsync_count(trial.deadline));
-  const auto consume = [&] { return consume_beside(trial, producers); };
-  TRY(const ColdRead read, trial.read_cold(trial.data_set->ledger().bytes(), consume));
-  TRY(const auto fsyncs_after, trial.broker.fsync_count(trial.deadline));
-  TRY_DO(live.consume({}, trial.deadline));
-  const Transfer& written = producers.transfer();
-  trial.require_pace(written.requests, kReplayWritesMin, "writes during the replay");
-  Samples samples{{"replay_rate", read.transfer.mib_per_second()},
-                  {"replay_p99", written.latencies.percentile_ms(99)},
-                  {"replay_read_amplification", read.amplification},
-                  {"replay_cached", read.cached_percent_max}};
-  if (read.disk_reads_per_mib) samples.emplace_back("replay_disk_reads", *read.disk_reads_per_mib);
-  if (fsyncs_before) samples.emplace_back("replay_fsyncs", ratio(*fsyncs_after - *fsyncs_before, written.requests));
   return samples;
 }
 

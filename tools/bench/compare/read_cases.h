@@ -10,13 +10,9 @@ namespace braid::bench {
 Outcome<> use_shared_log(Trial& trial);
 /// Brings the log into the page cache.
 Outcome<> prepare_warm(Trial& trial);
-Outcome<> prepare_replay(Trial& trial);
 
-/// Must be the first read, because only that shows whether writing the log filled the page cache.
-Outcome<Samples> measure_lagging(Trial& trial);
 Outcome<Samples> measure_warm(Trial& trial);
 Outcome<Samples> measure_cold_one(Trial& trial);
 Outcome<Samples> measure_cold_all(Trial& trial);
-Outcome<Samples> measure_replay(Trial& trial);
 
 }  // namespace braid::bench

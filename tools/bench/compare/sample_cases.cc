@@ -15,27 +15,6 @@ namespace {
 /// The source's names might not be valid here.
 constexpr const char* kSampleTopicPrefix = "sampled";
 
-Outcome<std::vector<Topic>> create_sample_topics(Trial& trial, bool durable) {
-  std::vector<Topic> topics;
-  // A replay is smaller and shorter than the source, so each topic gets the format that `auto` would end up with.
-  std::set<std::string> compact;
-  for (const TopicSummary& topic : trial.options.sample->summary().topics)
-    if (becomes_compact(topic)) compact.insert(topic.name);
-  trial.creation_failed = true;
-  for (const SampledTopic& sampled : trial.options.sample->topics) {
-    Settings configs = trial.options.topic_configs;
-    configs.merge(sampled.replay_configs());
-    if (has_automatic_queues(trial))
-      configs.insert_or_assign("consumequeue.format", compact.contains(sampled.name) ? "compact" : "rocketmq");
-    const auto partitions = static_cast<std::int32_t>(sampled.partitions.size());
-    TRY(topics.emplace_back(),
-        trial.broker.create_topic(kSampleTopicPrefix, partitions, durable, std::move(configs), trial.deadline));
-  }
-  trial.creation_failed = false;
-  trial.topic_is_durable = durable;
-  return topics;
-}
-
 /// Creates the topics if necessary, sets their durability, and begins new ledgers.
 Outcome<> begin_replay(Trial& trial, bool durable) {
   std::vector<Topic> topics;
@@ -43,6 +22,7 @@ Outcome<> begin_replay(Trial& trial, bool durable) {
   for (const Traffic& traffic : trial.replayed) topics.push_back(traffic.topic());
   if (topics.empty()) {
     TRY(topics, create_sample_topics(trial, durable));
+    trial.topic_is_durable = durable;
   }
   if (trial.topic_is_durable != durable) {
     TRY_DO(trial.broker.set_durable(topics, durable, trial.deadline));
@@ -110,6 +90,26 @@ Outcome<std::uint64_t> stored_log_bytes(const Trial& trial) {
 }
 
 }  // namespace
+
+Outcome<std::vector<Topic>> create_sample_topics(Trial& trial, std::optional<bool> durable) {
+  std::vector<Topic> topics;
+  // A replay is smaller and shorter than the source, so each topic gets the format that `auto` would end up with.
+  std::set<std::string> compact;
+  for (const TopicSummary& topic : trial.options.sample->summary().topics)
+    if (becomes_compact(topic)) compact.insert(topic.name);
+  trial.creation_failed = true;
+  for (const SampledTopic& sampled : trial.options.sample->topics) {
+    Settings configs = trial.options.topic_configs;
+    configs.merge(sampled.replay_configs());
+    if (has_automatic_queues(trial))
+      configs.insert_or_assign("consumequeue.format", compact.contains(sampled.name) ? "compact" : "rocketmq");
+    const auto partitions = static_cast<std::int32_t>(sampled.partitions.size());
+    TRY(topics.emplace_back(),
+        trial.broker.create_topic(kSampleTopicPrefix, partitions, durable, std::move(configs), trial.deadline));
+  }
+  trial.creation_failed = false;
+  return topics;
+}
 
 Outcome<> rehearse_sample(Trial& trial, bool durable) {
   TRY_DO(replay_round(trial, durable, trial.options.quota.bytes / 2, trial.options.quota.seconds / 2));

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tools/bench/compare/jvm_warm_up.h"
+#include "tools/bench/compare/site_case.h"
 #include "tools/bench/host/machine_load.h"
 #include "tools/bench/report/metrics.h"
 #include "tools/bench/report/verdict.h"
@@ -29,6 +30,10 @@ StageRun::StageRun(const CompareOptions& options, const Stage& stage, const Dead
 void StageRun::add_broker(LocalBroker& broker) {
   entrants_.push_back(std::make_unique<Entrant>(Entrant{.trial = {options_, stage_.partitions, broker}}));
   entrants_.back()->trial.bulk_fills_log = bulk_fills_log(options_, stage_);
+  entrants_.back()->is_absent = !takes_part(options_, broker.column());
+  entrants_.back()->trial.notify = [this, name = kColumnNames[broker.column()]](const std::string& line) {
+    notify_(fmt::format("{}, {}: {}", partitions_text(stage_.partitions), name, line));
+  };
 }
 
 Deadline StageRun::step_deadline(double expected_seconds) const {
@@ -38,7 +43,10 @@ Deadline StageRun::step_deadline(double expected_seconds) const {
 Outcome<> StageRun::start_brokers() {
   Outcome<> first;
   for (const auto& entrant : entrants_) {
-    const Outcome<> started = start(entrant->trial);
+    LocalBroker& broker = entrant->trial.broker;
+    if (entrant->is_absent || (is_site() && broker.column() == kKafkaColumn)) continue;
+    // The site starts a broker for each turn, so this only checks the configuration.
+    const Outcome<> started = is_site() ? broker.set_up(step_deadline(0)) : start(entrant->trial);
     if (started.has_value()) continue;
     entrant->trial.broker.process().kill();
     entrant->retired = time_limit_.seconds_left() <= 0 ? kTimeLimitReached : started.error().message;
@@ -49,7 +57,7 @@ Outcome<> StageRun::start_brokers() {
 
 Outcome<> StageRun::start(Trial& trial) {
   const bool is_kafka = trial.broker.column() == kKafkaColumn;
-  const bool warms_up = is_kafka && stage_.needs_warm_jvm();
+  const bool warms_up = is_kafka && (stage_.needs_warm_jvm() || is_site());
   trial.deadline = step_deadline(warms_up ? options_.jvm_warm_up_seconds : 0);
   TRY_DO(trial.deadline.check("the broker to start"));
   if (!trial.broker.process().running()) {
@@ -84,7 +92,7 @@ void StageRun::run_case(const Case& experiment) {
     entrant->wrong_source.clear();
     entrant->trial.shortfall.clear();
     entrant->trial.pace_shortfall.clear();
-    if (experiment.prepare == nullptr) continue;
+    if (experiment.prepare == nullptr || entrant->is_absent) continue;
     attempt(*entrant, [&]() -> Outcome<> {
       TRY_DO(experiment.prepare(entrant->trial));
       collect_warm_ups(entrant->trial);
@@ -119,11 +127,15 @@ bool StageRun::run_round(const Case& experiment, int round) {
   for (std::size_t turn = 0; turn < entrants_.size(); ++turn) {
     // The order is A B C, C B A, so the two brokers of each verdict are neighbours and a drift affects both alike.
     Entrant& entrant = *entrants_[round % 2 == 0 ? turn : entrants_.size() - 1 - turn];
-    if (!entrant.error.empty()) continue;
-    if (round > 0 && (entrant.seconds > options_.cell_seconds || time_limit_.seconds_left() <= 0)) continue;
+    if (entrant.is_absent || !entrant.error.empty()) continue;
+    const bool has_had_enough = !is_site() && entrant.seconds > options_.cell_seconds;
+    if (round > 0 && (has_had_enough || time_limit_.seconds_left() <= 0)) continue;
     const ForeignLoad load = ForeignLoad::read();
     const double begin = seconds_now();
-    attempt(entrant, [&] { return take_turn(experiment, entrant); });
+    if (is_site())
+      take_site_turn(experiment, entrant, round);
+    else
+      attempt(entrant, [&] { return take_turn(experiment, entrant); });
     entrant.seconds += seconds_now() - begin;
     entrant.foreign_cpu_seconds += ForeignLoad::read().cpu_seconds_since(load);
     has_run = true;
@@ -153,6 +165,19 @@ Outcome<> StageRun::take_turn(const Case& experiment, Entrant& entrant) {
   }
 }
 
+void StageRun::take_site_turn(const Case& experiment, Entrant& entrant, int round) {
+  Trial& trial = entrant.trial;
+  attempt(entrant, [&]() -> Outcome<> {
+    TRY_DO(start(trial));
+    trial.deadline = step_deadline(site_seconds(options_));
+    TRY_DO(take_turn(experiment, entrant));
+    results_.sites.push_back({trial.broker.column(), stage_.partitions, round, *std::exchange(trial.site, {})});
+    return {};
+  });
+  if (const Outcome<> removed = trial.broker.discard(); removed.has_error() && entrant.error.empty())
+    entrant.error = removed.error().message;
+}
+
 void StageRun::attempt(Entrant& entrant, const std::function<Outcome<>()>& step) {
   constexpr double kProbeSeconds = 5;
   if (!entrant.error.empty() || interrupt_signal() != 0) return;
@@ -172,17 +197,20 @@ void StageRun::attempt(Entrant& entrant, const std::function<Outcome<>()>& step)
 /// A cell without its samples.
 Cell StageRun::status_of(const Metric& metric, const Entrant& entrant) const {
   constexpr double kAccountingErrorSeconds = 0.05;  // the kernel reports CPU time in ticks of 10 ms
+  constexpr double kDiskModelCores = 0.5;           // for the program that serves a modelled device
   if (!entrant.error.empty()) return {.error = entrant.error};
   if (!entrant.trial.shortfall.empty()) return {.mark = kTooSmall, .mark_reason = entrant.trial.shortfall};
   if (!entrant.wrong_source.empty()) return {.mark = kWrongSource, .mark_reason = entrant.wrong_source};
-  const bool was_busy = entrant.foreign_cpu_seconds > foreign_cores_max() * entrant.seconds + kAccountingErrorSeconds;
+  if (entrant.trial.marks.contains(metric.id)) return entrant.trial.marks.at(metric.id);
+  const double cores_max = foreign_cores_max() + (options_.disk_model.empty() ? 0 : kDiskModelCores);
+  const bool was_busy = entrant.foreign_cpu_seconds > cores_max * entrant.seconds + kAccountingErrorSeconds;
   if (!was_busy && !entrant.trial.pace_shortfall.empty())
     return {.mark = kTooSmall, .mark_reason = entrant.trial.pace_shortfall};
   if (scale_of(metric) != Scale::kTimed) return {};
   if (was_busy)
     return {.mark = kBusyMachine,
             .mark_reason = fmt::format("other programs used {:.2f} cores, and the maximum is {:.2f}",
-                                       entrant.foreign_cpu_seconds / entrant.seconds, foreign_cores_max())};
+                                       entrant.foreign_cpu_seconds / entrant.seconds, cores_max)};
   if (entrant.trial.broker.column() == kKafkaColumn && stage_.kind == Stage::Kind::kLifecycle)
     return {.mark = kColdJvm, .mark_reason = "Kafka is not warmed up for the lifecycle cases"};
   return {};
@@ -193,7 +221,10 @@ void StageRun::report(const Case& experiment, const std::set<std::size_t>& marke
   const Metric& headline = *std::ranges::find(all_metrics(), experiment.name, &Metric::case_name);
   const std::string where = fmt::format("{}, {}", partitions_text(stage_.partitions), experiment.name);
   std::string line = fmt::format("{} ({})", where, headline.unit);
+  char separator = ':';
   for (std::size_t column = 0; column < entrants_.size(); ++column) {
+    if (entrants_[column]->is_absent) continue;
+    std::map<std::string_view, std::string> marks;  // with the first reason of each
     for (const Metric& metric : all_metrics()) {
       if (metric.case_name != experiment.name) continue;
       Cell& cell = results_.series[metric.id][stage_.partitions][column];
@@ -202,15 +233,17 @@ void StageRun::report(const Case& experiment, const std::set<std::size_t>& marke
       status.repeats = entrants_[column]->repeats;
       if (scale_of(metric) == Scale::kTimed) status.marked_rounds = marked_rounds;
       cell = std::move(status);
+      if (!cell.mark.empty() && metric.kind == Metric::Kind::kResult) marks.emplace(cell.mark, cell.mark_reason);
     }
     const Cell& cell = results_.series[headline.id][stage_.partitions][column];
-    line += fmt::format("{} {} {}", column == 0 ? ':' : ',', kColumnNames[column],
+    line += fmt::format("{} {} {}", std::exchange(separator, ','), kColumnNames[column],
                         cell.measured() ? number_text(cell.median()) : fmt::format("[{}]", cell.error));
     if (!cell.error.empty())
       results_.failures.push_back(fmt::format("{}, {}: {}", kColumnNames[column], where, cell.error));
-    if (cell.mark.empty()) continue;
-    line += fmt::format(" [{}]", cell.mark);
-    results_.marks.push_back(fmt::format("{}, {}: {}: {}", kColumnNames[column], where, cell.mark, cell.mark_reason));
+    for (const auto& [mark, reason] : marks) {
+      line += fmt::format(" [{}]", mark);
+      results_.marks.push_back(fmt::format("{}, {}: {}: {}", kColumnNames[column], where, mark, reason));
+    }
   }
   if (!marked_rounds.empty()) line += fmt::format("; the machine changed in {} of the rounds", marked_rounds.size());
   notify_(line);

@@ -31,6 +31,7 @@ class StageRun {
  private:
   struct Entrant {
     Trial trial;
+    bool is_absent = false;    // its cells stay empty
     std::string retired = {};  // why the broker takes no further part in the stage
     // Of the current case.
     std::string error = {};
@@ -40,11 +41,14 @@ class StageRun {
     std::string wrong_source = {};  // how a round failed to read from the right place in all attempts
   };
 
+  bool is_site() const { return stage_.kind == Stage::Kind::kSite; }
   Deadline step_deadline(double expected_seconds) const;
   Outcome<> start(Trial& trial);
   /// Gives each broker its turn. False if none has taken one.
   bool run_round(const Case& experiment, int round);
   Outcome<> take_turn(const Case& experiment, Entrant& entrant);
+  /// Starts a broker for the turn, and discards it afterwards, so that its background work disturbs no other.
+  void take_site_turn(const Case& experiment, Entrant& entrant, int round);
   std::optional<Probe> probe(const Case& experiment);
   void attempt(Entrant& entrant, const std::function<Outcome<>()>& step);
   void collect_warm_ups(Trial& trial);

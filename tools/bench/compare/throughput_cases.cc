@@ -38,7 +38,7 @@ Outcome<MeasuredWrite> measure_write(Trial& trial, const Topic& topic, const Pro
 Outcome<MeasuredWrite> measure_bulk_round(Trial& trial) {
   const Quota quota = trial.options.volume_quota();
   if (!trial.bulk_fills_log) return measure_write(trial, *trial.topic, kBulkWorkload.produce, quota);
-  // Their first read must come later, because it is the one that the case "lagging" measures.
+  // The read cases verify these records.
   Outcome<MeasuredWrite> write = measure_append(trial, *trial.data_set, kBulkWorkload.produce, quota);
   if (write.has_error()) trial.data_set.reset();
   return write;

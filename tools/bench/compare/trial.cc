@@ -94,11 +94,11 @@ Outcome<ColdRead> Trial::read_cold(std::uint64_t log_bytes, const std::function<
   TRY_DO(evict_from_page_cache(directory));
   PageCacheLimit limit(broker.process().id(), directory, log_bytes / 2);
   const std::uint64_t bytes_before = broker.process().statistics().read_bytes;
-  const std::optional<std::uint64_t> reads_before = device_read_count(directory);
+  const std::optional<DiskCounters> before = read_disk_counters(directory);
   ColdRead cold;
   TRY(cold.transfer, read());
-  if (const auto reads = device_read_count(directory); reads && reads_before)
-    cold.disk_reads_per_mib = ratio(*reads - *reads_before, cold.transfer.bytes) * kMiB;
+  if (const auto after = read_disk_counters(directory); after && before)
+    cold.disk_reads_per_mib = ratio(after->since(*before).reads, cold.transfer.bytes) * kMiB;
   cold.amplification = ratio(broker.process().statistics().read_bytes - bytes_before, cold.transfer.bytes);
   disk_bytes_per_byte = cold.amplification;
   cold.cached_percent_max = 100 * ratio(limit.stop(), log_bytes);

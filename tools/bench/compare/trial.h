@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -51,6 +52,11 @@ struct Trial {
   std::string pace_shortfall = {};    // the same for a minimum that a busy machine can keep it from reaching in time
   double disk_bytes_per_byte = 0;     // of the latest measured read
   std::vector<WarmUp> warm_ups = {};  // that the results do not have yet
+
+  // Only the site uses these.
+  std::optional<SiteResult> site = {};          // of the latest round
+  std::map<std::string_view, Cell> marks = {};  // that apply to single metrics, by id
+  Notify notify = {};
 
   /// Notes a shortfall if `actual` is below `minimum`. `unit` follows both numbers in the message.
   void require(double actual, double minimum, std::string_view unit);

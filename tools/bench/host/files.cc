@@ -153,4 +153,14 @@ Outcome<> evict_from_page_cache(const std::string& directory) {
   return {};
 }
 
+Outcome<> await_write_back(const std::string& directory) {
+  const std::string root = directory + "/";
+  for (const FileUsage& usage : list_files(directory)) {
+    const Descriptor file = open_for_reading(root + usage.path);
+    if (file.number() < 0 ? errno != ENOENT : ::sync_file_range(file.number(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0)
+      return system_failure("cannot wait for the write-back of " + usage.path);
+  }
+  return {};
+}
+
 }  // namespace braid::bench

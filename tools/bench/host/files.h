@@ -47,5 +47,7 @@ std::vector<FileUsage> list_files(const std::string& directory);
 Outcome<> sync_file_system(const std::string& directory);
 /// Drops the files below a directory from the page cache, except for mapped pages. Needs no privileges.
 Outcome<> evict_from_page_cache(const std::string& directory);
+/// Waits for the write-back that has already begun below a directory. Evicting a file begins it for its dirty pages.
+Outcome<> await_write_back(const std::string& directory);
 
 }  // namespace braid::bench

@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include <array>
+#include <sstream>
 
 #include <algorithm>
 #include <array>
@@ -70,13 +72,17 @@ double measure_foreign_cores() {
 
 double foreign_cores_max() { return std::max(0.25, 0.1 * static_cast<double>(::sysconf(_SC_NPROCESSORS_ONLN))); }
 
-std::optional<std::uint64_t> device_read_count(const std::string& directory) {
+std::optional<DiskCounters> read_disk_counters(const std::string& directory) {
   struct stat status{};
   if (::stat(directory.c_str(), &status) != 0) return std::nullopt;
   const std::string text =
       read_text(fmt::format("/sys/dev/block/{}:{}/stat", major(status.st_dev), minor(status.st_dev)));
-  if (text.empty()) return std::nullopt;
-  return number_of(text, "");
+  constexpr std::uint64_t kSectorBytes = 512;
+  std::array<std::uint64_t, 8> fields{};  // requests, merges, sectors and time, for reads and then for writes
+  std::istringstream words(text);
+  for (std::uint64_t& field : fields) words >> field;
+  if (!words) return std::nullopt;
+  return DiskCounters{fields[0], fields[2] * kSectorBytes, fields[4], fields[6] * kSectorBytes};
 }
 
 }  // namespace braid::bench

@@ -25,7 +25,19 @@ double measure_foreign_cores();
 /// of one.
 double foreign_cores_max();
 
-/// The read requests that the block device of a directory has completed. None if it has no single device.
-std::optional<std::uint64_t> device_read_count(const std::string& directory);
+/// The requests that a block device has completed, for all programs.
+struct DiskCounters {
+  std::uint64_t reads = 0;
+  std::uint64_t read_bytes = 0;
+  std::uint64_t writes = 0;
+  std::uint64_t written_bytes = 0;
+
+  DiskCounters since(const DiskCounters& earlier) const {
+    return {reads - earlier.reads, read_bytes - earlier.read_bytes, writes - earlier.writes,
+            written_bytes - earlier.written_bytes};
+  }
+};
+/// Those of the device of a directory. None if it has no single device.
+std::optional<DiskCounters> read_disk_counters(const std::string& directory);
 
 }  // namespace braid::bench

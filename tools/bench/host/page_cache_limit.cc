@@ -29,7 +29,53 @@ std::vector<unsigned char> cached_pages(const Descriptor& file, std::uint64_t si
   return pages;
 }
 
+FileMappings read_file_mappings(const std::string& process_directory) {
+  constexpr std::uint64_t kMapsBytesMax = 16 * kMiB;
+  FileMappings mappings;
+  std::istringstream lines(read_text(process_directory + "maps", kMapsBytesMax));
+  for (std::string line; std::getline(lines, line);) {  // "7f00-7f80 r--s 00000000 fe:00 1234 /path"
+    FileMapping mapping;
+    std::uint64_t end = 0;
+    std::uint64_t inode = 0;
+    char dash = 0;
+    std::string permissions;
+    std::string device;
+    std::istringstream fields(line);
+    fields >> std::hex >> mapping.address >> dash >> end >> permissions >> mapping.position >> device >> std::dec >>
+        inode;
+    mapping.bytes = end - mapping.address;
+    if (fields && permissions == "r--s") mappings.emplace(inode, mapping);
+  }
+  return mappings;
+}
+
+/// Evicts the part of a file's range that lies in the mapping. Sets errno if it fails.
+bool page_out(const Descriptor& process, const FileMapping& mapping, std::uint64_t begin, std::uint64_t end) {
+  begin = std::max(begin, mapping.position);
+  end = std::min(end, mapping.position + mapping.bytes);
+  if (begin >= end) return true;
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
+  const iovec range{reinterpret_cast<void*>(mapping.address + begin - mapping.position), end - begin};
+  return ::syscall(SYS_process_madvise, process.number(), &range, 1, MADV_PAGEOUT, 0) >= 0;
+}
+
 }  // namespace
+
+Outcome<> page_out_mappings(pid_t process, const std::string& directory) {
+  const std::string process_directory = fmt::format("/proc/{}/", process);
+  const Descriptor handle(static_cast<int>(::syscall(SYS_pidfd_open, process, 0)));
+  if (handle.number() < 0 || open_for_reading(process_directory + "maps").number() < 0)
+    return system_failure(fmt::format("cannot inspect process {}", process));
+  const FileMappings mappings = read_file_mappings(process_directory);
+  for (const FileUsage& file : list_files(directory)) {
+    struct stat status{};
+    if (::stat(fmt::format("{}/{}", directory, file.path).c_str(), &status) != 0) continue;  // it was deleted
+    for (auto [each, end] = mappings.equal_range(status.st_ino); each != end; ++each)
+      if (!page_out(handle, each->second, 0, file.size_bytes) && errno != ENOMEM)  // ENOMEM: it is no longer mapped
+        return system_failure("cannot page out " + file.path);
+  }
+  return {};
+}
 
 PageCacheLimit::PageCacheLimit(pid_t process, const std::string& directory, std::uint64_t limit_bytes)
     : process_directory_(fmt::format("/proc/{}/", process)),
@@ -68,33 +114,13 @@ void PageCacheLimit::run() {
 }
 
 void PageCacheLimit::evict_old_pages() {
-  const Mappings mappings = read_mappings();
+  const FileMappings mappings = read_file_mappings(process_directory_);
   std::uint64_t cached_bytes = 0;
   for (CachedFile& file : files_) cached_bytes += evict_old_pages_of(file, mappings);
   cached_bytes_max_ = std::max(cached_bytes_max_, cached_bytes);
 }
 
-PageCacheLimit::Mappings PageCacheLimit::read_mappings() const {
-  constexpr std::uint64_t kMapsBytesMax = 16 * kMiB;
-  Mappings mappings;
-  std::istringstream lines(read_text(process_directory_ + "maps", kMapsBytesMax));
-  for (std::string line; std::getline(lines, line);) {  // "7f00-7f80 r--s 00000000 fe:00 1234 /path"
-    Mapping mapping;
-    std::uint64_t end = 0;
-    std::uint64_t inode = 0;
-    char dash = 0;
-    std::string permissions;
-    std::string device;
-    std::istringstream fields(line);
-    fields >> std::hex >> mapping.address >> dash >> end >> permissions >> mapping.position >> device >> std::dec >>
-        inode;
-    mapping.bytes = end - mapping.address;
-    if (fields && permissions == "r--s") mappings.emplace(inode, mapping);
-  }
-  return mappings;
-}
-
-std::uint64_t PageCacheLimit::evict_old_pages_of(CachedFile& file, const Mappings& mappings) const {
+std::uint64_t PageCacheLimit::evict_old_pages_of(CachedFile& file, const FileMappings& mappings) const {
   const Descriptor opened = open_for_reading(file.path);
   struct stat status{};
   if (opened.number() < 0 || ::fstat(opened.number(), &status) != 0) return 0;  // it was deleted
@@ -106,7 +132,8 @@ std::uint64_t PageCacheLimit::evict_old_pages_of(CachedFile& file, const Mapping
     const auto run_end = std::find(run, old.end(), 0);
     const std::uint64_t begin = static_cast<std::uint64_t>(run - old.begin()) * system_page_bytes();
     const std::uint64_t end = static_cast<std::uint64_t>(run_end - old.begin()) * system_page_bytes();
-    for (auto mapping = first_mapping; mapping != mappings_end; ++mapping) page_out(mapping->second, begin, end);
+    for (auto mapping = first_mapping; mapping != mappings_end; ++mapping)
+      page_out(process_, mapping->second, begin, end);  // a refusal shows in stop()
     ::posix_fadvise(opened.number(), static_cast<off_t>(begin), static_cast<off_t>(end - begin), POSIX_FADV_DONTNEED);
     run = std::find(run_end, old.end(), 1);
   }
@@ -115,15 +142,6 @@ std::uint64_t PageCacheLimit::evict_old_pages_of(CachedFile& file, const Mapping
     if (old[page] != 0) pages[page] = 0;
   file.old_pages = std::move(pages);
   return cached * system_page_bytes();
-}
-
-void PageCacheLimit::page_out(const Mapping& mapping, std::uint64_t begin, std::uint64_t end) const {
-  begin = std::max(begin, mapping.position);
-  end = std::min(end, mapping.position + mapping.bytes);
-  if (begin >= end) return;
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): an address in the other process
-  const iovec range{reinterpret_cast<void*>(mapping.address + begin - mapping.position), end - begin};
-  ::syscall(SYS_process_madvise, process_.number(), &range, 1, MADV_PAGEOUT, 0);  // a refusal shows in stop()
 }
 
 }  // namespace braid::bench

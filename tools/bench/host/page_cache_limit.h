@@ -13,6 +13,17 @@
 
 namespace braid::bench {
 
+/// A shared, read-only mapping in another process.
+struct FileMapping {
+  std::uint64_t address = 0;
+  std::uint64_t position = 0;  // in the file
+  std::uint64_t bytes = 0;
+};
+using FileMappings = std::multimap<std::uint64_t, FileMapping>;  // by inode
+
+/// Evicts the pages that a process has mapped read-only from the files below a directory. That needs CAP_SYS_NICE.
+Outcome<> page_out_mappings(pid_t process, const std::string& directory);
+
 /// Bounds the page cache that a child process fills by reading the files of a directory, without a cgroup. Whenever the
 /// process has read a third of the limit from the disk, a thread evicts the pages that were already cached the time
 /// before. So the oldest pages go first, and recent read-ahead stays.
@@ -37,19 +48,11 @@ class PageCacheLimit {
     std::uint64_t size_bytes = 0;
     std::vector<unsigned char> old_pages = {};  // 1 for those that the next step evicts
   };
-  struct Mapping {
-    std::uint64_t address = 0;
-    std::uint64_t position = 0;  // in the file
-    std::uint64_t bytes = 0;
-  };
-  using Mappings = std::multimap<std::uint64_t, Mapping>;  // by inode
 
   void run();
   std::uint64_t disk_read_bytes() const;
-  Mappings read_mappings() const;
   /// Returns the bytes that were cached before.
-  std::uint64_t evict_old_pages_of(CachedFile& file, const Mappings& mappings) const;
-  void page_out(const Mapping& mapping, std::uint64_t begin, std::uint64_t end) const;
+  std::uint64_t evict_old_pages_of(CachedFile& file, const FileMappings& mappings) const;
 
   const std::string process_directory_;
   const Descriptor process_;

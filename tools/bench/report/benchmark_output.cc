@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "tools/bench/report/site_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -24,13 +25,6 @@ std::string latencies_text(std::string_view label, const Latencies& latencies) {
   std::string text = fmt::format("{:<14}", label);
   for (const auto& [name, percent] : kPercentiles) text += fmt::format("{:>10.3f}", latencies.percentile_ms(percent));
   return text + "\n";
-}
-
-boost::json::object latencies_json(const Latencies& latencies) {
-  boost::json::object object;
-  object["count"] = latencies.count();
-  for (const auto& [name, percent] : kPercentiles) object[name] = latencies.percentile_ms(percent);
-  return object;
 }
 
 boost::json::object transfer_json(const Transfer& transfer) {
@@ -81,6 +75,26 @@ std::string benchmark_json(const BenchOptions& options, const WorkloadResult& re
   if (!rereads.empty()) document["consumed_again"] = std::move(rereads);
   if (result.end_to_end) document["end_to_end_ms"] = latencies_json(*result.end_to_end);
   return boost::json::serialize(document) + "\n";
+}
+
+std::string benchmark_text(const BenchOptions& options, const SiteResult& result) {
+  return fmt::format("Site with {}\n{}", partitions_text(options.topic.partitions), site_text(result));
+}
+
+std::string benchmark_json(const BenchOptions& options, const SiteResult& result) {
+  boost::json::object document = site_json(result);
+  document["mode"] = "site";
+  document["partitions"] = options.topic.partitions;
+  document["replication_factor"] = options.topic.replication_factor;
+  document["verified"] = options.workload.consume.verify;
+  return boost::json::serialize(document) + "\n";
+}
+
+boost::json::object latencies_json(const Latencies& latencies) {
+  boost::json::object object;
+  object["count"] = latencies.count();
+  for (const auto& [name, percent] : kPercentiles) object[name] = latencies.percentile_ms(percent);
+  return object;
 }
 
 }  // namespace braid::bench

@@ -4,6 +4,7 @@
 #include "protocol/base/printable.h"
 #include "tools/bench/report/comparison_output.h"
 #include "tools/bench/report/recommendation.h"
+#include "tools/bench/report/site_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -172,6 +173,18 @@ json::object conditions_json(const Results& results) {
           {"rounds", std::move(rounds)}};
 }
 
+json::array sites_json(const std::vector<SiteTurn>& turns) {
+  json::array array;
+  for (const SiteTurn& turn : turns) {
+    json::object object = site_json(turn.result);
+    object["broker"] = kColumnNames[turn.column];
+    object["partitions"] = turn.partitions;
+    object["round"] = turn.round + 1;
+    array.push_back(std::move(object));
+  }
+  return array;
+}
+
 json::array brokers_json(const std::vector<BrokerDescription>& brokers) {
   json::array array;
   for (std::size_t column = 0; column < brokers.size(); ++column) {
@@ -189,27 +202,30 @@ std::string comparison_json(const Results& results) {
   for (const Metric& metric : all_metrics())
     if (results.series.contains(metric.id)) metrics.push_back(metric_json(metric, results));
   const Machine& machine = results.machine;
-  const json::object document{{"format_version", 1},
-                              {"recommendation", recommendation_json(recommend(results))},
-                              {"started_at", results.started_at},
-                              {"seconds", results.seconds},
-                              {"complete", results.complete},
-                              {"command", printable(results.command)},
-                              {"machine", json::object{{"cpu", machine.cpu},
-                                                       {"cores", machine.cores},
-                                                       {"memory_bytes", machine.memory_bytes},
-                                                       {"kernel", machine.kernel},
-                                                       {"file_system", machine.file_system}}},
-                              {"conditions", conditions_json(results)},
-                              {"brokers", brokers_json(results.brokers)},
-                              {"tie_rule", kTieRule},
-                              {"warnings", lines_json(results.warnings)},
-                              {"failures", lines_json(results.failures)},
-                              {"marks", lines_json(results.marks)},
-                              {"jvm_warm_ups", warm_ups_json(results.warm_ups)},
-                              {"simulated_disk", disk_json(results.simulated_disk)},
-                              {"traffic", traffic_json(results.traffic)},
-                              {"metrics", std::move(metrics)}};
+  const json::object document{
+      {"format_version", 1},
+      {"recommendation", recommendation_json(recommend(results))},
+      {"started_at", results.started_at},
+      {"seconds", results.seconds},
+      {"complete", results.complete},
+      {"command", printable(results.command)},
+      {"machine", json::object{{"cpu", machine.cpu},
+                               {"cores", machine.cores},
+                               {"memory_bytes", machine.memory_bytes},
+                               {"kernel", machine.kernel},
+                               {"file_system", machine.file_system}}},
+      {"conditions", conditions_json(results)},
+      {"brokers", brokers_json(results.brokers)},
+      {"tie_rule", kTieRule},
+      {"warnings", lines_json(results.warnings)},
+      {"failures", lines_json(results.failures)},
+      {"marks", lines_json(results.marks)},
+      {"jvm_warm_ups", warm_ups_json(results.warm_ups)},
+      {"simulated_disk", disk_json(results.simulated_disk)},
+      {"disk_model", results.disk_model.empty() ? json::value() : json::value(printable(results.disk_model))},
+      {"sites", sites_json(results.sites)},
+      {"traffic", traffic_json(results.traffic)},
+      {"metrics", std::move(metrics)}};
   return json::serialize(document) + "\n";
 }
 

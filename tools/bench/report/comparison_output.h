@@ -6,7 +6,7 @@
 
 namespace braid::bench {
 
-/// For a terminal: the recommendation, the verdicts, and tables of medians.
+/// For a terminal: the verdicts, tables of medians, and at the end the recommendation.
 std::string comparison_text(const Results& results);
 /// The content of results.json. docs/internals/comparison.md describes its fields.
 std::string comparison_json(const Results& results);

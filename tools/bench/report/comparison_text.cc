@@ -6,6 +6,7 @@
 #include "protocol/base/printable.h"
 #include "tools/bench/report/comparison_output.h"
 #include "tools/bench/report/recommendation.h"
+#include "tools/bench/report/site_output.h"
 #include "tools/bench/report/verdict.h"
 
 namespace braid::bench {
@@ -32,8 +33,7 @@ std::string recommendation_text(const Results& results) {
     text += topic == "choice" ? paragraph_text(sentence) + "\n" : paragraph_text("- " + sentence);
   for (const auto& [setting, reason] : recommendation.settings)
     text += paragraph_text(fmt::format("- Set {} {}.", setting, reason));
-  for (const std::string& warning : results.warnings) text += paragraph_text("Warning: " + warning);
-  return text + "\n";
+  return text;
 }
 
 std::string traffic_text(const TrafficSummary& traffic) {
@@ -95,6 +95,7 @@ std::string table_text(const Results& results, const Metric& metric) {
 
 std::string summaries_text(const Results& results, Pairing pairing, std::string_view meaning) {
   std::string lines;
+  std::set<const Metric*> shown_counts;  // results may share their main count
   for (const Metric& metric : all_metrics()) {
     if (metric.kind != Metric::Kind::kResult || !results.series.contains(metric.id)) continue;
     const std::string summary = summarise(metric, results.series.at(metric.id), pairing);
@@ -103,7 +104,8 @@ std::string summaries_text(const Results& results, Pairing pairing, std::string_
     if (count == nullptr || !results.series.contains(count->id) || summary.find(kBusyMachine) == std::string::npos)
       continue;
     const Series& counted = results.series.at(count->id);
-    if (counted.begin()->second[pairing.rival].measured())  // Kafka's fsyncs are not counted
+    if (counted.begin()->second[pairing.rival].measured() &&
+        shown_counts.insert(count).second)  // Kafka's fsyncs are not counted
       lines += fmt::format("    {:<36}{}\n", count->title, summarise(*count, counted, pairing));
   }
   return fmt::format("Verdict: {} against {} ({})\n{}\n", kColumnNames[pairing.ours], kColumnNames[pairing.rival],
@@ -113,13 +115,16 @@ std::string summaries_text(const Results& results, Pairing pairing, std::string_
 }  // namespace
 
 std::string comparison_text(const Results& results) {
-  std::string text = recommendation_text(results);
+  std::string text;
   if (results.traffic) text += traffic_text(*results.traffic);
   text += summaries_text(results, kLayouts, "what the layout gives");
   if (results.brokers.size() > kKafkaColumn)
     text += summaries_text(results, kImplementations, "what the implementation gives");
   for (const Metric& metric : all_metrics())
     if (metric.kind == Metric::Kind::kResult && results.series.contains(metric.id)) text += table_text(results, metric);
+  for (const SiteTurn& turn : results.sites)
+    text += fmt::format("Site: {}, {}, round {}\n{}\n", kColumnNames[turn.column], partitions_text(turn.partitions),
+                        turn.round + 1, site_text(turn.result));
   text += fmt::format("Values are medians. {}\n{}\n", kTieRule, protocol::printable(results.loopback.text()));
   for (const ProbedRound& round : results.rounds)
     if (!round.change.empty())
@@ -128,7 +133,8 @@ std::string comparison_text(const Results& results) {
   for (const std::string& mark : results.marks) text += fmt::format("No winner: {}\n", mark);
   for (const std::string& failure : results.failures)
     text += fmt::format("No result: {}\n", protocol::printable(failure));
-  return text;
+  for (const std::string& warning : results.warnings) text += paragraph_text("Warning: " + warning);
+  return text + "\n" + recommendation_text(results);
 }
 
 }  // namespace braid::bench

@@ -12,8 +12,38 @@ constexpr auto kCause = Metric::Kind::kCause;
 constexpr auto kHigher = Metric::Better::kHigher;
 constexpr auto kLower = Metric::Better::kLower;
 
+// The site's phases share these explanations.
+constexpr std::string_view kAboutSiteLatency =
+    "The time from when a record was due until its acknowledgement, including up to 5 ms of linger.";
+constexpr std::string_view kAboutSiteWrites =
+    "The records that were due in this phase. A fast read leaves few, which makes their p99 less certain.";
+constexpr std::string_view kAboutSiteReads =
+    "Read requests that the block device completed. Small batches that are scattered over the shared log can take one "
+    "each, whereas a segment is read in large pieces.";
+constexpr std::string_view kAboutSiteBytes =
+    "Bytes from the disk for each byte that the consumer received. Below 1, some came from memory.";
+
 // clang-format off
 constexpr Metric kMetrics[] = {
+    {"site_p99", "site", kResult, "Site: steady writes, p99", "ms", kLower,
+     "Four idempotent producers with 5 ms of linger write at a fixed rate, in this phase and all later ones. Latency "
+     "counts from when a record was due. By default, Braid fsyncs before it acknowledges, and Kafka does not.",
+     {"site_write_amplification", "site_p50", "site_disk_reads", "site_disk_writes", "replay_fsyncs"}},
+    {"lagging_rate", "site", kResult, "Site: a lagging consumer", "MiB/s", kHigher,
+     "A consumer reads one topic from its start, with the page cache as the writes left it.",
+     {"lagging_operations", "lagging_disk_reads"}},
+    {"lagging_p99", "site", kResult, "Site: write p99 with a lagging read", "ms", kLower, kAboutSiteLatency,
+     {"lagging_p50", "lagging_writes"}},
+    {"cold_topic_rate", "site", kResult, "Site: one topic from disk", "MiB/s", kHigher,
+     "A consumer reads another topic, after the broker's files were evicted from the page cache.",
+     {"cold_topic_disk_reads", "cold_topic_read_amplification"}},
+    {"cold_topic_p99", "site", kResult, "Site: write p99 with one cold topic", "ms", kLower, kAboutSiteLatency,
+     {"cold_topic_p50", "cold_topic_writes"}},
+    {"replay_rate", "site", kResult, "Site: all topics from disk", "MiB/s", kHigher,
+     "One consumer reads all topics at once, after another eviction.",
+     {"replay_disk_reads", "replay_read_amplification", "replay_cached"}},
+    {"replay_p99", "site", kResult, "Site: write p99 with a full replay", "ms", kLower, kAboutSiteLatency,
+     {"replay_p50", "replay_writes"}},
     {"durable_rate", "durable", kResult, "Durable writes", "acks/s", kHigher,
      "64 connections each send one 1 KiB record and wait for its acknowledgement. Every record is fsynced before it "
      "is acknowledged.",
@@ -39,10 +69,6 @@ constexpr Metric kMetrics[] = {
     {"tail_rate", "tail", kResult, "Tail reads", "MiB/s", kHigher,
      "One consumer follows all partitions during bulk writes. This is the rate at which records reach it.",
      {"tail_cpu"}},
-    {"lagging_rate", "lagging", kResult, "Lagging reads", "MiB/s", kHigher,
-     "One consumer is the first to read recent records of all partitions, after they have left the broker's memory. "
-     "The page cache is as the writes left it.",
-     {"lagging_disk_reads"}},
     {"warm_rate", "warm", kResult, "Warm reads", "MiB/s", kHigher,
      "One consumer reads older records of all partitions. An earlier read has brought the files into the page cache.",
      {"warm_cpu"}},
@@ -54,13 +80,6 @@ constexpr Metric kMetrics[] = {
      "One consumer catches up on the whole topic. The files were evicted from the page cache, which is then limited "
      "to half of the log.",
      {"cold_all_disk_reads", "cold_all_read_amplification", "cold_all_cached"}},
-    {"replay_rate", "replay", kResult, "Replay beside producers", "MiB/s", kHigher,
-     "One consumer reads the whole topic from the disk, with the page cache limited to half of the log. Meanwhile "
-     "producers write 1,000 durable records per second to another topic.",
-     {"replay_disk_reads", "replay_read_amplification", "replay_cached"}},
-    {"replay_p99", "replay", kResult, "Write latency during a replay, p99", "ms", kLower,
-     "The latency of those producers, counted from when each record was due.",
-     {"replay_fsyncs", "replay_disk_reads"}},
     {"restart_time", "restart", kResult, "Restart after kill -9", "ms", kLower,
      "The broker is killed immediately after a bulk write. The time runs until every partition is served again.",
      {"restart_cpu", "restart_files"}},
@@ -114,6 +133,29 @@ constexpr Metric kMetrics[] = {
      "data directory afterwards, without the preallocated blocks that the shared log releases at a shutdown.",
      {"like_retention_shared_space", "like_retention_write_amplification"}},
 
+    {"site_write_amplification", "site", kCause, "Bytes written per byte", "bytes/byte", kLower,
+     "What the block device wrote before the cold reads, including a final sync, for each acknowledged byte."},
+    {"site_p50", "site", kCause, "Write latency, p50", "ms", kLower, kAboutSiteLatency},
+    {"site_disk_reads", "site", kCause, "Disk reads", "reads/s", kLower,
+     "Read requests that the block device completed although no consumer was reading."},
+    {"site_disk_writes", "site", kCause, "Disk writes", "writes/s", kLower,
+     "Write requests that the block device completed. Linux counts the flush of an fsync among them."},
+    {"replay_fsyncs", "site", kCause, "fsyncs per Produce request", "fsyncs", kLower,
+     "The average over all phases. A request has batches for several partitions."},
+    {"replay_cached", "site", kCause, "Page cache used", "% of log", kLower,
+     "What the page cache held of the broker's files after the read. The site does not limit it."},
+    {"lagging_operations", "site", kCause, "Disk reads per MiB", "reads/MiB", kLower, kAboutSiteReads},
+    {"lagging_disk_reads", "site", kCause, "Bytes read per byte", "bytes/byte", kLower, kAboutSiteBytes},
+    {"lagging_p50", "site", kCause, "Write latency, p50", "ms", kLower, kAboutSiteLatency},
+    {"lagging_writes", "site", kCause, "Writes measured", "writes", kHigher, kAboutSiteWrites},
+    {"cold_topic_disk_reads", "site", kCause, "Disk reads per MiB", "reads/MiB", kLower, kAboutSiteReads},
+    {"cold_topic_read_amplification", "site", kCause, "Bytes read per byte", "bytes/byte", kLower, kAboutSiteBytes},
+    {"cold_topic_p50", "site", kCause, "Write latency, p50", "ms", kLower, kAboutSiteLatency},
+    {"cold_topic_writes", "site", kCause, "Writes measured", "writes", kHigher, kAboutSiteWrites},
+    {"replay_disk_reads", "site", kCause, "Disk reads per MiB", "reads/MiB", kLower, kAboutSiteReads},
+    {"replay_read_amplification", "site", kCause, "Bytes read per byte", "bytes/byte", kLower, kAboutSiteBytes},
+    {"replay_p50", "site", kCause, "Write latency, p50", "ms", kLower, kAboutSiteLatency},
+    {"replay_writes", "site", kCause, "Writes measured", "writes", kHigher, kAboutSiteWrites},
     {"fsyncs_per_ack", "durable", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
      "One fsync of the shared log covers every waiting write, whatever its partition. Separate logs need one fsync "
      "for each partition with a waiting write."},
@@ -151,9 +193,6 @@ constexpr Metric kMetrics[] = {
      "log appends to one file."},
     {"tail_cpu", "tail", kCause, "CPU per GB written and read", "s/GB", kLower,
      "The broker's user and system time. Records that a consumer reads at once come from memory in both layouts."},
-    {"lagging_disk_reads", "lagging", kCause, "Bytes read per byte", "bytes/byte", kLower,
-     "Writes that do not wait for an fsync stay in the page cache while memory lasts. Only the shared log's durable "
-     "writes bypass it, so that the first consumer that falls behind reads them from the disk."},
     {"warm_cpu", "warm", kCause, "CPU per GB read", "s/GB", kLower,
      "A segment is sent as one range. The shared log gathers a partition's batches one by one. Braid also checks "
      "each batch before it sends it, which Kafka does not."},
@@ -171,17 +210,6 @@ constexpr Metric kMetrics[] = {
      "headers and read-ahead."},
     {"cold_all_cached", "cold-all", kCause, "Page cache used", "% of log", kLower,
      "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
-    {"replay_disk_reads", "replay", kCause, "Disk reads per MiB", "reads/MiB", kLower,
-     "Read requests that the block device completed. The shared log is read in large pieces only if one Fetch "
-     "response covers most of the partitions that are interleaved in it."},
-    {"replay_read_amplification", "replay", kCause, "Bytes read per byte", "bytes/byte", kLower,
-     "When all partitions are read, the neighbours in the shared log are needed too. Anything above 1 is indexes, "
-     "headers and read-ahead."},
-    {"replay_cached", "replay", kCause, "Page cache used", "% of log", kLower,
-     "The most that the page cache held of the broker's files during the read. The limit is 50 %."},
-    {"replay_fsyncs", "replay", kCause, "fsyncs per acknowledgement", "fsyncs", kLower,
-     "Each fsync competes with the replay's reads for the disk. The shared log lets the writes that wait meanwhile "
-     "share the next one."},
     {"restart_cpu", "restart", kCause, "CPU until serving", "ms", kLower,
      "The shared log scans its entries since the last checkpoint. Separate logs check the segments that were being "
      "written, and Kafka also starts a JVM."},
@@ -252,7 +280,8 @@ constexpr Metric kMetrics[] = {
 }  // namespace
 
 Scale scale_of(const Metric& metric) {
-  if (metric.unit.ends_with("/s") || metric.unit == "ms" || metric.unit == "µs" || metric.unit == "s/GB")
+  if (metric.unit.ends_with("/s") || metric.unit == "ms" || metric.unit == "µs" || metric.unit == "s/GB" ||
+      metric.unit == "writes")
     return Scale::kTimed;
   if (metric.unit == "% of data") return Scale::kPercentOfData;
   if (metric.unit == "MiB" && metric.kind == kResult) return Scale::kDisk;

@@ -1,6 +1,8 @@
 #include "tools/bench/report/recommendation.h"
 
 #include <fmt/format.h>
+#include <cmath>
+#include <tuple>
 
 #include <algorithm>
 #include <cctype>
@@ -21,20 +23,25 @@ struct Subject {
 };
 
 /// The first that has a winner decides the choice, provided that the first that was measured has a verdict.
+/// The site's results decide together.
 constexpr Subject kSpeeds[] = {{"custom_rate", "your workload"},
+                               {"custom_p99", "your workload's latency"},
+                               {"site_p99", "steady write latency"},
+                               {"lagging_rate", "lagging consumers"},
+                               {"cold_topic_rate", "reading one topic from the disk"},
+                               {"replay_rate", "reading all topics from the disk"},
+                               {"lagging_p99", "write latency beside a lagging consumer"},
+                               {"cold_topic_p99", "write latency while one topic is replayed"},
+                               {"replay_p99", "write latency while all topics are replayed"},
                                {"like_rate", "writes that wait for an fsync"},
                                {"like_async_rate", "writes without fsync"},
                                {"like_read_rate", "replays from the disk"},
-                               {"custom_p99", "your workload's latency"},
                                {"durable_rate", "writes that wait for an fsync"},
                                {"transaction_rate", "durable transactions"},
                                {"bulk_rate", "bulk writes"},
                                {"tail_rate", "tail reads"},
                                {"cold_one_rate", "replaying single partitions from the disk"},
                                {"cold_all_rate", "replaying whole topics from the disk"},
-                               {"replay_rate", "replays beside producers"},
-                               {"replay_p99", "write latency during a replay"},
-                               {"lagging_rate", "lagging consumers"},
                                {"warm_rate", "reads from the page cache"},
                                {"restart_time", "restarts after a crash"},
                                {"create_time", "topic creation"},
@@ -57,6 +64,14 @@ struct Finding {
   const Cells* cells;
   bool is_last_row;
 };
+
+/// A layout's win in one row.
+struct Lead {
+  const Subject* subject;
+  Finding finding;
+};
+
+bool is_of_site(const Subject& subject) { return metric_of(subject.metric_id).case_name == "site"; }
 
 std::string_view other_layout(std::string_view layout) {
   return kColumnNames[layout == kColumnNames[kCommitLogColumn] ? kPartitionColumn : kCommitLogColumn];
@@ -113,6 +128,7 @@ class Adviser {
 
   Recommendation run() && {
     choose();
+    state_largest_loss();
     const std::string_view first =
         advice_.layout == kColumnNames[kPartitionColumn] ? advice_.layout : kColumnNames[kCommitLogColumn];
     for (const std::string_view layout : {first, other_layout(first)})
@@ -147,12 +163,15 @@ class Adviser {
   /// The speeds in which `winner` leads. Where other programs disturbed one, its main count stands in.
   std::string wins_text(std::string_view winner, Pairing pairing) const {
     std::vector<std::string> parts;
+    std::set<const Metric*> counts_used;  // results may share their main count
     for (const Subject& subject : kSpeeds) {
+      if (is_of_site(subject) && pairing.rival == kKafkaColumn) continue;  // only Braid fsyncs there
       if (subject.metric_id == "defaults_rate" && results_.series.contains("durable_rate")) continue;
       const Metric* const count = main_count_of(metric_of(subject.metric_id));
       if (const std::vector<Finding> wins = won_by(winner, findings(subject.metric_id, pairing)); !wins.empty()) {
         parts.push_back(fmt::format("{} ({})", subject.phrase, winning_factors_text(wins)));
-      } else if (count != nullptr && pairing.ours == kCommitLogColumn && is_disturbed(subject.metric_id)) {
+      } else if (count != nullptr && pairing.ours == kCommitLogColumn && is_disturbed(subject.metric_id) &&
+                 counts_used.insert(count).second) {
         if (const std::vector<Finding> counted = won_by(winner, findings(count->id)); !counted.empty())
           parts.push_back(fmt::format("{} ({})", subject.phrase, count_text(*count, counted.back())));
       }
@@ -189,25 +208,69 @@ class Adviser {
   void choose() {
     const auto was_measured = [&](const Subject& subject) { return results_.series.contains(subject.metric_id); };
     const Subject* const deciding = std::ranges::find_if(kSpeeds, was_measured);
-    const std::string place = results_.simulated_disk == nullptr
-                                  ? "this machine"
-                                  : fmt::format("a simulated {} disk", results_.simulated_disk->name);
+    std::string place = results_.disk_model.empty() ? "this machine" : "the modelled disk";
+    if (results_.simulated_disk != nullptr) place = fmt::format("a simulated {} disk", results_.simulated_disk->name);
     if (deciding == std::end(kSpeeds)) {
       say("choice", "No layout is recommended, because no speed was compared.");
     } else if (is_disturbed(deciding->metric_id)) {
       choose_by_counts(metric_of(deciding->metric_id));
-    } else if (const std::optional<double> factor = headroom()) {
+    } else if (const std::optional<double> factor = headroom(); factor && site_balance() == 0) {
       advice_.layout = "either";
       say("choice", fmt::format("On {}, both layouts carry this traffic with room to spare: the slower one writes {} "
                                 "the source's average rate.",
                                 place, factors_text({*factor})));
     } else if (findings(deciding->metric_id).empty()) {
-      say("choice", fmt::format("No layout is recommended, because the deciding result, \"{}\", was too small or "
-                                "failed; see the marks and failures, and run again.",
+      say("choice", fmt::format("No layout is recommended, because the deciding result, \"{}\", was too small, failed "
+                                "or lacks a layout; see the marks and failures, and run again.",
                                 metric_of(deciding->metric_id).title));
     } else {
       choose_by_speed(fmt::format("{} {}", results_.traffic ? "For this traffic on" : "On", place));
     }
+  }
+
+  /// The logarithm of the product of the site's winning factors. It is positive if they favour commitlog.
+  double site_balance() const {
+    double balance = 0;
+    for (const Subject& subject : kSpeeds)
+      for (const Finding& finding : findings(subject.metric_id))
+        if (is_of_site(subject) && finding.verdict.winner != kTie)
+          balance += std::log(finding.verdict.factor.value_or(1)) *
+                     (finding.verdict.winner == kColumnNames[kCommitLogColumn] ? 1 : -1);
+    return balance;
+  }
+
+  /// The largest win of a layout. Where other programs disturbed a speed, `by_counts` judges its main count instead.
+  std::optional<Lead> largest_lead(std::string_view layout, bool site_only, bool by_counts = false) const {
+    std::optional<Lead> largest;
+    for (const Subject& subject : kSpeeds) {
+      const Metric* const count = main_count_of(metric_of(subject.metric_id));
+      if ((site_only && !is_of_site(subject)) || (by_counts && (count == nullptr || !is_disturbed(subject.metric_id))))
+        continue;
+      for (const Finding& win : won_by(layout, findings(by_counts ? count->id : subject.metric_id)))
+        if (!largest || win.verdict.factor.value_or(kNever) > largest->finding.verdict.factor.value_or(kNever))
+          largest = Lead{&subject, win};
+    }
+    return largest;
+  }
+
+  static std::string lead_text(const Lead& lead, std::string_view comparative) {
+    return fmt::format("at {} it is {} {} for {}", partitions_text(lead.finding.partitions),
+                       winning_factors_text({&lead.finding, 1}), comparative, lead.subject->phrase);
+  }
+
+  void state_largest_loss() {
+    if (advice_.layout.empty() || advice_.layout == "either") return;
+    const std::string_view rival = other_layout(advice_.layout);
+    std::string text = "It lost no comparison of speed that has a verdict in this run.";
+    if (const std::optional<Lead> loss = largest_lead(rival, false)) {
+      text = fmt::format("Its largest loss: {} ({} {}).", lead_text(*loss, "worse"),
+                         values_text(*loss->finding.cells, advice_.layout), metric_of(loss->subject->metric_id).unit);
+    } else if (const std::optional<Lead> counted = largest_lead(rival, false, true)) {
+      text = fmt::format("Its largest loss by the counts: {} ({} {}).", counted->subject->phrase,
+                         values_text(*counted->finding.cells, advice_.layout),
+                         main_count_of(metric_of(counted->subject->metric_id))->unit);
+    }
+    advice_.statements.insert(advice_.statements.begin() + 1, {"loss", std::move(text)});
   }
 
   void choose_by_counts(const Metric& speed) {
@@ -227,6 +290,12 @@ class Adviser {
 
   void choose_by_speed(const std::string& scope) {
     for (const Subject& subject : kSpeeds) {
+      if (is_of_site(subject) && site_balance() != 0) {
+        advice_.layout = kColumnNames[site_balance() > 0 ? kCommitLogColumn : kPartitionColumn];
+        say("choice", fmt::format("{}, use {}: it leads in the site workload overall, and {}.", scope, advice_.layout,
+                                  lead_text(*largest_lead(advice_.layout, true), "better")));
+        return;
+      }
       const std::vector<Finding> all = findings(subject.metric_id);
       const Finding* const last = last_win(all);
       if (last == nullptr) continue;
@@ -310,15 +379,20 @@ class Adviser {
                                     number_text((*small.cells)[kKafkaColumn].median())));
   }
 
+  /// Counts as the lists of marks and failures do: once for each case, partition count and broker.
   void state_limits() {
+    std::set<std::tuple<std::string_view, std::int32_t, std::size_t, std::string_view>> seen;
     std::map<std::string_view, int> marked;
     int missing = 0;
     for (const auto& [id, series] : results_.series) {
       if (metric_of(id).kind != Metric::Kind::kResult) continue;
       for (const auto& [partitions, cells] : series) {
-        const Verdict verdict = judge(metric_of(id), cells, kLayouts);
-        if (!verdict.mark.empty()) ++marked[verdict.mark];
-        if (verdict.mark.empty() && verdict.winner.empty()) ++missing;
+        for (std::size_t column = 0; column < cells.size(); ++column) {
+          const Cell& cell = cells[column];
+          if (cell.mark.empty() && cell.error.empty()) continue;
+          if (seen.emplace(metric_of(id).case_name, partitions, column, cell.mark).second)
+            ++(cell.mark.empty() ? missing : marked[cell.mark]);
+        }
       }
     }
     std::vector<std::string> parts;
@@ -336,7 +410,9 @@ class Adviser {
     const auto loses = [&](std::string_view id) {
       return !won_by(kColumnNames[kPartitionColumn], findings(id)).empty();
     };
-    if (!loses("cold_one_rate") && !loses("cold_all_rate") && !loses("like_read_rate")) return;
+    if (std::ranges::none_of(
+            std::array{"cold_topic_rate", "replay_rate", "cold_one_rate", "cold_all_rate", "like_read_rate"}, loses))
+      return;
     advice_.settings.push_back({"commitlog.relocate.after.ms=3600000", "on topics that are replayed from the disk"});
   }
 

@@ -11,8 +11,8 @@ namespace braid::bench {
 /// What follows from the results. It rests only on comparisons that have a verdict, so never on a marked cell.
 struct Recommendation {
   struct Statement {
-    std::string_view
-        topic;  // choice, crossover, commitlog, partition, cost, disk, load, implementation, defaults or limits
+    // choice, loss, crossover, commitlog, partition, cost, disk, load, implementation, defaults or limits
+    std::string_view topic;
     std::string text;
   };
   struct Setting {

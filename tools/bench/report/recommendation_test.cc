@@ -68,10 +68,37 @@ TEST(Recommendation, NamesTheLayoutTheCrossoverTheLossesTheCostAndTheSettings) {
   EXPECT_EQ(said(results, "defaults"),
             "With default durability, Braid acknowledges 300 small writes per second after an fsync, and Kafka 200 "
             "without one.");
-  EXPECT_EQ(recommend(results).statements.size(), 6U);
+  EXPECT_EQ(recommend(results).statements.size(), 7U);
   EXPECT_EQ(settings_of(results), (std::vector<std::string>{"storage.layout=commitlog", "consumequeue.format=compact",
                                                             "commitlog.relocate.after.ms=3600000"}));
-  EXPECT_TRUE(comparison_text(results).starts_with("Recommendation\n  On this machine, use commitlog"));
+  EXPECT_TRUE(comparison_text(results).ends_with("on topics that are replayed from the disk.\n"));
+}
+
+TEST(Recommendation, WeighsTheWholeSiteFirstAndNamesTheLargestLoss) {
+  Results results = typical_results();
+  results.disk_model = "3,000 IOPS";
+  results.series["site_p99"] = {{120, row(10, 250)}};
+  results.series["lagging_rate"] = {{120, row(10, 100)}, {2400, row(10, 20)}};
+  EXPECT_EQ(headline(results),
+            "On the modelled disk, use commitlog: it leads in the site workload overall, and at 120 partitions it is "
+            "25.0× better for steady write latency.");
+  EXPECT_EQ(recommend(results).statements[1].text,
+            "Its largest loss: at 120 partitions it is 10.0× worse for lagging consumers (10 against 100 MiB/s).");
+  results.series["replay_rate"] = {{120, row(25, 100)}};
+  EXPECT_EQ(recommend(results).layout, "partition");
+  EXPECT_EQ(said(results, "loss"),
+            "Its largest loss: at 120 partitions it is 25.0× worse for steady write latency (250 against 10 ms).");
+}
+
+TEST(Recommendation, CountsEachListedMarkAndEachSharedCountOnce) {
+  Results results = typical_results();
+  results.series["durable_p99"] = results.series["durable_rate"];
+  for (const std::string_view id : {"durable_rate", "durable_p99", "cold_one_rate"}) mark_busy(results, id);
+  results.series["durable_rate"][48][kKafkaColumn].mark = kBusyMachine;
+  EXPECT_EQ(said(results, "limits"), "Results that were left out: 6 marked \"busy machine\".");
+  EXPECT_TRUE(said(results, "loss").ends_with("(64 against 2 reads/MiB)."));
+  const std::string text = comparison_text(results);
+  EXPECT_EQ(text.find("commitlog wins by 20.0×"), text.rfind("commitlog wins by 20.0×"));
 }
 
 TEST(Recommendation, CreditsTheImplementationOnlyWithPartitionAgainstKafka) {

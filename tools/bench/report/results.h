@@ -15,6 +15,7 @@
 #include "tools/bench/host/machine.h"
 #include "tools/bench/host/probe.h"
 #include "tools/bench/sample/traffic_summary.h"
+#include "tools/bench/site/site_result.h"
 
 namespace braid::bench {
 
@@ -73,6 +74,14 @@ struct ProbedRound {
   std::string change = {};  // empty if the round is not marked
 };
 
+/// One broker's run of the site.
+struct SiteTurn {
+  std::size_t column = 0;
+  std::int32_t partitions = 0;
+  int round = 0;
+  SiteResult result = {};
+};
+
 /// Everything that a comparison reports.
 struct Results {
   std::string started_at = {};
@@ -95,6 +104,8 @@ struct Results {
   std::vector<ProbedRound> rounds = {};
   std::string probe_failure = {};
   std::uint64_t written_bytes = 0;  // by the brokers that have ended, and by the probes
+  std::string disk_model = {};      // empty for a real device
+  std::vector<SiteTurn> sites = {};
 };
 
 }  // namespace braid::bench

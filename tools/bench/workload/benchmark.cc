@@ -81,18 +81,30 @@ Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const 
   return std::move(settings.servers);
 }
 
-Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify) {
+Outcome<> with_temporary_topics(const BenchOptions& options, const Notify& notify,
+                                const std::function<Outcome<>(Admin&, const NewTopic&)>& run) {
   Admin admin;
   TRY(const std::vector<Address> servers, with_security(options.bootstrap_servers, options.command_config, notify));
   TRY_DO(admin.connect_to_any(servers, Deadline(options.timeout_seconds)));
   NewTopic wanted = options.topic;
   wanted.name = fmt::format("braid-bench-{}-{}", wall_time_ms(), ::getpid());
   if (options.workload.durable) wanted.configs["flush.messages"] = std::string("1");
-  Outcome<WorkloadResult> result = create_and_run(admin, wanted, options, notify);
-  const Outcome<> deleted = admin.delete_own_topic(wanted.name, Deadline(options.timeout_seconds).uninterruptible());
-  if (deleted.has_error())
-    notify(fmt::format("warning: topic {} is left behind and must be deleted manually: {}", wanted.name,
-                       deleted.error().message));
+  Outcome<> outcome = run(admin, wanted);
+  const Deadline deadline = Deadline(options.timeout_seconds).uninterruptible();
+  for (const std::string& name : std::set(admin.own_topics()))
+    if (const Outcome<> deleted = admin.delete_own_topic(name, deadline); deleted.has_error())
+      notify(fmt::format("warning: topic {} is left behind and must be deleted manually: {}", name,
+                         deleted.error().message));
+  return outcome;
+}
+
+Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify) {
+  WorkloadResult result;
+  const auto run = [&](Admin& admin, const NewTopic& wanted) -> Outcome<> {
+    TRY(result, create_and_run(admin, wanted, options, notify));
+    return {};
+  };
+  TRY_DO(with_temporary_topics(options, notify, run));
   return result;
 }
 

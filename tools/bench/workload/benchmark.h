@@ -29,6 +29,10 @@ using Notify = std::function<void(const std::string&)>;
 Outcome<std::vector<Address>> with_security(std::vector<Address> servers, const std::string& command_config,
                                             const Notify& notify);
 
+/// Connects, calls `run` with the topic of the options under a unique name, and deletes the topics that it created.
+Outcome<> with_temporary_topics(const BenchOptions& options, const Notify& notify,
+                                const std::function<Outcome<>(Admin&, const NewTopic&)>& run);
+
 /// Runs a workload on a new topic, and deletes the topic afterwards, also after a failure or Ctrl-C.
 Outcome<WorkloadResult> run_benchmark(const BenchOptions& options, const Notify& notify);
 

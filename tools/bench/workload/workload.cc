@@ -30,21 +30,10 @@ Outcome<Traffic> Traffic::begin(Admin& admin, const Topic& topic, const Deadline
 
 Outcome<> Traffic::follow_leaders(bool may_retry, const Deadline& deadline,
                                   const std::function<Outcome<>(Load&)>& session) {
-  constexpr double kRetryPauseSeconds = 0.02;
-  const bool retries = may_retry && admin_->is_cluster();
-  std::string cause;
-  while (true) {
-    Outcome<> outcome = admin_->is_cluster() ? admin_->refresh_leaders(topic_, deadline) : Outcome<>();
-    if (outcome.has_value()) {
-      Load load(retries ? kRequestTimeoutMs / kMillisecondsPerSecond : kNever);
-      outcome = session(load);
-    }
-    if (outcome.has_value()) return {};
-    if (!retries || !outcome.error().retriable) return Failure{outcome.error().message + cause};
-    cause = fmt::format(" (after reconnecting because of: {})", outcome.error().message);
-    ++reconnects_;
-    wait_for_events(-1, 0, kRetryPauseSeconds);
-  }
+  return retry_in_cluster(may_retry && admin_->is_cluster(), reconnects_, [&](Load& load) -> Outcome<> {
+    TRY_DO(admin_->refresh_cluster_leaders({&topic_, 1}, deadline));
+    return session(load);
+  });
 }
 
 Outcome<Transfer> Traffic::produce(const ProduceShape& shape, const Quota& quota, const Deadline& deadline) {

@@ -15,9 +15,12 @@
  * @typedef {{cpu: string, cores: number, memory_bytes: number, kernel: string, file_system: string}} Machine
  * @typedef {{loopback: string, congestion_control: string, foreign_cores: number, written_bytes: number,
  *   rounds: {case: string, partitions: number, round: number, change: string}[]}} Conditions
+ * @typedef {{name: string, begin_seconds: number, seconds: number, read_mib_per_second?: number, write_latency_ms: Record<string, number>,
+ *   disk?: Record<string, number>}} Phase
+ * @typedef {{broker: string, partitions: number, round: number, phases: Phase[], timeline: Record<string, number>[], notes: string[]}} Site
  * @typedef {{started_at: string, seconds: number, complete: boolean, command: string, machine: Machine, conditions: Conditions, brokers: Broker[],
  *   tie_rule: string, warnings: string[], failures: string[], marks: string[], metrics: Metric[], recommendation: Recommendation,
- *   traffic: Traffic | null, simulated_disk: {name: string, fsync_latency_ms: number, iops: number} | null,
+ *   traffic: Traffic | null, simulated_disk: {name: string, fsync_latency_ms: number, iops: number} | null, disk_model: string | null, sites: Site[],
  *   jvm_warm_ups: {load: string, seconds: number, rates: number[]}[]}} Results
  */
 
@@ -150,7 +153,7 @@ function showRecommendation() {
   const [choice, ...rest] = statements;
   const card = byId("recommendation");
   if (layout) card.classList.add(layout);
-  card.append(element("p", { class: "choice" }, choice.text), element("ul", {}, ...rest.map(({ text }) => element("li", {}, text))));
+  card.append(element("p", { class: "choice" }, choice.text), element("ul", {}, ...rest.map(({ topic, text }) => element("li", { class: topic }, text))));
   if (settings.length === 0) return;
   const items = settings.map(({ setting, reason }) => element("li", {}, element("code", {}, setting), ` ${reason}.`));
   card.append(element("h3", {}, "Settings"), element("ul", {}, ...items));
@@ -216,10 +219,12 @@ function verdictCard(title, meaning, verdictOf) {
   const counts = [...new Set(resultMetrics.flatMap((metric) => metric.rows.map((row) => row.partitions)))].sort((a, b) => a - b);
   const cellsOf = (/** @type {Metric} */ metric) =>
     counts.map((count) => metric.rows.find((row) => row.partitions === count)).map((row) => verdictCell(row && verdictOf(row)));
+  const shownCounts = new Set(); // results may share their main count
   const rows = resultMetrics.flatMap((metric) => {
     const result = { label: element("a", { href: `#${metric.id}` }, metric.title), cells: cellsOf(metric) };
     const count = causesOf(metric).find((cause) => cause.is_count && cause.rows.some((row) => verdictOf(row)?.winner));
-    if (!count || !metric.rows.some((row) => verdictOf(row)?.mark === "busy machine")) return [result];
+    if (!count || shownCounts.has(count) || !metric.rows.some((row) => verdictOf(row)?.mark === "busy machine")) return [result];
+    shownCounts.add(count);
     return [result, { label: element("span", {}, count.title), cells: cellsOf(count), kind: "count" }];
   });
   const grid = table(["", ...counts.map(formatPartitions)], rows, "stack");
@@ -347,6 +352,55 @@ function metricCard(metric) {
   );
 }
 
+// The site.
+
+const siteLabel = (/** @type {Site} */ site) => `${formatPartitions(site.partitions)}, round ${site.round}`;
+
+/** @param {Site[]} sites */
+function showPhases(sites) {
+  const rows = sites.flatMap(({ broker, phases }) =>
+    phases.map(({ name, seconds, read_mib_per_second, write_latency_ms: { count, p50, p99 }, disk }) => {
+      const io = ["reads", "read_bytes", "writes", "written_bytes"].map((key) => disk && disk[key] / seconds / (key.endsWith("bytes") ? 2 ** 20 : 1));
+      const values = [seconds, read_mib_per_second, count, p50, p99, ...io];
+      return { label: `${broker}, ${name}`, cells: values.map((value) => element("td", {}, value === undefined ? "-" : formatNumber(value))) };
+    }),
+  );
+  const columns = ["", "seconds", "consumer, MiB/s", "writes measured", "p50, ms", "p99, ms", "disk reads/s", "read, MiB/s", "disk writes/s", "written, MiB/s"];
+  const notes = sites.flatMap((site) => site.notes.map((note) => element("p", { class: "muted" }, `${site.broker}: ${note}`)));
+  byId("site-phases").replaceChildren(table(columns, rows, "stack"), ...notes);
+}
+
+function drawSite() {
+  const sites = results.sites.filter((site) => siteLabel(site) === /** @type {HTMLSelectElement} */ (byId("site-run")).value);
+  showPhases(sites);
+  const datasets = sites.map(({ broker, timeline, phases }) => ({
+    label: broker,
+    data: timeline.map(({ second, p99 }) => ({ x: second + 0.5, y: p99 })),
+    borderColor: colour(broker),
+    backgroundColor: colour(broker),
+    borderWidth: 2,
+    pointRadius: timeline.map(({ second }) => (phases.slice(1, 3).some((phase) => Math.floor(phase.begin_seconds) === second) ? 4 : 0)),
+  }));
+  const shadeReplays = (/** @type {any} */ { ctx, scales, chartArea }) =>
+    sites.forEach(({ broker, phases: [, , , replay] }) => {
+      const [left, right] = [0, replay.seconds].map((offset) => scales.x.getPixelForValue(replay.begin_seconds + offset));
+      ctx.fillStyle = `${colour(broker)}28`;
+      ctx.fillRect(left, chartArea.top, Math.max(2, right - left), chartArea.height);
+    });
+  const axis = (/** @type {string} */ type, /** @type {string} */ text) => ({ type, title: { display: true, text }, grid: { color: colour("line") } });
+  const ticks = { callback: (/** @type {number} */ value) => (/^[125]\.0/.test(value.toExponential(1)) ? formatNumber(value) : null) };
+  const scales = { x: { ...axis("linear", "seconds"), min: 0, grace: 1 }, y: { ...axis("logarithmic", "p99, ms (log scale)"), ticks } };
+  const canvas = byId("site").querySelector("canvas");
+  Chart.getChart(canvas)?.destroy();
+  const options = { animation: false, maintainAspectRatio: false, interaction: { mode: "nearest", intersect: false }, scales };
+  new Chart(canvas, { type: "line", data: { datasets }, options, plugins: [{ id: "replays", beforeDatasetsDraw: shadeReplays }] });
+}
+
+function drawCharts() {
+  resultMetrics.forEach(drawChart);
+  if (results.sites.length > 0) drawSite();
+}
+
 // The page.
 
 /**
@@ -402,8 +456,8 @@ function showList(id, title, lines) {
 
 function showNotices() {
   const warnings = results.complete ? results.warnings : [...results.warnings, "This run is incomplete: it was interrupted or is still going."];
-  // The first warning of a run on a simulated disk says so, and belongs above the recommendation.
-  warnings.forEach((text, i) => byId(results.simulated_disk && i === 0 ? "simulation" : "notices").append(element("p", { class: "notice" }, text)));
+  // The first warning of a run on a simulated or modelled disk says so, and belongs above the recommendation.
+  warnings.forEach((text, i) => byId((results.simulated_disk || results.disk_model) && i === 0 ? "simulation" : "notices").append(element("p", { class: "notice" }, text)));
   showList("marks", "Marked measurements, which get no winner", results.marks);
   const changed = results.conditions.rounds.filter((round) => round.change);
   const describe = (/** @type {Conditions["rounds"][0]} */ each) => `${formatPartitions(each.partitions)}, ${each.case}, round ${each.round}: ${each.change}`;
@@ -423,7 +477,10 @@ if (results.traffic) {
 showVerdicts();
 byId("result-cards").append(...resultMetrics.map(metricCard));
 showSetup();
-resultMetrics.forEach(drawChart);
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => resultMetrics.forEach(drawChart));
+byId("site-run").append(...[...new Set(results.sites.map(siteLabel))].map((label) => element("option", {}, label)));
+byId("site-run").addEventListener("change", drawSite);
+if (results.sites.length === 0) byId("site").remove();
+drawCharts();
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);
 
 export {};

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "tools/bench/sample/traffic_sample.h"
+#include "tools/bench/site/site_result.h"
+#include "tools/bench/workload/benchmark.h"
+
+/// The site workload: producers write keyed records at a fixed rate throughout, while a consumer reads old records.
+namespace braid::bench {
+
+inline constexpr std::int32_t kSitePartitions = 120;
+inline constexpr std::uint64_t kSiteRecordBytes = kKiB;
+
+struct SiteOptions {
+  std::int32_t topics = 20;
+  double records_per_second = 8000;
+  double warm_up_seconds = 1;
+  double steady_seconds = 60;
+  double read_seconds = 10;  // a read ends with the first response after this time
+  double timeout_seconds = 60;
+  bool steady_only = false;
+  bool until_input = false;  // standard input ends the steady phase early
+  bool verify = true;
+  bool is_compacted = false;
+  std::uint64_t memory_bytes = 68 * kMiB;  // the newest data, which the broker may hold outside the page cache
+  const TrafficSample* sample = nullptr;   // replaces the generated records; its topics correspond to the site's
+
+  // Of a broker on this machine; all are optional.
+  std::string data_directory = {};
+  pid_t process = 0;
+  std::function<Outcome<>(const Deadline&)> await_unmapped = {};  // for when mapped pages cannot be evicted
+};
+
+/// Divides the partitions evenly among at most `topics` topics.
+std::vector<std::int32_t> site_partition_counts(std::int32_t partitions, std::int32_t topics);
+bool enables_compaction(const Settings& topic_configs);
+
+/// Runs the phases on empty topics, to which nothing else may write.
+Outcome<SiteResult> run_site(Admin& admin, std::vector<Topic> topics, const SiteOptions& options,
+                             const Deadline& deadline, const Notify& notify);
+
+/// `braid bench --site`: creates the topics, and deletes them afterwards, also after a failure or Ctrl-C.
+Outcome<SiteResult> run_site_benchmark(const BenchOptions& options, const SiteOptions& site, const Notify& notify);
+
+}  // namespace braid::bench

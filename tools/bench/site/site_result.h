@@ -1,0 +1,43 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/bench/client/latencies.h"
+#include "tools/bench/host/machine_load.h"
+
+namespace braid::bench {
+
+inline constexpr std::array<std::string_view, 4> kSitePhaseNames = {"steady", "lagging", "cold-one", "cold-all"};
+
+struct SitePhase {
+  std::string_view name = {};
+  double begin_seconds = 0;  // since the steady phase began
+  double seconds = 0;
+  Latencies writes = {};            // of the records that were due in this phase
+  std::uint64_t written_bytes = 0;  // that were acknowledged in it
+  std::uint64_t read_bytes = 0;
+  double read_seconds = 0;  // 0 if nothing was read
+  bool caught_up = false;   // false if the time limit ended the read
+  std::optional<DiskCounters> disk = {};
+  std::optional<double> read_amplification = {};  // bytes from the disk per byte read
+};
+
+struct SiteResult {
+  std::int64_t started_at_ms = 0;
+  double offered_per_second = 0;         // records, or sampled batches
+  std::vector<SitePhase> phases = {};    // the first one or all of kSitePhaseNames
+  std::vector<Latencies> timeline = {};  // by the second in which a record was due
+  std::uint64_t requests = 0;
+  std::uint64_t batches = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t reconnects = 0;
+  std::optional<double> write_amplification = {};
+  std::vector<std::string> notes = {};  // what could not be measured
+};
+
+}  // namespace braid::bench
