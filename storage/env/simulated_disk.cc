@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,69 +23,107 @@ std::uint64_t thread_disk_read_bytes() {
   return ::getrusage(RUSAGE_THREAD, &usage) == 0 ? static_cast<std::uint64_t>(usage.ru_inblock) * kSectorBytes : 0;
 }
 
-/// The queue of a simulated disk. Thread-safe.
+/// The queue of a simulated disk. Each submit function returns when its work will be complete. Thread-safe.
 class DiskQueue {
  public:
   DiskQueue(const DiskModel& model, const protocol::Clock& clock, Pause pause)
       : model_(model), clock_(clock), pause_(std::move(pause)) {}
 
-  void note_write(const std::string& path, std::uint64_t bytes) {
+  protocol::Instant now() const { return clock_.now(); }
+
+  void wait_until(protocol::Instant end) const {
+    if (const protocol::Instant begin = now(); begin < end) pause_(end - begin);
+  }
+
+  /// Runs the real sync, and returns its result no sooner than `end`.
+  template <class Sync>
+  Result<void> finish_at(protocol::Instant end, Sync sync) const {
+    Result<void> result = sync();
+    wait_until(end);
+    return result;
+  }
+
+  void note_write(const std::string& path, std::uint64_t bytes, bool is_direct, bool grows) {
     const std::lock_guard lock(mutex_);
-    unsynced_bytes_[path] += bytes;
+    Unsynced& file = unsynced_[path];
+    file.has_grown = file.has_grown || grows;
+    if (is_direct) {
+      file.written_at = enqueue(now(), bytes, file.written_at ? 0 : 1, model_.fsync_latency_ms);
+    } else {
+      file.buffered_bytes += bytes;
+    }
   }
 
   /// For a file that was removed or renamed.
   void forget(std::string_view path) {
     const std::lock_guard lock(mutex_);
-    unsynced_bytes_.erase(std::string(path));
+    unsynced_.erase(std::string(path));
   }
 
-  void wait_for_sync(std::string_view path) {
-    std::unique_lock lock(mutex_);
-    const auto unsynced = unsynced_bytes_.extract(std::string(path));
-    wait(lock, std::max(1.0, transfers(unsynced ? unsynced.mapped() : 0)), model_.fsync_latency_ms);
+  protocol::Instant submit_sync(std::string_view path) {
+    const std::lock_guard lock(mutex_);
+    const auto file = unsynced_.extract(std::string(path));
+    return enqueue_sync(file ? file.mapped() : Unsynced{});
   }
 
-  void wait_for_sync_of_all() {
-    std::unique_lock lock(mutex_);
-    double operations = 0;
-    for (const auto& [path, bytes] : std::exchange(unsynced_bytes_, {})) operations += std::max(1.0, transfers(bytes));
-    wait(lock, std::max(1.0, operations), model_.fsync_latency_ms);
+  protocol::Instant submit_sync_of_all() {
+    const std::lock_guard lock(mutex_);
+    if (unsynced_.empty()) return enqueue_sync({});
+    protocol::Instant end;
+    for (const auto& [path, file] : std::exchange(unsynced_, {})) end = std::max(end, enqueue_sync(file));
+    return end;
   }
 
-  void wait_for_read(const std::string& path, FileRange wanted, std::uint64_t fetched_bytes) {
-    if (fetched_bytes == 0) return;
-    std::unique_lock lock(mutex_);
+  protocol::Instant submit_read(const std::string& path, FileRange wanted, std::uint64_t fetched_bytes,
+                                protocol::Instant began) {
+    if (fetched_bytes == 0) return began;
+    const std::lock_guard lock(mutex_);
     // The kernel's read-ahead runs up to a window ahead of the reader.
     const bool continues = path == read_path_ && wanted.at >= read_.at && wanted.at - read_.at <= 2 * read_.bytes;
     read_path_ = path;
     read_ = {wanted.at, std::max(wanted.bytes, fetched_bytes)};
-    wait(lock, std::max(continues ? 0.0 : 1.0, transfers(fetched_bytes)), 0);
+    // A real disk reads ahead while a sequential reader is busy, so such a read may use recent idle time.
+    constexpr std::chrono::milliseconds kReadAheadLead{50};
+    return continues ? enqueue(began - kReadAheadLead, fetched_bytes, 0, 0) : enqueue(began, fetched_bytes, 1, 0);
   }
 
  private:
-  double transfers(std::uint64_t bytes) const {
-    return static_cast<double>(bytes) / static_cast<double>(model_.operation_bytes_max);
+  /// What a file has received since its last fsync.
+  struct Unsynced {
+    std::uint64_t buffered_bytes = 0;
+    std::optional<protocol::Instant> written_at = {};  // when its direct writes are complete
+    bool has_grown = false;
+  };
+
+  protocol::Instant enqueue_sync(const Unsynced& file) {
+    const protocol::Instant written_at = file.written_at && file.buffered_bytes == 0
+                                             ? *file.written_at
+                                             : enqueue(now(), file.buffered_bytes, 1, model_.fsync_latency_ms);
+    return written_at + std::chrono::milliseconds(file.has_grown ? model_.journal_latency_ms : 0);
   }
 
-  /// Queues the operations, releases the lock, and returns when they are complete.
-  void wait(std::unique_lock<std::mutex>& lock, double operations, int latency_ms) {
-    const std::chrono::duration<double> service(operations / model_.operations_per_second);
-    const protocol::Instant now = clock_.now();
-    const protocol::Instant begin = std::max(now, free_at_);
-    free_at_ = begin + std::chrono::duration_cast<std::chrono::nanoseconds>(service);
-    const protocol::Instant end = std::max(free_at_, begin + std::chrono::milliseconds(latency_ms));
-    lock.unlock();
-    pause_(end - now);
+  /// Returns when the transfer is complete. The caller holds the lock.
+  protocol::Instant enqueue(protocol::Instant submitted, std::uint64_t bytes, double operations_min, int latency_ms) {
+    const auto charge = [submitted](protocol::Instant& free_at, double seconds) {
+      free_at = std::max(submitted, free_at) +
+                std::chrono::round<std::chrono::nanoseconds>(std::chrono::duration<double>(seconds));
+    };
+    const auto size = static_cast<double>(bytes);
+    const double operations = std::max(operations_min, size / static_cast<double>(model_.operation_bytes_max));
+    const protocol::Instant begin = std::max({submitted, operations_free_at_, bandwidth_free_at_});
+    charge(operations_free_at_, operations / model_.operations_per_second);
+    charge(bandwidth_free_at_, size / (1 << 20) / model_.mib_per_second);
+    return std::max({operations_free_at_, bandwidth_free_at_, begin + std::chrono::milliseconds(latency_ms)});
   }
 
   const DiskModel model_;
   const protocol::Clock& clock_;
   const Pause pause_;
   std::mutex mutex_;
-  protocol::Instant free_at_;
-  std::map<std::string, std::uint64_t> unsynced_bytes_;  // at most one entry per file
-  std::string read_path_;                                // of the last read from the disk
+  protocol::Instant operations_free_at_;
+  protocol::Instant bandwidth_free_at_;
+  std::map<std::string, Unsynced> unsynced_;  // at most one entry per file
+  std::string read_path_;                     // of the last read from the disk
   FileRange read_;
 };
 
@@ -94,37 +133,42 @@ class SimulatedFile final : public PassingFile {
       : PassingFile(std::move(file)), path_(path), queue_(std::move(queue)) {}
 
   Result<void> sync() override {
-    queue_->wait_for_sync(path_);
-    return PassingFile::sync();
+    return queue_->finish_at(queue_->submit_sync(path_), [this] { return PassingFile::sync(); });
   }
-  void read_ahead(std::uint64_t at, std::uint64_t bytes) override { fetch({at, bytes}); }
+  void read_ahead(std::uint64_t at, std::uint64_t bytes) override { queue_->wait_until(fetch({at, bytes})); }
   void prefetch(std::span<const FileRange> ranges) override {
-    for (const FileRange& range : ranges) fetch(range);
+    protocol::Instant end;
+    for (const FileRange& range : ranges) end = std::max(end, fetch(range));
+    queue_->wait_until(end);
   }
   int descriptor() const override { return -1; }
 
  private:
   /// Hints are served on the calling thread, because only its own disk reads can be counted.
-  void fetch(FileRange range) {
+  protocol::Instant fetch(FileRange range) {
+    const protocol::Instant began = queue_->now();
     std::vector<FileRange> pieces;
     for (std::uint64_t done = 0; done < range.bytes; done += kPrefetchBytesMax)
       pieces.push_back({range.at + done, std::min<std::uint64_t>(kPrefetchBytesMax, range.bytes - done)});
     const std::uint64_t before = thread_disk_read_bytes();
     PassingFile::prefetch(pieces);
-    queue_->wait_for_read(path_, range, thread_disk_read_bytes() - before);
+    return queue_->submit_read(path_, range, thread_disk_read_bytes() - before, began);
   }
 
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {
+    const protocol::Instant began = queue_->now();
     const std::uint64_t before = thread_disk_read_bytes();
     const Result<std::size_t> count = PassingFile::read_some(at, into);
-    queue_->wait_for_read(path_, {at, into.size()}, thread_disk_read_bytes() - before);
+    queue_->wait_until(queue_->submit_read(path_, {at, into.size()}, thread_disk_read_bytes() - before, began));
     return count;
   }
 
   Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) override {
-    TRY(const std::size_t bytes, PassingFile::write_some(at, pieces));
-    queue_->note_write(path_, bytes);
-    return bytes;
+    std::uint64_t bytes = 0;
+    for (const ByteView piece : pieces) bytes += piece.size();
+    TRY(const std::uint64_t size_bytes, size());
+    queue_->note_write(path_, bytes, direct(), at + bytes > size_bytes);
+    return PassingFile::write_some(at, pieces);
   }
 
   const std::string path_;
@@ -149,12 +193,10 @@ class SimulatedFileSystem final : public PassingFileSystem {
     return files_->remove_file(path);
   }
   Result<void> sync_directory(std::string_view path) override {
-    queue_->wait_for_sync(path);
-    return files_->sync_directory(path);
+    return queue_->finish_at(queue_->submit_sync(path), [&] { return files_->sync_directory(path); });
   }
   Result<void> sync_all() override {
-    queue_->wait_for_sync_of_all();
-    return files_->sync_all();
+    return queue_->finish_at(queue_->submit_sync_of_all(), [this] { return files_->sync_all(); });
   }
 
  private:

@@ -4,17 +4,23 @@
 
 #include <utility>
 
+#include "storage/env/aligned_buffer.h"
+#include "storage/env/passing_file_system.h"
 #include "storage/testing/env/memory_file_system.h"
 
 namespace braid::storage::simulated_disk_test {
 
 class SimulatedDisk : public testing::Test, public protocol::Clock {
  protected:
-  static constexpr DiskModel kModel{"test", 5, 1000, 4096};
+  static constexpr DiskModel kModel{"test", 5, 1000, 4096, 1000, 0};
 
   protocol::Instant now() const override { return now_; }
   protocol::WallTime wall_now() const override { return {}; }
 
+  std::unique_ptr<FileSystem> simulated(const DiskModel& model,
+                                        std::unique_ptr<FileSystem> real = std::make_unique<MemoryFileSystem>()) {
+    return simulate_disk(std::move(real), model, *this, [this](std::chrono::nanoseconds time) { waited_ += time; });
+  }
   std::unique_ptr<File> written(std::string_view path, std::size_t bytes) {
     std::unique_ptr<File> file = files_->open(path, {.mode = OpenMode::kCreate}).value();
     EXPECT_TRUE(file->write(0, protocol::Bytes(bytes)).has_value());
@@ -28,8 +34,7 @@ class SimulatedDisk : public testing::Test, public protocol::Clock {
 
   protocol::Instant now_;  // stands still, as if all calls came at once from different threads
   std::chrono::nanoseconds waited_{0};
-  const std::unique_ptr<FileSystem> files_ = simulate_disk(std::make_unique<MemoryFileSystem>(), kModel, *this,
-                                                           [this](std::chrono::nanoseconds time) { waited_ += time; });
+  std::unique_ptr<FileSystem> files_ = simulated(kModel);
 };
 
 TEST_F(SimulatedDisk, ConcurrentFsyncsOverlapTheirLatencyAndShareTheOperations) {
@@ -51,7 +56,43 @@ TEST_F(SimulatedDisk, AnFsyncPaysOnceForTheBytesOfItsFileEvenAfterReopening) {
 TEST_F(SimulatedDisk, SyncAllPaysForEveryWrittenFileThatStillExists) {
   for (char name = 'a'; name < 'k'; ++name) written(std::string(1, name), 10);
   ASSERT_TRUE(files_->remove_file("a").has_value());
-  EXPECT_NEAR(waited_ms(files_->sync_all()), 9, 0.01);
+  EXPECT_NEAR(waited_ms(files_->sync_all()), 8 + 5, 0.01) << "the ninth file waits for eight others";
+}
+
+TEST_F(SimulatedDisk, LargeTransfersShareTheBandwidth) {
+  files_ = simulated(*find_disk_model("cloud"));
+  EXPECT_NEAR(waited_ms(written("a", 1 << 20)->sync()), 8 + 2, 0.01);
+  EXPECT_NEAR(waited_ms(written("b", 1 << 20)->sync()), 16 + 2, 0.01);
+}
+
+TEST_F(SimulatedDisk, OnlyAFileThatHasGrownWaitsForTheJournal) {
+  files_ = simulated(*find_disk_model("cloud"));
+  const std::unique_ptr<File> file = written("a", 10);
+  EXPECT_NEAR(waited_ms(file->sync()), 3, 0.01);
+  now_ += std::chrono::seconds(1);
+  ASSERT_TRUE(file->write(0, protocol::Bytes(10)).has_value());
+  EXPECT_NEAR(waited_ms(file->sync()), 1, 0.01);
+}
+
+TEST_F(SimulatedDisk, ADirectWriteProceedsBeforeItsFsync) {
+  const std::unique_ptr<File> file = files_->open("a", {.mode = OpenMode::kCreate, .direct = true}).value();
+  AlignedBuffer blocks = AlignedBuffer::allocate(40 * kModel.operation_bytes_max).value();
+  EXPECT_EQ(waited_ms(file->write(0, blocks.bytes())), 0);
+  now_ += std::chrono::milliseconds(30);
+  EXPECT_NEAR(waited_ms(file->sync()), 10, 0.01);
+}
+
+TEST_F(SimulatedDisk, TheTimeOfTheRealDiskIsNotAdded) {
+  struct SlowSync : PassingFileSystem {
+    SlowSync(FileSystem& below, protocol::Instant& clock) : PassingFileSystem(below), time(clock) {}
+    Result<void> sync_all() override {
+      time += std::chrono::milliseconds(3);
+      return {};
+    }
+    protocol::Instant& time;
+  };
+  MemoryFileSystem memory;
+  EXPECT_NEAR(waited_ms(simulated(kModel, std::make_unique<SlowSync>(memory, now_))->sync_all()), 2, 0.01);
 }
 
 }  // namespace braid::storage::simulated_disk_test
