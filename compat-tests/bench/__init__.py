@@ -5,6 +5,7 @@
     method                  what is shared with `braid compare`: Kafka's launch and warm-up, CUBIC, the probe
     lab, results            alternating rounds; samples and their tables
     arguments, commands     the command line
+    cluster_events          the measure `events` of the benchmark `cluster`
     publish, page           docs/internals/benchmark_results.md
 
 Each other module is one benchmark, with SMOKE, add_options() and measure().

@@ -11,6 +11,7 @@ from bench.lab import Lab, Run
 from bench.processes import Failed
 from bench.results import progress
 from harness import fetched
+from volume.mount import missing_requirement
 
 
 def stop(number: int, _frame: object) -> None:
@@ -52,11 +53,13 @@ def isolate(words: list[str]) -> None:
         runs = [publish.options_of(line, options) for name in options.sections for line in publish.SECTIONS[name]]
     else:
         runs = [options := commands.parse(words)]
+        if getattr(options, "volume", None) and (missing := missing_requirement()):
+            raise Failed(missing)
     try:
         for each in runs:
             commands.download(each)
     except fetched.NotRun as reason:
-        progress(f"cannot get Apache Kafka, so the cases that need it will fail: {reason}")
+        progress(f"cannot get Apache Kafka or a client, so the cases that need it will fail: {reason}")
     method.isolate(options.host_network)
 
 

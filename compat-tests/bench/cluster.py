@@ -5,8 +5,10 @@
   rolling     records that an idempotent kcat fails to deliver while each broker restarts in turn
   idle        CPU and resident memory of the busiest broker, with the largest of --failover-partitions
   failover    time from kill -9 of a broker that is not the controller until a sample of its partitions accepts writes again
+  events      under a site's traffic, a broker returns after --absence, and then a fourth is added and filled: the time until each is in sync,
+              and the writers' latency and the disk reads meanwhile. It needs Go, and runs only if it is named
 
-Only the first two have several rounds.
+--rounds applies only to the first two.
 """
 
 import argparse
@@ -15,7 +17,7 @@ import json
 import threading
 import time
 
-from bench import arguments, driver, method
+from bench import arguments, cluster_events, driver, method
 from bench.deployment import Deployment
 from bench.lab import Run
 from bench.processes import WAIT_SECONDS, Child, Failed, counter, cpu_seconds, output_of
@@ -23,7 +25,7 @@ from bench.results import Label, progress
 from harness.cluster_admin import Admin
 from harness.server_process import HOST, wait_until
 
-SMOKE = "--partitions 3 --failover-partitions 6 --seconds 0.5 --warm-up 0 --bytes 2MiB"
+SMOKE = f"--partitions 3 --failover-partitions 6 --seconds 0.5 --warm-up 0 --bytes 2MiB {cluster_events.SMOKE}"
 MEASURES = ("throughput", "paused", "rolling", "idle", "failover")
 SETTINGS = {"log.retention.ms": -1}  # the probes carry an old timestamp
 REPLICATED = "--replication-factor 3 --acks all --topic-config min.insync.replicas=2"
@@ -33,7 +35,7 @@ PARTITIONS_PER_SECOND_MIN = 10  # Kafka creates a directory and several files fo
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    arguments.add_names(parser, "measures", MEASURES)
+    arguments.add_names(parser, "measures", (*MEASURES, "events"), MEASURES)
     parser.add_argument("--only", choices=("braid", "kafka"), help="measure one system")
     arguments.add(parser, "--partitions", arguments.counts, "128,1024", "for throughput")
     arguments.add(parser, "--failover-partitions", arguments.counts, "100,10000", "for failover and idle; at least 3")
@@ -42,6 +44,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     arguments.add(parser, "--bytes", str, "1024MiB", "limit of a throughput measurement")
     arguments.add(parser, "--batch-bytes", str, "16384", "for throughput")
     arguments.add(parser, "--rate", arguments.count, 200, "records per second for paused")
+    cluster_events.add_options(parser)
     parser.set_defaults(jvm_warm_up=120)
 
 
@@ -196,6 +199,8 @@ def measure(run: Run) -> None:
     if min(run.options.failover_partitions) < 3:
         raise Failed("--failover-partitions must be at least 3")
     systems = [system for system in ("Braid", "Kafka") if only in (None, system.lower())]
+    if "events" in measures:
+        cluster_events.measure(run, systems)
     clusters = {system: started(run, system) for system in systems if measures & {"throughput", "paused", "rolling"}}
     for step in (throughput, paused):
         if step.__name__ in measures:

@@ -3,13 +3,31 @@
 import argparse
 from types import ModuleType
 
-from bench import arguments, broker, catch_up, cluster, lane, method, mirror, retention, schedule, security, share, tags, throughput, tiering, transactions
+from bench import (
+    arguments,
+    broker,
+    catch_up,
+    cluster,
+    cluster_events,
+    lane,
+    method,
+    mirror,
+    retention,
+    schedule,
+    security,
+    share,
+    simulation,
+    tags,
+    throughput,
+    tiering,
+    transactions,
+)
 from bench.lab import Run
 from harness import kafka
 
 BENCHMARKS: dict[str, ModuleType] = {"throughput": throughput, "lane": lane, "broker": broker, "cluster": cluster, "security": security, "share": share,
                                      "mirror": mirror, "tags": tags, "retention": retention, "transactions": transactions, "schedule": schedule,
-                                     "tiering": tiering}
+                                     "tiering": tiering, "simulation": simulation}
 BESIDE_KAFKA = ("throughput", "cluster", "security", "share", "mirror")
 SMOKE = "--rounds 1 --jvm-warm-up 0.5"
 
@@ -27,6 +45,8 @@ def parse(words: list[str]) -> argparse.Namespace:
     benchmark.add_options(parser)
     parser.set_defaults(name=name, measure=benchmark.measure)
     options = parser.parse_intermixed_args(rest)
+    if name == "cluster" and options.volume and set(options.measures) != {"events"}:
+        parser.error("--volume applies only to the measure events; name it, and no other")
     return parser.parse_intermixed_args([*rest, *SMOKE.split(), *benchmark.SMOKE.split()]) if options.smoke else options
 
 
@@ -39,6 +59,8 @@ def download(options: argparse.Namespace) -> None:
         mirror.connect_worker()
     if options.name == "tiering":
         tiering.download(options)
+    if options.name == "cluster" and "events" in options.measures:
+        cluster_events.producer_program()
 
 
 def execute(run: Run) -> None:

@@ -17,9 +17,20 @@ from harness.cluster_admin import Admin
 from harness.etcd import Etcd
 from harness.http_pages import scrape
 from harness.server_process import HOST, ServerProcess, reserve_port, wait_until
+from volume.limits import Model
+from volume.mount import VolumeError, mounted
 
 Settings = Mapping[str, object]
 MAPPED_LOG = re.compile(r"(?:/commitlog/\S+|\.log)\n(?:.*\n)*?Rss:\s+(\d+)")  # in /proc/PID/smaps
+SECTOR_BYTES = 512
+
+
+@dataclasses.dataclass(frozen=True)
+class Volumes:
+    """Each broker keeps its data directory on such a volume of its own."""
+
+    model: Model
+    gib: int
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,16 +38,21 @@ class BraidBuild:
     """A kind of server, like TunedKafka, that leaves the start of etcd to the Deployment."""
 
     program: str
+    arguments: tuple[str, ...] = ()
     ready = READY
 
     def settings(self, nodes: list[servers.Node]) -> list[Settings]:
         return [own for node in nodes for own in braid.Braid.settings([node])]
 
+    def settings_to_join(self, node: servers.Node) -> Settings:
+        """Where an added broker differs from the first one."""
+        return self.settings([node])[0]
+
     def format(self, node: servers.Node) -> None:
         """The broker does so itself."""
 
     def command(self, node: servers.Node) -> list[str]:
-        return [os.path.abspath(self.program), "serve", "--config", str(node.config)]
+        return [os.path.abspath(self.program), "serve", "--config", str(node.config), *self.arguments]
 
 
 class KafkaProcess(servers.NodeProcess):
@@ -53,20 +69,23 @@ class KafkaProcess(servers.NodeProcess):
 class Deployment:
     """Starts when it is created. Closing it kills its processes and deletes its data."""
 
-    def __init__(self, kind: Any, parent: pathlib.Path, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None) -> None:
+    def __init__(self, kind: Any, parent: pathlib.Path, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
+                 volumes: Volumes | None = None) -> None:
         self.folder = pathlib.Path(tempfile.mkdtemp(dir=parent))
         self.brokers: dict[int, servers.NodeProcess] = {}
         self.services: list[ServerProcess] = []
         self.anonymous_mib_max = 0.0
         self.warmed_up: dict[str, bool] = {}  # by workload: whether its rate stopped rising
         self._settings: dict[int, Settings] = {}
+        self._kind, self._environment, self._volumes = kind, environment or {}, volumes
+        self._mounts = contextlib.ExitStack()
         try:
-            self._start(kind, settings, count, environment or {})
+            self._start(kind, settings, count)
         except BaseException:
             self.close()
             raise
 
-    def _start(self, kind: Any, settings: Settings, count: int, environment: Mapping[str, str]) -> None:
+    def _start(self, kind: Any, settings: Settings, count: int) -> None:
         if count > 1 and isinstance(kind, BraidBuild):
             etcd = Etcd(self.folder, preexec_fn=die_with_parent)
             self.services += etcd.members
@@ -74,17 +93,33 @@ class Deployment:
             settings = {"cluster.etcd.endpoints": etcd.members[0].url, **settings}
         nodes = [servers.Node(node_id, reserve_port(), self.folder / f"node-{node_id}") for node_id in range(1, count + 1)]
         for node, own in zip(nodes, kind.settings(nodes), strict=True):
-            node.folder.mkdir()
-            self._settings[node.id] = {**own, **settings}
-            servers.write_config(node, self._settings[node.id])
-            kind.format(node)
-            process_class = servers.NodeProcess if isinstance(kind, BraidBuild) else KafkaProcess
-            broker = self.brokers[node.id] = process_class(kind, node, preexec_fn=die_with_parent)
-            broker.environment.update(environment)
-            broker.START_SECONDS *= count  # they share the cores
-            if isinstance(kind, BraidBuild):
-                broker.POLL_SECONDS = 0.001  # its start takes milliseconds, and is measured
+            self._prepare(node, {**own, **settings}, count)
         self.start()
+
+    def _prepare(self, node: servers.Node, settings: Settings, count: int) -> None:
+        node.folder.mkdir()
+        if self._volumes:
+            try:
+                self._mounts.enter_context(mounted(node.folder / "data", self._volumes.model, self._volumes.gib))
+            except VolumeError as error:
+                raise Failed(str(error)) from error
+        self._settings[node.id] = settings
+        servers.write_config(node, settings)
+        self._kind.format(node)
+        process_class = servers.NodeProcess if isinstance(self._kind, BraidBuild) else KafkaProcess
+        broker = self.brokers[node.id] = process_class(self._kind, node, preexec_fn=die_with_parent)
+        broker.environment.update(self._environment)
+        broker.START_SECONDS *= count  # they share the cores
+        if isinstance(self._kind, BraidBuild):
+            broker.POLL_SECONDS = 0.001  # its start takes milliseconds, and is measured
+
+    def add_broker(self) -> int:
+        """Starts one more broker of a cluster, and returns its id."""
+        count = len(self.brokers) + 1
+        node = servers.Node(count, reserve_port(), self.folder / f"node-{count}")
+        self._prepare(node, {**self._settings[1], **self._kind.settings_to_join(node)}, count)
+        self.start()
+        return node.id
 
     def start(self, changes: Settings | None = None) -> None:
         """Starts the brokers that are not running, with their first settings and these changes."""
@@ -122,10 +157,10 @@ class Deployment:
         if error := self.admin().create(topic, partitions, len(self.brokers), configs=configs):
             raise Failed(f"creating the topic {topic} failed with error {error}")
 
-    def records(self, topic: str, partitions: int) -> int:
-        """The sum of the end offsets of the partitions that the first broker serves."""
+    def records(self, topic: str, partitions: int, node_id: int = 1) -> int:
+        """The sum of the end offsets of the partitions that one broker leads."""
         wanted = {"name": topic, "partitions": [{"partition_index": index, "timestamp": -1} for index in range(partitions)]}
-        response = self.admin().call("list_offsets", 5, replica_id=-1, topics=[wanted])
+        response = self.admin(node_id).call("list_offsets", 5, replica_id=-1, topics=[wanted])
         return sum(max(int(each["offset"]), 0) for each in response["topics"][0]["partitions"])
 
     def metric(self, name: str) -> float:
@@ -137,6 +172,15 @@ class Deployment:
 
     def disk_bytes_read(self) -> int:
         return sum(counter(pid, "io", "read_bytes") for pid in self.pids)
+
+    def device_reads(self) -> tuple[int, int] | None:
+        """The read operations and bytes of the block devices below the data directories. None on a file system that shows no device."""
+        devices = {(broker.node.folder / "data").stat().st_dev for broker in self.brokers.values()}
+        files = [pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat") for device in devices]
+        if not all(file.exists() for file in files):
+            return None
+        counters = [file.read_text().split() for file in files]
+        return sum(int(each[0]) for each in counters), sum(int(each[2]) for each in counters) * SECTOR_BYTES
 
     def memory_mib(self, line: str = "VmRSS") -> float:
         """Of the largest broker."""
@@ -166,6 +210,7 @@ class Deployment:
     def close(self) -> None:
         for server in (*self.brokers.values(), *self.services):
             server.kill()
+        self._mounts.close()
         if self.folder.exists():
             shutil.rmtree(self.folder)
 

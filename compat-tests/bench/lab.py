@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Self, TypeVar
 
 from bench import driver, method
-from bench.deployment import BraidBuild, Deployment, Settings
+from bench.deployment import BraidBuild, Deployment, Settings, Volumes
 from bench.processes import MIB, Failed, output_of
 from bench.results import Results, number_text, progress
 from harness.broker import PROGRAM
@@ -41,8 +41,9 @@ class Lab:
         self.kafka_tls_port = reserve_port()
         self._kafka: Deployment | None = None
 
-    def deploy(self, kind: object, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None) -> Deployment:
-        self.deployments.append(Deployment(kind, self.folder, settings, count, environment))
+    def deploy(self, kind: object, settings: Settings, count: int = 1, environment: Mapping[str, str] | None = None,
+               volumes: Volumes | None = None) -> Deployment:
+        self.deployments.append(Deployment(kind, self.folder, settings, count, environment, volumes))
         return self.deployments[-1]
 
     def kafka(self) -> Deployment:
@@ -81,8 +82,10 @@ class Run:
         self.marks: dict[int, str] = {}  # why, by the index of the round, in the latest call of rounds()
         self._round = 0
 
-    def braid(self, settings: Settings | None = None, count: int = 1, program: str = "", environment: Mapping[str, str] | None = None) -> Deployment:
-        return self.lab.deploy(BraidBuild(program or PROGRAM), {**BRAID_SETTINGS, **(settings or {}), **dict(self.options.override)}, count, environment)
+    def braid(self, settings: Settings | None = None, count: int = 1, program: str = "", environment: Mapping[str, str] | None = None,
+              volumes: Volumes | None = None) -> Deployment:
+        settings = {**BRAID_SETTINGS, **(settings or {}), **dict(self.options.override)}
+        return self.lab.deploy(BraidBuild(program or PROGRAM), settings, count, environment, volumes)
 
     def kafka(self) -> dict[str, Deployment]:
         """Kafka's column, warmed up for plain writes and reads. It is empty with --no-kafka."""

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from bench.processes import WAIT_SECONDS, Failed, build_file, die_with_parent
 from harness import kafka, servers
-from harness.server_process import reserve_port
+from harness.server_process import HOST, reserve_port
 
 # bench_lab sets these when it runs the runner again.
 LOOPBACK, LOAD = "BRAID_BENCH_LOOPBACK", "BRAID_BENCH_LOAD"
@@ -73,6 +73,12 @@ class TunedKafka:
         for index, node in enumerate(nodes):
             self._plans[node.id] = [line.split(" ", 1) for line in ask("kafka", kafka.home(), index, *ports).splitlines()]
         return [dict(setting.split("=", 1) for setting in self._words(node, "setting")) for node in nodes]
+
+    def settings_to_join(self, node: servers.Node) -> dict[str, str]:
+        """Where an added broker differs from the first one. It does not join the controller quorum."""
+        self._plans[node.id] = self._plans[1]
+        listener = f"PLAINTEXT://{HOST}:{node.port}"
+        return {"process.roles": "broker", "node.id": str(node.id), "listeners": listener, "advertised.listeners": listener}
 
     def format(self, node: servers.Node) -> None:
         done = subprocess.run(self._words(node, "setup"), cwd=node.folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WAIT_SECONDS,

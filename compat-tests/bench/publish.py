@@ -39,8 +39,10 @@ SECTIONS: Mapping[str, Sequence[str]] = {
     "clusters": ["cluster throughput failover --partitions 128,1024 --failover-partitions 100 --seconds 1.5 --warm-up 0.5 --bytes 256MiB --jvm-warm-up 45",
                  "cluster paused --only braid --seconds 2 --warm-up 0.5",
                  "cluster idle failover --only braid --failover-partitions 10000 --seconds 3"],
+    "simulation": ["simulation"],
+    "cluster-events": ["cluster events --volume cloud --warm-up 20"],
 }
-WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "tiering", "clusters")
+WITHOUT_SINGLE_KAFKA = ("cores", "tags", "schedule", "tiering", "clusters", "simulation", "cluster-events")
 
 
 def program_revision() -> str:

@@ -8,9 +8,12 @@ import sys
 import tempfile
 import unittest
 
-from bench import publish
+from bench import cluster_events, publish
+from harness import fetched
 from harness.broker import PROGRAM, SANITIZED
+from volume.mount import missing_requirement
 
+ON_VOLUMES = ("simulation", "cluster-events")
 UNPUBLISHED = ("broker", "retention", "schedule", *([] if SANITIZED else ["transactions"]))  # it checks that freed memory is returned
 
 
@@ -28,12 +31,39 @@ class Smoke(unittest.TestCase):
         (output,) = self.lines_of(line)
         return output
 
-    @unittest.skipIf(SANITIZED, "one section preloads a library, which a sanitizer does not allow")
-    def test_every_section_of_the_page_is_measured(self):
-        self.assertEqual(list(self.output_of(f"publish --results {self.folder}")), list(publish.SECTIONS))
+    def published(self, *sections):
+        self.assertEqual(tuple(self.output_of(f"publish {','.join(sections)} --results {self.folder}")), sections)
         text = (self.folder / "smoke/benchmark_results.md").read_text()
-        self.assertEqual(text.count(f"Measured at commit {publish.program_revision()}"), len(publish.SECTIONS))
+        self.assertEqual(text.count(f"Measured at commit {publish.program_revision()}"), len(sections))
         self.assertNotIn("Incomplete", text)
+        return text
+
+    def require_producers(self):
+        try:
+            cluster_events.producer_program()
+        except fetched.NotRun as reason:
+            self.skipTest(str(reason))
+
+    @unittest.skipIf(SANITIZED, "one section preloads a library, which a sanitizer does not allow")
+    def test_every_section_without_a_volume_is_measured(self):
+        self.published(*(name for name in publish.SECTIONS if name not in ON_VOLUMES))
+
+    @unittest.skipIf(missing_requirement(), missing_requirement())
+    def test_the_sections_on_volumes_are_measured(self):
+        self.require_producers()
+        text = self.published(*ON_VOLUMES)
+        self.assertIn("Each broker has its own **modelled disk**", text)
+        for row in ("the broker returns: disk reads, operations", "a broker is added: in sync after, s", "`partition`: durable bulk writes, MiB/s"):
+            self.assertRegex(text, rf"\| {row}( †)? \| [\d,.]+ \| [\d,.]+ \|")
+
+    def test_json_of_cluster_events(self):
+        self.require_producers()
+        output = {row: cells["braid"] for row, cells in self.output_of("cluster events --no-kafka").items() if "disk reads" not in row}
+        events = ("the broker returns", "a broker is added")
+        self.assertCountEqual(output, [
+            *(f"{phase}, write {name}: ms" for phase in ("steady", "a broker is down", *events) for name in ("p50", "p99")),
+            *(f"{event}, in sync after: s" for event in events), "the broker returns, started after: s", "a broker is added, filled at: MiB/s"])
+        self.assertGreater(min(output.values()), 0)
 
     def test_the_other_benchmarks_have_results(self):
         for line in UNPUBLISHED:
