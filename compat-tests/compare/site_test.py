@@ -77,7 +77,7 @@ class Compare(CompareTest):
         self.assertIn("--rounds 2 --brokers partition", results["command"])
 
     def test_its_reads_are_cold_and_it_is_published_alone(self) -> None:
-        ended, results = self.compare("--cases", "site", "--partitions", "8", "--site-topics", "2", "--steady-seconds", "1.5", "--disk-model", "9 IOPS")
+        ended, results = self.compare("--cases", "site", "--partitions", "8", "--site-topics", "2", "--steady-seconds", "1", "--disk-model", "9 IOPS")
         self.assertIn("The disk is MODELLED (9 IOPS)", ended.stdout)
         self.assertIn(f'{len(results["marks"])} marked "too small"', ended.stdout.rpartition("\nRecommendation\n")[2])
         if results["machine"]["file_system"] == "ext4":

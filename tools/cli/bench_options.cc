@@ -351,7 +351,7 @@ CLI::App* add_compare_command(CLI::App& app, CompareCommand& command) {
         ->capture_default_str()
         ->check([](const std::string& text) -> std::string { return text.empty() ? "the path is empty" : ""; });
   };
-  parser.add_flag("--quick", options.quick, "fewer cases and partition counts: about a minute");
+  parser.add_flag("--quick", options.quick, "fewer cases and partition counts: about two minutes");
   parser.add_flag("--full", options.full, "longer rounds and more partition counts, which write four times as much")
       ->excludes("--quick");
   add_directory("--out", options.out, "where to write report.html and results.json");

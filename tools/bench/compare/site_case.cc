@@ -65,7 +65,10 @@ void add_read_phase(Trial& trial, const SitePhase& phase, const ReadPhaseMetrics
 
 double site_seconds(const CompareOptions& options) {
   const SiteOptions& site = options.site;
-  return 1.5 * site.steady_seconds + 3 * std::min(site.read_seconds, site.steady_seconds);
+  const double displacement_seconds =
+      ratio(tail_displacement_bytes(options), kSiteRecordBytes) / site.records_per_second;
+  return 1.5 * site.steady_seconds + 2 * std::min(displacement_seconds, site.steady_seconds) +
+         3 * std::min(site.read_seconds, site.steady_seconds);
 }
 
 Outcome<Samples> measure_site(Trial& trial) {
@@ -74,7 +77,7 @@ Outcome<Samples> measure_site(Trial& trial) {
   options.warm_up_seconds = std::min(3.0, options.steady_seconds / 10);
   options.timeout_seconds = trial.options.timeout_seconds;
   options.is_compacted = enables_compaction(trial.options.topic_configs);
-  options.memory_bytes = tail_displacement_bytes(trial.options);
+  options.memory_bytes = broker.column() == kKafkaColumn ? 0 : tail_displacement_bytes(trial.options);
   options.sample = trial.options.sample.get();
   options.data_directory = broker.data_directory();
   options.process = broker.process().id();

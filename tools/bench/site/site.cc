@@ -102,11 +102,8 @@ class SiteRun {
       result_.write_amplification =
           ratio(now.disk->since(*at_start.disk).written_bytes, now.acknowledged_bytes - at_start.acknowledged_bytes);
     if (!options_.steady_only) {
-      TRY_DO(keep_writing_until(cold_at_));
-      TRY_DO(evict());
-      TRY_DO(run_read(cold, 1, cold_ends_));
-      TRY_DO(evict());
-      TRY_DO(run_read(0, topics_.size(), cold_ends_));
+      TRY_DO(run_cold_read(cold, 1));
+      TRY_DO(run_cold_read(0, topics_.size()));
     }
     return await_writes();
   }
@@ -117,17 +114,18 @@ class SiteRun {
     begin_phase();
     origin_ = phase_begin_;
     notify_("measuring");
-    // The cold reads leave out the newest records, which the broker may have in its own memory.
-    const double in_memory_seconds = static_cast<double>(options_.memory_bytes) / producers_.offered_bytes_per_second();
-    const double end = origin_ + options_.steady_seconds;
-    const int input = options_.until_input ? STDIN_FILENO : -1;
-    TRY_DO(keep_writing_until(end - std::min(in_memory_seconds, options_.steady_seconds / 2), input));
-    const double cut = seconds_now();
-    TRY_DO(step().poll("the first acknowledgement", [&] { return producers_.acknowledged_until() >= origin_; }));
-    cold_ends_ = producers_.ends();
-    cold_at_ = cut + std::min(in_memory_seconds, 2 * (cut - origin_));
-    TRY_DO(keep_writing_until(end, input));
+    TRY_DO(keep_writing_until(origin_ + options_.steady_seconds, options_.until_input ? STDIN_FILENO : -1));
     return end_phase(std::move(phase));
+  }
+
+  /// Reads what has been written so far, once newer records have displaced it from the broker's own memory. Earlier
+  /// ends would save that wait, but would waste the read-ahead of a log per partition on records beyond them.
+  Outcome<> run_cold_read(std::size_t first, std::size_t count) {
+    const PartitionEnds ends = producers_.ends();
+    const double seconds = static_cast<double>(options_.memory_bytes) / producers_.offered_bytes_per_second();
+    TRY_DO(keep_writing_until(seconds_now() + std::min(seconds, result_.phases.front().seconds)));
+    TRY_DO(evict());
+    return run_read(first, count, ends);
   }
 
   Outcome<> run_read(std::size_t first, std::size_t count, const PartitionEnds& ends) {
@@ -222,8 +220,6 @@ class SiteRun {
   SiteResult result_;
   double origin_ = 0;
   double reported_at_ = seconds_now();
-  PartitionEnds cold_ends_;
-  double cold_at_ = 0;  // when the records before those ends have left the broker's memory
   double phase_begin_ = 0;
   Counters before_;
 };
