@@ -6,8 +6,8 @@ from typing import Any
 
 Json = dict[str, Any]
 
-BROKER_TITLES = {"commitlog": "Braid, default", "partition": "Braid, log per partition", "kafka": "Kafka, no fsync"}
-COLOURS = {"commitlog": "#1565c0", "partition": "#c75b00", "kafka": "#5f6b7a"}
+BROKER_TITLES = {"shared-log": "Braid, shared log alone", "commitlog": "Braid, default", "partition": "Braid, log per partition", "kafka": "Kafka, no fsync"}
+COLOURS = {"shared-log": "#7b52c7", "commitlog": "#1565c0", "partition": "#c75b00", "kafka": "#5f6b7a"}
 WIDTH, HEIGHT = 900, 350
 LEFT, RIGHT, TOP, BOTTOM = 70, 880, 70, 265  # the plot
 

@@ -19,6 +19,9 @@ class KafkaColumn(CompareTest):
         self.assertIn("had not levelled off", results["warnings"][0])
         self.assertTrue(all("implementation" in row for metric in results["metrics"] for row in metric["rows"]))
         self.assertGreaterEqual(int(results["brokers"][2]["settings"]["num.io.threads"]), 16)
+        self.assertEqual([results["brokers"][3]["settings"][key] for key in ("storage.layout", "commitlog.relocate")], ["commitlog", "space"])
+        self.assertEqual({metric["case"] for metric in results["metrics"] if "shared-log" in metric["rows"][0]["cells"]}, {"site"})
+        self.assertTrue(medians(results, "site_p99", 48)["shared-log"])
         if results["machine"]["file_system"] == "ext4":  # with an fsync each, a 1 KiB record dirties a whole page
             self.assertGreater(medians(results, "durable_write_amplification", 48)["kafka"], 3)
 

@@ -51,7 +51,7 @@ def cause_text(results: Json, metric: Json, partitions: int) -> str:
 
 
 def result_table(results: Json) -> str:
-    brokers = [broker["id"] for broker in results["brokers"]]
+    brokers = [broker["id"] for broker in results["brokers"] if broker["id"] != "shared-log"]
     lines = []
     for metric in (each for each in results["metrics"] if each["kind"] == "result" and each["case"] != "site"):
         for row in metric["rows"]:

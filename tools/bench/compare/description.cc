@@ -79,7 +79,7 @@ Outcome<BrokerDescription> describe_broker(const CompareOptions& options, std::s
     for (const auto& [key, value] : launch.tuning) description.settings.try_emplace(key, value + " (lifecycle cases)");
   }
   for (const auto& [key, value] : column == kKafkaColumn ? options.kafka_overrides : options.overrides)
-    description.settings[key] = shown_value(key, value);
+    description.settings[key] = shown_value(key, base.tuning.at(key));
   return description;
 }
 

@@ -11,9 +11,10 @@ namespace {
 
 Launch braid_launch(const CompareOptions& options, std::size_t column, const Stage& stage, const BrokerPorts& ports) {
   const std::string properties(kPropertiesFile);
+  const std::string layout(kColumnNames[column == kSharedLogColumn ? kCommitLogColumn : column]);
   Launch launch{.column = column,
                 .version = options.version,
-                .placement = {{"storage.layout", std::string(kColumnNames[column])},
+                .placement = {{"storage.layout", layout},
                               {"log.dirs", std::string(kDataFolder)},
                               {"listeners", "PLAINTEXT://" + ports.clients.address.text()},
                               {"advertised.listeners", "PLAINTEXT://" + ports.clients.address.text()},
@@ -27,7 +28,7 @@ Launch braid_launch(const CompareOptions& options, std::size_t column, const Sta
     launch.notes["simulated disk"] = options.simulated_disk->description();
   }
   launch.restart_command = launch.start_command;
-  launch.notes["storage.layout"] = kColumnNames[column];
+  launch.notes["storage.layout"] = layout;
   if (stage.kind == Stage::Kind::kLifecycle && column == kCommitLogColumn) {
     constexpr std::uint64_t kFilesPerVolume = 32;
     launch.tuning["commitlog.file.bytes"] =
@@ -64,6 +65,7 @@ Outcome<Launch> plan_launch(const CompareOptions& options, std::size_t column, c
       return Failure{key + " cannot be overridden: the comparison sets it (see --data and --port)"};
     launch.tuning[key] = value;
   }
+  if (column == kSharedLogColumn) launch.tuning["commitlog.relocate"] = std::string("space");
   for (const auto& [key, value] : launch.durable_topic)
     launch.notes["durable topics"] = fmt::format("{}={}", key, value);
   for (const auto& [key, value] : launch.buffered_topic)

@@ -59,7 +59,11 @@ Outcome<> require_disk_space(const std::string& directory, std::uint64_t needed_
 }  // namespace
 
 Outcome<std::vector<BrokerPorts>> preflight(const CompareOptions& options) {
-  std::vector<BrokerPorts> ports(options.kafka_home.empty() ? kKafkaColumn : kColumnNames.size());
+  const bool has_site = std::ranges::count(stages_of(options), Stage::Kind::kSite, &Stage::kind) > 0;
+  if (!has_site && std::ranges::count(options.brokers, kColumnNames[kSharedLogColumn]) > 0)
+    return Failure{"--brokers shared-log needs the case site"};
+  const std::size_t last_column = has_site ? kSharedLogColumn : kKafkaColumn;
+  std::vector<BrokerPorts> ports(options.kafka_home.empty() ? kKafkaColumn : last_column + 1);
   std::uint16_t next_port = options.port;
   for (std::size_t column = 0; column < ports.size(); ++column) {
     for (ReservedPort* port : {&ports[column].clients, &ports[column].internal}) {
@@ -69,7 +73,8 @@ Outcome<std::vector<BrokerPorts>> preflight(const CompareOptions& options) {
     TRY_DO(plan_launch(options, column, {}, ports[column]));
   }
   TRY_DO(prepare_directory(options.data_parent()));
-  TRY_DO(require_disk_space(options.data_parent(), disk_bytes_needed(options, ports.size())));
+  TRY_DO(
+      require_disk_space(options.data_parent(), disk_bytes_needed(options, std::min(ports.size(), kSharedLogColumn))));
   TRY_DO(prepare_directory(options.out));
   return ports;
 }

@@ -30,7 +30,8 @@ StageRun::StageRun(const CompareOptions& options, const Stage& stage, const Dead
 void StageRun::add_broker(LocalBroker& broker) {
   entrants_.push_back(std::make_unique<Entrant>(Entrant{.trial = {options_, stage_.partitions, broker}}));
   entrants_.back()->trial.bulk_fills_log = bulk_fills_log(options_, stage_);
-  entrants_.back()->is_absent = !takes_part(options_, broker.column());
+  entrants_.back()->is_absent =
+      !takes_part(options_, broker.column()) || (broker.column() == kSharedLogColumn && !is_site());
   entrants_.back()->trial.notify = [this, name = kColumnNames[broker.column()]](const std::string& line) {
     notify_(fmt::format("{}, {}: {}", partitions_text(stage_.partitions), name, line));
   };

@@ -67,7 +67,7 @@ json::array rows_json(const Metric& metric, const Series& series, std::size_t co
 
 json::object metric_json(const Metric& metric, const Results& results) {
   const Series& series = results.series.at(metric.id);
-  const std::size_t columns = results.brokers.size();
+  const std::size_t columns = columns_of(results, metric);
   json::array causes;
   for (const std::string_view id : metric.causes)
     if (results.series.contains(id)) causes.emplace_back(id);

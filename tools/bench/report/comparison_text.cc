@@ -64,7 +64,7 @@ std::string cells_text(const Cells& cells, std::size_t columns) {
 
 /// A result, with its causes below each row.
 std::string table_text(const Results& results, const Metric& metric) {
-  const std::size_t columns = results.brokers.size();
+  const std::size_t columns = columns_of(results, metric);
   const auto line = [&](const std::string& label, const std::string& values, std::string_view layouts,
                         std::string_view implementations) {
     const std::string text =

@@ -23,7 +23,9 @@ namespace braid::bench {
 inline constexpr std::size_t kCommitLogColumn = 0;
 inline constexpr std::size_t kPartitionColumn = 1;
 inline constexpr std::size_t kKafkaColumn = 2;
-inline constexpr std::array<std::string_view, 3> kColumnNames = {"commitlog", "partition", "kafka"};
+/// The commitlog layout with commitlog.relocate=space. It runs only the site, and only in a comparison with Kafka.
+inline constexpr std::size_t kSharedLogColumn = 3;
+inline constexpr std::array<std::string_view, 4> kColumnNames = {"commitlog", "partition", "kafka", "shared-log"};
 
 // Why a measured cell gets no winner.
 inline constexpr std::string_view kTooSmall = "too small";

@@ -39,6 +39,10 @@ std::string Verdict::text() const {
   return fmt::format("{} {}", winner, factor_text(*factor));
 }
 
+std::size_t columns_of(const Results& results, const Metric& metric) {
+  return std::min(results.brokers.size(), metric.case_name == "site" ? kColumnNames.size() : kSharedLogColumn);
+}
+
 Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing) {
   const Cell& ours = cells[pairing.ours];
   const Cell& theirs = cells[pairing.rival];

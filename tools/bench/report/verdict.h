@@ -36,6 +36,9 @@ struct Verdict {
   std::string text() const;
 };
 
+/// The number of columns that a metric has.
+std::size_t columns_of(const Results& results, const Metric& metric);
+
 Verdict judge(const Metric& metric, const Cells& cells, Pairing pairing);
 
 /// Says who wins where, for example "commitlog wins by 2.0× to 9.1× at 16 and 128 partitions; tie at 1 partition".

@@ -27,7 +27,7 @@
 const Chart = Reflect.get(window, "Chart");
 /** @type {Results} */
 const results = JSON.parse(byId("data").textContent ?? "");
-const brokerIds = results.brokers.map((broker) => broker.id);
+const brokersOf = (/** @type {Metric} */ metric) => Object.keys(metric.rows[0].cells);
 const resultMetrics = results.metrics.filter((metric) => metric.kind === "result");
 
 /** @param {string} id */
@@ -234,7 +234,7 @@ function verdictCard(title, meaning, verdictOf) {
 function showVerdicts() {
   byId("tie-rule").append(results.tie_rule);
   byId("verdict").append(verdictCard("What the layout gives", "commitlog against partition: the same broker with two layouts.", (row) => row.versus.partition));
-  if (!brokerIds.includes("kafka")) return;
+  if (!results.brokers.some(({ id }) => id === "kafka")) return;
   byId("verdict").append(verdictCard("What the implementation gives", "partition against Apache Kafka: the same layout in two brokers.", (row) => row.implementation));
 }
 
@@ -248,7 +248,7 @@ function showVerdicts() {
 function drawWhiskers(chart, metric) {
   const { ctx, scales } = chart;
   ctx.save();
-  brokerIds.forEach((id, dataset) => {
+  brokersOf(metric).forEach((id, dataset) => {
     if (!chart.isDatasetVisible(dataset)) return;
     ctx.strokeStyle = colour(chart.config.type === "bar" ? "text" : id);
     metric.rows.forEach(({ cells }, i) => {
@@ -278,13 +278,13 @@ function valueAxis(metric) {
 /** @param {Metric} metric */
 function drawChart(metric) {
   const canvas = byId(metric.id).querySelector("canvas");
-  const datasets = brokerIds.map((id, i) => ({
+  const datasets = brokersOf(metric).map((id, i) => ({
     label: id,
     data: metric.rows.map((row) => row.cells[id].median ?? null),
     borderColor: colour(id),
     backgroundColor: colour(id),
     borderWidth: 2,
-    pointStyle: ["circle", "rect", "triangle"][i],
+    pointStyle: ["circle", "rect", "triangle", "rectRot"][i],
     pointRadius: 4,
     maxBarThickness: 70,
   }));
@@ -323,14 +323,14 @@ function valueCell(cell) {
  */
 function valuesTable(metric, causes) {
   const rows = metric.rows.flatMap(({ partitions, cells }) => [
-    { label: formatPartitions(partitions), cells: brokerIds.map((id) => valueCell(cells[id])), kind: "result" },
+    { label: formatPartitions(partitions), cells: brokersOf(metric).map((id) => valueCell(cells[id])), kind: "result" },
     ...causes.map((cause) => {
-      const medians = brokerIds.map((id) => cause.rows.find((row) => row.partitions === partitions)?.cells[id].median);
+      const medians = brokersOf(metric).map((id) => cause.rows.find((row) => row.partitions === partitions)?.cells[id].median);
       const values = medians.map((median) => element("td", {}, median === undefined ? "-" : formatNumber(median)));
       return { label: `${cause.title} (${cause.unit})`, cells: values, kind: "cause" };
     }),
   ]);
-  return table(["", ...brokerIds], rows, "values");
+  return table(["", ...brokersOf(metric)], rows, "values");
 }
 
 /** @param {Metric} metric */
