@@ -54,6 +54,7 @@ class CleanerFaults : public CleanedStoreTest {
       if (phase == 1) world.store->layout().roll();
       if (phase == 2) {
         deleted_before_ = 10;
+        if (!kept_state.empty()) world.store->keep_state(world.id(kPermanent), world.view(kPermanent).end, kept_state);
         EXPECT_TRUE(world.store->trim(world.id(kPermanent), Offset{deleted_before_}).has_value());
       }
       world.clean(1000, 2);
@@ -67,6 +68,8 @@ class CleanerFaults : public CleanedStoreTest {
     EXPECT_EQ(subject.consume(kPermanent), world.appended_from(kPermanent, subject.view(kPermanent).start.value));
     EXPECT_EQ(subject.consume(kCompacted), world.latest(kCompacted, false));
   }
+
+  Bytes kept_state;  // of kPermanent, before its trim
 
  private:
   static std::map<std::string, std::string> table_of(const RecordsByOffset& records) {
@@ -98,6 +101,8 @@ class CleanerFaults : public CleanedStoreTest {
       }
     }
     EXPECT_LE(recovered.view(kPermanent).start.value, deleted_before_);
+    const PartitionView trimmed = recovered.view(kPermanent);
+    EXPECT_TRUE(trimmed.start.value == 0 || trimmed.kept_state.size() == kept_state.size());
     recovered.clean(1000, 2);
     expect_cleaned(recovered);
     EXPECT_EQ(recovered.messages, "");
@@ -131,6 +136,7 @@ INSTANTIATE_TEST_SUITE_P(Layouts, CleanerFaults, testing::ValuesIn(kTestLayouts)
 
 TEST_P(CleanerFaults, PowerLossAtEveryCallLosesAndRevivesNothing) {
   create_topics();
+  if (GetParam() == Layout::kPartition) kept_state.resize(64 << 10);  // postpones the trim
   EXPECT_GT(run_with_power_losses(3, HasFailure), 100U);
   expect_cleaned(world);
   EXPECT_EQ(world.counters().relocated_bytes > 0, GetParam() == Layout::kCommitLog);

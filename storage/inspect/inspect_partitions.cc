@@ -1,5 +1,6 @@
 #include "storage/inspect/inspect_partitions.h"
 
+#include <algorithm>
 #include <functional>
 
 #include "protocol/base/printable.h"
@@ -7,6 +8,7 @@
 #include "storage/inspect/json_row.h"
 #include "storage/inspect/read_only_files.h"
 #include "storage/inspect/record_place.h"
+#include "storage/inspect/shard_snapshot.h"
 #include "storage/layout/open_store.h"
 #include "storage/layout/overlay_file_system.h"
 #include "storage/limits.h"
@@ -55,6 +57,15 @@ void report_segment(const SegmentInfo& info, const std::string& path, InspectOut
   row.number("bytes", info.bytes);
   row.number("index_entries", info.offset_entries);
   out.row(row.line());
+}
+
+/// The relocation catalog may hold a later log start than the layout's own.
+void apply_postponed_trim(FileSystem& files, const std::string& shard, PartitionView& view, InspectOutput& out) {
+  const auto snapshot = ShardSnapshot::open(files, shard);
+  if (snapshot.has_error()) return out.note("the log start may be later than shown: " + snapshot.error().message());
+  const RelocatingStore& store = (*snapshot)->store();
+  if (const auto partition = store.find(view.topic, view.queue))
+    view.start = std::max(view.start, store.view(*partition).start);
 }
 
 }  // namespace
@@ -144,8 +155,9 @@ void locate_in_partitions(FileSystem& files, const std::string& shard, const Whe
   const std::string offset = std::to_string(options.offset.value);
   with_recovered_store(files, shard, out, [&](const PartitionStore& store, const PartitionReport& /*report*/) {
     for (const PartitionId partition : store.partitions()) {
-      const PartitionView view = store.view(partition);
+      PartitionView view = store.view(partition);
       if (view.name != options.topic || view.queue != options.partition) continue;
+      if (store.find(kRelocationTopicId, QueueId{0})) apply_postponed_trim(files, shard, view, out);
       report_partition(view, label, out);
       if (options.offset < view.start) return out.finding({.what = "offset " + offset + " is below the log start"});
       if (options.offset >= view.end) return out.finding({.what = "offset " + offset + " is not written yet"});

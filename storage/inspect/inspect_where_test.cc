@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "protocol/records/record_batch_builder.h"
+#include "storage/testing/cleaned_store.h"
 #include "storage/testing/inspected_store.h"
 
 namespace braid::storage::inspect_where_test {
@@ -132,6 +133,20 @@ TEST_F(InspectWhere, FindsAllWithoutACheckpointOrQueues) {
   EXPECT_EQ(line_with(lines_.rows, "unit: ").substr(0, 50), unit.substr(0, 50));
   EXPECT_NE(line_with(lines_.rows, "said by the log"), "");
   EXPECT_NE(line_with(lines_.findings, kNoRecord), "");
+}
+
+TEST(InspectWhereInPartitions, KnowsTheLogStartOfAPostponedTrim) {
+  MemoryFileSystem disk;
+  CleanedStore world(disk, Layout::kPartition);
+  ASSERT_TRUE(world.open().has_value());
+  world.create(1, CleaningPolicy{});
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(world.append(1, {{"key", "value"}}));
+  world.store->keep_state(world.id(1), Offset{3}, Bytes(64 << 10));
+  ASSERT_TRUE(world.store->trim(world.id(1), Offset{2}).has_value());
+  world.settle();
+  InspectLines lines;
+  inspect_where(disk, "", {.topic = "t1", .partition = QueueId{0}, .offset = Offset{1}}, lines);
+  EXPECT_NE(line_with(lines.findings, "offset 1 is below the log start"), "");
 }
 
 TEST_F(InspectWhere, SaysWhyThereIsNothing) {

@@ -176,7 +176,12 @@ Result<void> Catalog::commit(std::span<const CatalogEntry> entries) {
   std::vector<Bytes> encoded;
   encoded.reserve(entries.size());
   for (const CatalogEntry& entry : entries) encoded.push_back(encode_entry(entry));
-  const Bytes bytes = encode_commit(std::vector<ByteView>(encoded.begin(), encoded.end()));
+  std::vector<ByteView> changed;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const auto stored = live_.find(entries[i].directory);
+    if (stored == live_.end() || stored->second != encoded[i]) changed.emplace_back(encoded[i]);
+  }
+  const Bytes bytes = encode_commit(changed);
   TRY_DO(replace_end(files_, kCatalogPath, file_bytes_, bytes));
   file_bytes_ += bytes.size();
   ++sequence_;
@@ -197,10 +202,12 @@ Result<void> Catalog::rewrite() {
   for (const auto& [directory, entry] : live_) entries.emplace_back(entry);
   const Bytes bytes = encode_commit(entries);
   TRY_DO(replace_whole_file(files_, kCatalogPath, bytes, FileSync::kContent, kNewCatalogSuffix));
-  // The next commit goes to the new file, even if the fsync of the directory fails.
   file_bytes_ = bytes.size();
   ++sequence_;
-  return files_.sync_directory("");
+  // A power loss could bring back the previous file without any later commit, so callers must not go on or retry.
+  const Result<void> synced = files_.sync_directory("");
+  if (is_disk_full(synced)) return make_error_code(StorageErrc::failed);
+  return synced;
 }
 
 Result<void> Catalog::compact() {

@@ -56,7 +56,8 @@ class Catalog {
   Result<void> rewrite();
   /// Calls rewrite() if the file is mostly obsolete and the disk has space. Removed directories must be gone by now.
   Result<void> compact();
-  /// Stores the entries atomically and durably. May be repeated after a full disk.
+  /// Stores the entries, at most one per directory, atomically and durably. Unchanged ones are not written again. May
+  /// be repeated after a full disk.
   Result<void> commit(std::span<const CatalogEntry> entries);
 
   RunState run_state() const { return run_state_; }

@@ -108,6 +108,16 @@ TEST(CatalogFormat, MatchesTheDocument) {
   EXPECT_EQ(text_of(files, kCatalogPath), expected);
 }
 
+TEST(CatalogFault, AFullDiskPostponesCompactionOnlyBeforeTheRename) {
+  MemoryFileSystem files;
+  Catalog catalog(files, 0);
+  expect_ok(catalog.rewrite());
+  files.plan({.operation = Operation::kWrite, .error = ENOSPC});
+  expect_ok(catalog.compact());
+  files.plan({.operation = Operation::kSyncDirectory, .error = ENOSPC});
+  EXPECT_EQ(catalog.compact().error(), make_error_code(StorageErrc::failed));
+}
+
 TEST_F(PartitionStoreTest, RollsBySizeByTimeAndByIndexSize) {
   for (const std::int64_t timestamp : {0, 0, 0, 0, 100, 101, 101}) expect_ok(append(0, timestamp));
   expect_ok(work());

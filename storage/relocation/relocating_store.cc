@@ -31,6 +31,7 @@ Result<LogPosition> RelocatingStore::remove(PartitionId partition) {
 
 Appended RelocatingStore::append(PartitionId partition, const Batch& batch, Reservation& reservation) {
   const Appended appended = inner_.append(partition, batch, reservation);
+  changes_.note_append(std::ssize(batch.bytes));
   if (protocol::RecordBatch(batch.bytes).max_timestamp() < 0) changes_.note_undated(partition, appended.end);
   return appended;
 }
@@ -62,16 +63,22 @@ Result<LogPosition> RelocatingStore::trim(PartitionId partition, Offset start) {
 
 Result<LogPosition> RelocatingStore::expire(PartitionId partition, const Cut& start) {
   const auto* const known = table_.find(partition);
-  if (known == nullptr || !known->owns_start() ||
-      (known->entry->segments.empty() && known->entry->boundary == known->inner_start &&
-       known->start.shown(progress().synced) == known->inner_start)) {
+  const bool inner_holds_start = known == nullptr || !known->owns_start() ||
+                                 (known->entry->segments.empty() && known->entry->boundary == known->inner_start &&
+                                  known->start.shown(progress().synced) == known->inner_start);
+  if (inner_holds_start && !table_.postpones_trim(partition, start.offset)) {
     if (!layout_->trim_persists_state()) TRY_DO(states_.persist(partition, start.offset));
     return table_.trim_inner(partition, start);
   }
   if (start.offset > inner_.view(partition).end) return make_error_code(StorageErrc::offset_out_of_range);
-  if (start.offset <= known->entry->start) return LogPosition{0};
-  TRY_DO(states_.persist(partition, start.offset));
   RelocationEntry changed = table_.entry(partition);
+  if (start.offset <= changed.start) return LogPosition{0};
+  TRY_DO(states_.persist(partition, start.offset));
+  // Like the trim that it replaces, the entry must not become durable before earlier appends. Committing the catalog's
+  // own, empty state is such a barrier, and so is creating the catalog.
+  if (const auto catalog_id = catalog_.partition();
+      catalog_id && layout_->trim_persists_state() && changed.segments.empty())
+    TRY_DO(layout_->persist_state(*catalog_id));
   changed.trim(start.offset);
   TRY(const LogPosition position, catalog_.record(partition, std::move(changed), start.dead_bytes));
   table_.cut_segments(partition, start);
@@ -117,6 +124,11 @@ Result<LogPosition> RelocatingStore::truncate(PartitionId partition, Offset end,
 Result<LogPosition> RelocatingStore::reset(PartitionId partition, Offset start, NextEpoch epoch) {
   LogPosition position;
   if (const auto* const tracked = table_.find(partition); tracked != nullptr && tracked->entry != nullptr) {
+    if (layout_->trim_persists_state() && inner_.view(partition).start < tracked->entry->start) {
+      // The blank entry has no log start, so a postponed trim must be durable before it.
+      TRY_DO(inner_.trim(partition, tracked->entry->start));
+      TRY_DO(layout_->persist_state(partition));
+    }
     RelocationEntry blank{.key = tracked->entry->key, .generation = tracked->entry->generation + 1};
     TRY(position, catalog_.record_reset(partition, std::move(blank), start, epoch));
   } else {

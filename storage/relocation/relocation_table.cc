@@ -8,6 +8,9 @@
 namespace braid::storage {
 namespace {
 
+/// A smaller kept state costs less to write again than the additional fsync of a catalog entry.
+constexpr std::size_t kPostponingStateBytesMin = std::size_t{64} << 10;
+
 /// Appends the parts of `whole` at or above the cut.
 void append_live(std::span<const Span> whole, const Cut& cut, std::vector<Span>& live) {
   for (Span span : whole) {
@@ -22,6 +25,14 @@ void append_live(std::span<const Span> whole, const Cut& cut, std::vector<Span>&
     }
     live.push_back(span);
   }
+}
+
+/// As EpochHistory::trim, without allocating.
+void trim_viewed_epochs(std::vector<EpochStart>& epochs, Offset start) {
+  const auto later = std::ranges::upper_bound(epochs, start, {}, &EpochStart::start);
+  if (later == epochs.begin()) return;
+  epochs.erase(epochs.begin(), later - 1);
+  epochs.front().start = start;
 }
 
 }  // namespace
@@ -60,6 +71,7 @@ PartitionView RelocationTable::view(PartitionId partition) const {
     if (epoch.start < recorded.boundary) viewed_epochs_.push_back(epoch);
   for (const EpochStart& epoch : result.epochs)
     if (viewed_epochs_.empty() || epoch.epoch > viewed_epochs_.back().epoch) viewed_epochs_.push_back(epoch);
+  if (tracked->inner_start < recorded.start) trim_viewed_epochs(viewed_epochs_, recorded.start);
   result.epochs = viewed_epochs_;
   return result;
 }
@@ -90,6 +102,21 @@ RelocationEntry RelocationTable::entry(PartitionId partition) const {
   result.epochs.assign(current.epochs.begin(), current.epochs.end());
   if (result.segments.empty()) result.trim(tracked != nullptr ? tracked->inner_cut.offset : current.start);
   return result;
+}
+
+bool RelocationTable::postpones_trim(PartitionId partition, Offset start) const {
+  if (!layout_.trim_persists_state() || !layout_.contains(partition)) return false;
+  const PartitionView inner = inner_.view(partition);
+  if (inner.kept_state.size() < kPostponingStateBytesMin || inner.kept_as_of < start) return false;
+  if (const Tracked* const tracked = find(partition); tracked != nullptr && tracked->segment_bytes > 0) return false;
+  const std::vector<Span> files = layout_.spans(partition);
+  if (files.empty() || start <= files.front().begin || start >= files.front().end) return false;
+  const Span& first = files.front();
+  if (first.place != Span::Place::kActive) return true;
+  // A trim rolls the active segment, so that a later one can delete it. That pays once it frees more than it writes.
+  const double deleted_share =
+      static_cast<double>(start.value - inner.start.value) / static_cast<double>(first.end.value - first.begin.value);
+  return deleted_share * static_cast<double>(first.bytes) < static_cast<double>(inner.kept_state.size());
 }
 
 std::uint32_t RelocationTable::truncations(PartitionId partition) const {
@@ -138,7 +165,8 @@ void RelocationTable::apply_deferred_trims() {
   for (std::size_t count = 0; count < kDeferredTrimsPerTurn && !deferred_trims_.empty(); ++count) {
     const DeferredTrim next = deferred_trims_.front();
     if (next.after > inner_.progress().synced) break;
-    if (const auto tracked = tracked_.find(next.partition); tracked != tracked_.end()) {
+    if (const auto tracked = tracked_.find(next.partition);
+        tracked != tracked_.end() && !postpones_trim(next.partition, next.boundary)) {
       if (changes_.note(inner_.trim(next.partition, next.boundary)).has_error())
         break;  // no space yet: retried next turn
       tracked->second.inner_start = next.boundary;

@@ -27,7 +27,7 @@ class RelocationTable {
     std::int64_t segment_bytes = 0;
     Cut segments_cut;    // where live records begin in the segments
     Cut inner_cut;       // and in the wrapped store
-    Offset inner_start;  // below inner_cut while a trim is deferred
+    Offset inner_start;  // below inner_cut while a trim is deferred or postponed
     std::uint32_t truncations = 0;
 
     /// True while the entry, not the wrapped store, holds the log start.
@@ -47,6 +47,9 @@ class RelocationTable {
   std::vector<Span> spans(PartitionId partition) const;
   /// The partition's current state, whether or not it has been recorded.
   RelocationEntry entry(PartitionId partition) const;
+  /// True if trimming the wrapped store to `start` would rewrite a large kept state for little gain. Only the catalog
+  /// entry then holds the log start, until a later trim is worth its cost.
+  bool postpones_trim(PartitionId partition, Offset start) const;
   /// Counts the truncations and resets of the partition. What was derived from an earlier count must not be committed.
   std::uint32_t truncations(PartitionId partition) const;
   /// Any thread. Counts the entries that have been installed or erased.
