@@ -7,6 +7,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/background_work.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 
@@ -18,11 +19,13 @@ void name_this_thread(const char* name) { static_cast<void>(::pthread_setname_np
 
 }  // namespace
 
-StoreThreads::StoreThreads(LogStore& store, const protocol::Clock& clock, std::function<void()> tell_lane)
+StoreThreads::StoreThreads(LogStore& store, const protocol::Clock& clock, std::function<void()> tell_lane,
+                           IoScheduler* scheduler)
     : store_(store),
       concurrent_(store.background().concurrent_work()),
       clock_(clock),
-      tell_lane_(std::move(tell_lane)) {
+      tell_lane_(std::move(tell_lane)),
+      scheduler_(scheduler) {
   if (concurrent_ != nullptr) {
     concurrent_->set_concurrent(true);
     syncer_ = std::thread([this] { sync(); });
@@ -110,6 +113,7 @@ Result<Step> StoreThreads::write_and_count() {
   group_bytes_.count(static_cast<std::uint64_t>(after.written.value - before.written.value));
   // A background fsync that ends during this write does not cover it.
   const bool has_synced = after.synced > before.synced && (concurrent_ == nullptr || after.synced == after.written);
+  if (has_synced && scheduler_ != nullptr) scheduler_->note_durable_write(began);
   (has_synced ? synced_us_ : written_us_).count(static_cast<std::uint64_t>(took.count()));
   return step;
 }
@@ -171,6 +175,7 @@ void StoreThreads::give(Runner& runner, std::unique_ptr<Chore> task) {
 
 bool StoreThreads::run_given(Runner& runner) {
   if (runner.hand.load() != Hand::kGiven) return false;
+  const IoScope scope(scheduler_, IoClass::kUnpaced);  // tasks that write a lot choose a class
   runner.task->run();
   runner.hand.store(Hand::kDone);
   tell_lane();

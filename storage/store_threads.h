@@ -15,6 +15,7 @@
 #include "storage/concurrent_work.h"
 #include "storage/counted_histogram.h"
 #include "storage/doorbell.h"
+#include "storage/env/io_class.h"
 #include "storage/log_store.h"
 
 namespace braid::storage {
@@ -39,7 +40,9 @@ class StoreThreads {
  public:
   /// `store` and `clock` outlive it. `tell_lane` is called by either thread, may not wait, and makes the lane call
   /// turn() soon; it is not called again before a turn has begun. One that was asked for may come after stop().
-  StoreThreads(LogStore& store, const protocol::Clock& clock, std::function<void()> tell_lane);
+  /// The scheduler, if there is one, must outlive this object, and is told how long the durable writes take.
+  StoreThreads(LogStore& store, const protocol::Clock& clock, std::function<void()> tell_lane,
+               IoScheduler* scheduler = nullptr);
   /// Stops if that was not done.
   ~StoreThreads();
   StoreThreads(const StoreThreads&) = delete;
@@ -98,6 +101,7 @@ class StoreThreads {
   ConcurrentWork* const concurrent_;
   const protocol::Clock& clock_;
   const std::function<void()> tell_lane_;
+  IoScheduler* const scheduler_;
 
   Doorbell writer_bell_;
   Doorbell sync_bell_;

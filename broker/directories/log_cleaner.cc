@@ -16,6 +16,7 @@
 #include "broker/runtime/spawn.h"
 #include "protocol/base/check.h"
 #include "storage/cleaner/limits.h"
+#include "storage/env/io_scheduler.h"
 
 namespace braid::broker {
 namespace {
@@ -47,6 +48,7 @@ LogCleaner::LogCleaner(PartitionRegistry& registry, MetadataLog& metadata, const
       cleaner_(*store.parts().relocation, *this, registry.lane().clock()),
       thread_([this] {
         static_cast<void>(::pthread_setname_np(::pthread_self(), "braid-cleaner"));  // only for `top -H`
+        const storage::IoScope scope(store_.disk().scheduler(), storage::IoClass::kBackground);
         cleaner_.run();
       }) {}
 

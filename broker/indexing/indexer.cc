@@ -91,13 +91,13 @@ void Indexer::step() {
   const Partition* const partition =
       task_entry_ == nullptr ? nullptr : registry_.find(cursor_.topic, cursor_.queue.value);
   if (partition == nullptr) return run_task();
-  partition->store().disk().submit(DiskQueue::Kind::kOwning, task_->loader(),
-                                   [this](const boost::system::error_code& error) {
-                                     if (!error) return run_task();
-                                     outcome_ = error;
-                                     finish_task();
-                                     step();
-                                   });
+  const auto resume = [this](const boost::system::error_code& error) {
+    if (!error) return run_task();
+    outcome_ = error;
+    finish_task();
+    step();
+  };
+  partition->store().disk().submit(DiskQueue::Kind::kOwning, task_->loader(), resume, storage::IoClass::kBackground);
 }
 
 void Indexer::run_task() {

@@ -7,6 +7,7 @@
 #include "protocol/base/clock.h"
 #include "storage/env/disk_activity.h"
 #include "storage/env/file_system.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/index/queue_tags.h"
 #include "storage/layout/open_store.h"
 #include "storage/relocation/relocating_store.h"
@@ -15,6 +16,7 @@ namespace braid::broker {
 
 /// The files and the store of an open data directory. Each member depends on the ones before it.
 struct DataDirectory {
+  std::unique_ptr<storage::IoScheduler> scheduler;
   std::shared_ptr<storage::DiskActivity> activity;  // the calls that are modifying `files`
   std::unique_ptr<storage::FileSystem> files;       // the shard's directory
   storage::OpenedStore layout;

@@ -7,16 +7,32 @@
 #include "broker/logging/log.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/wake.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
 
-void DiskQueue::submit(Kind kind, Job work, Done done) {
+void DiskQueue::submit(Kind kind, Job work, Done done, storage::IoClass io_class) {
   if (kind != Kind::kRequired && (failed_ || tasks_.size() >= kDiskQueueLengthMax))
     return refuse(std::move(done), failed_ ? storage::StorageErrc::failed : storage::StorageErrc::not_yet);
-  const auto task = tasks_.emplace(tasks_.end(), kind, std::move(work), std::move(done));
+  const auto task = tasks_.emplace(tasks_.end(), kind, io_class, std::move(work), std::move(done));
+  if (io_class != storage::IoClass::kBackground) return start(task);
+  unadmitted_.push_back(task);
+  admit_background();
+}
+
+void DiskQueue::admit_background() {
+  if (!free_background_threads_) free_background_threads_ = std::max<std::size_t>(thread_count_() / 2, 1);
+  for (; *free_background_threads_ > 0 && !unadmitted_.empty(); unadmitted_.pop_front()) {
+    --*free_background_threads_;
+    start(unadmitted_.front());
+  }
+}
+
+void DiskQueue::start(Tasks::iterator task) {
   threads().run([this, task] {
     if (!task->is_claimed.exchange(true)) {
+      const storage::IoScope scope(scheduler_, task->io_class);
       task->is_running.store(true, std::memory_order_relaxed);
       task->progress.track(task->work);
       task->is_running.store(false, std::memory_order_relaxed);
@@ -29,6 +45,10 @@ void DiskQueue::complete(Tasks::iterator task) {
   const Done done = std::exchange(task->done, nullptr);
   boost::system::error_code error;
   if (failed_ && task->kind != Kind::kRequired) error = storage::StorageErrc::failed;
+  if (task->io_class == storage::IoClass::kBackground) {
+    ++*free_background_threads_;
+    admit_background();
+  }
   tasks_.erase(task);
   if (done) done(error);
 }
@@ -37,13 +57,14 @@ void DiskQueue::refuse(Done done, const boost::system::error_code& error) {
   post_to(lane_, [later = std::move(done), error] { later(error); });
 }
 
-boost::asio::awaitable<boost::system::error_code> DiskQueue::run(Kind kind, Job work) {
+boost::asio::awaitable<boost::system::error_code> DiskQueue::run(Kind kind, Job work, storage::IoClass io_class) {
   Wake wake(lane_);
   boost::system::error_code outcome;
-  submit(kind, std::move(work), [&](const boost::system::error_code& error) {
+  const auto resume = [&](const boost::system::error_code& error) {
     outcome = error;
     wake.now();
-  });
+  };
+  submit(kind, std::move(work), resume, io_class);
   co_await wake.wait();
   co_return outcome;
 }

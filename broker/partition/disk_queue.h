@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <list>
 #include <optional>
@@ -14,6 +15,7 @@
 
 #include "broker/runtime/job.h"
 #include "broker/runtime/workers.h"
+#include "storage/env/io_class.h"
 #include "storage/env/read_progress.h"
 
 namespace braid::broker {
@@ -38,13 +40,19 @@ class DiskQueue {
   };
 
   /// The threads start with the first work, and `thread_count` is asked then. `give_up` must fail the store.
-  DiskQueue(boost::asio::io_context& lane, std::function<std::size_t()> thread_count, std::function<void()> give_up)
-      : lane_(lane), thread_count_(std::move(thread_count)), give_up_(std::move(give_up)) {}
+  /// The scheduler may be null, and must otherwise outlive this object.
+  DiskQueue(boost::asio::io_context& lane, std::function<std::size_t()> thread_count, std::function<void()> give_up,
+            storage::IoScheduler* io_scheduler = nullptr)
+      : lane_(lane), thread_count_(std::move(thread_count)), give_up_(std::move(give_up)), scheduler_(io_scheduler) {}
 
-  /// Calls `done` on the lane, never before returning. `work` is destroyed on the lane.
-  void submit(Kind kind, Job work, Done done);
+  storage::IoScheduler* scheduler() const { return scheduler_; }
+
+  /// Calls `done` on the lane, never before returning. `work` is destroyed on the lane. Background work waits here
+  /// while it would take more than half of the threads.
+  void submit(Kind kind, Job work, Done done, storage::IoClass io_class = storage::IoClass::kForeground);
   /// The same as a coroutine.
-  boost::asio::awaitable<boost::system::error_code> run(Kind kind, Job work);
+  boost::asio::awaitable<boost::system::error_code> run(Kind kind, Job work,
+                                                        storage::IoClass io_class = storage::IoClass::kForeground);
   /// Runs work that uses the frame of the calling coroutine.
   template <class Work>
   boost::asio::awaitable<boost::system::error_code> finish(Work& work) {
@@ -67,10 +75,11 @@ class DiskQueue {
 
  private:
   struct Task {
-    Task(Kind of_kind, Job to_run, Done when_done)
-        : kind(of_kind), work(std::move(to_run)), done(std::move(when_done)) {}
+    Task(Kind of_kind, storage::IoClass of_class, Job to_run, Done when_done)
+        : kind(of_kind), io_class(of_class), work(std::move(to_run)), done(std::move(when_done)) {}
 
     const Kind kind;
+    const storage::IoClass io_class;
     Job work;
     Done done;                            // empty once the caller has been released
     std::atomic<bool> is_claimed{false};  // by the thread that runs it, or by fail()
@@ -81,14 +90,19 @@ class DiskQueue {
   };
   using Tasks = std::list<Task>;
 
+  void start(Tasks::iterator task);
+  void admit_background();
   void complete(Tasks::iterator task);
   void refuse(Done done, const boost::system::error_code& error);
 
   boost::asio::io_context& lane_;
   const std::function<std::size_t()> thread_count_;
   const std::function<void()> give_up_;
+  storage::IoScheduler* const scheduler_;
   std::optional<Duration> blocking_timeout_;
   Tasks tasks_;
+  std::deque<Tasks::iterator> unadmitted_;
+  std::optional<std::size_t> free_background_threads_;
   bool failed_ = false;
 
   // Last, so that they end first.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/logging/log.h"
+#include "broker/partition/data_directory.h"
 #include "broker/partition/lane_services.h"
 #include "broker/partition/log_figures.h"
 #include "broker/partition/partition_errc.h"
@@ -70,14 +71,14 @@ HostedStore::HostedStore(StoreSet& owner, std::size_t number, const StoreParts& 
             return ThreadPlan::reader_count(static_cast<std::size_t>(read_resource_limits().cpu_count),
                                             owner_.directories().size());
           },
-          [this] { fail(); }) {}
+          [this] { fail(); }, parts.directory != nullptr ? parts.directory->scheduler.get() : nullptr) {}
 
 HostedStore::~HostedStore() = default;
 
 void HostedStore::start() {
   disk_.threads();  // later there may be no address space left for them
-  threads_ = std::make_unique<storage::StoreThreads>(log(), lane_.clock(),
-                                                     [this] { post_to(lane_.loop(), [this] { turn(); }); });
+  threads_ = std::make_unique<storage::StoreThreads>(
+      log(), lane_.clock(), [this] { post_to(lane_.loop(), [this] { turn(); }); }, disk_.scheduler());
   tell_writer_soon();
 }
 

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "storage/cleaner/limits.h"
+#include "storage/cleaner/scatter_planner.h"
+#include "storage/env/io_scheduler.h"
 
 namespace braid::storage {
 namespace {
@@ -25,6 +27,7 @@ Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Cloc
       retention_(access_),
       compaction_(access_),
       relocation_(access_),
+      scatter_(std::make_unique<ScatterPlanner>(store.layout().tail_bytes())),
       arrivals_(started_ms_) {
   std::set<TopicId>& existing = initial_topics_.emplace();
   for (const PartitionId id : store.partitions()) {
@@ -32,6 +35,8 @@ Cleaner::Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Cloc
     if (!existing.contains(view.topic) && host.cleanable({view.topic, view.queue})) existing.insert(view.topic);
   }
 }
+
+Cleaner::~Cleaner() = default;
 
 std::int64_t Cleaner::uptime_ms() const {
   return std::chrono::duration_cast<std::chrono::milliseconds>(clock_.now() - started_).count();
@@ -44,8 +49,23 @@ std::int64_t Cleaner::tick_interval_ms() const {
   return std::clamp(std::min(settings_.retention_interval_ms, settings_.backoff_ms), kCleanerTickMsMin, kCleanerTickMs);
 }
 
+bool Cleaner::is_relocation_due() {
+  return !relocation_.has_planned_work() && scatter_->is_due(access_.store().changes().appended());
+}
+
+// While small batches arrive, the wait ends as soon as enough has been appended, before it leaves the tail.
+Result<void> Cleaner::await_tick() {
+  const std::int64_t small_bytes = access_.store().changes().appended().small;
+  if (std::exchange(idle_small_bytes_, small_bytes) == small_bytes) return host_.pause(tick_interval_ms());
+  for (std::int64_t left_ms = tick_interval_ms(); left_ms > 0; left_ms -= kCleanerTickMsMin) {
+    TRY_DO(host_.pause(std::min(left_ms, kCleanerTickMsMin)));
+    if (is_relocation_due()) break;
+  }
+  return protocol::ok();
+}
+
 void Cleaner::run() {
-  while (tick().has_value() && host_.pause(tick_interval_ms()).has_value()) continue;
+  while (tick().has_value() && await_tick().has_value()) continue;
   if (grace_.reason != GracePeriod::Reason::kNone) save_state();
 }
 
@@ -68,6 +88,7 @@ Result<void> Cleaner::tick() {
 }
 
 Result<void> Cleaner::run_step() {
+  const IoScope scope(io_class_);
   const CleanerCounters& counters = access_.counters();
   const auto moved_bytes = [&] { return counters.relocated_bytes + counters.compaction_written_bytes; };
   const std::int64_t before_bytes = moved_bytes();
@@ -85,6 +106,7 @@ Result<void> Cleaner::run_round_if_due() {
   const auto look = [this] {
     settings_ = host_.settings();
     deletions_ = access_.store().changes().deletions();
+    appended_ = access_.store().changes().appended();
   };
   TRY_DO(host_.on_lane(look));
   access_.configure(settings_);
@@ -107,13 +129,14 @@ Result<void> Cleaner::run_round_if_due() {
   if (due.retention) retention_at_ms_ = at_ms;
   if (due.compaction) compaction_at_ms_ = at_ms;
   if (!std::exchange(follows_up_, false) && !due.retention && !due.compaction && deletions_ == deletions_before &&
-      !reclaiming_.is_active())
+      !reclaiming_.is_active() && !is_relocation_due())
     return protocol::ok();
   return run_round(due);
 }
 
 // A step that fails does not stop the later ones: on a full disk, they may free the space that it needs.
 Result<void> Cleaner::run_round(Due due) {
+  const IoScope scope(io_class_);
   // Before the survey, so that what is appended in between is never taken for dead bytes.
   TRY_DO(reported(load_shared_files(), "reading the sizes of the CommitLog files"));
   TRY(Survey survey, access_.survey());
@@ -141,8 +164,9 @@ Result<void> Cleaner::run_round(Due due) {
 
 Result<void> Cleaner::publish_status() {
   const bool holds = grace_.reason != GracePeriod::Reason::kNone;
-  auto latest = std::make_shared<const CleanerStatus>(CleanerStatus{
-      access_.counters(), space_, holds ? settings_.grace_ms - grace_.elapsed_ms : 0, reclaiming_.shortfall_bytes()});
+  auto latest = std::make_shared<const CleanerStatus>(CleanerStatus{access_.counters(), space_,
+                                                                    holds ? settings_.grace_ms - grace_.elapsed_ms : 0,
+                                                                    reclaiming_.shortfall_bytes(), backlog_bytes_});
   return host_.on_lane([&] { status_.swap(latest); });
 }
 
@@ -194,12 +218,24 @@ Result<void> Cleaner::free_shared_files(const Survey& survey) {
     catalog_is_bloated = store.catalog().is_bloated();
   };
   TRY_DO(host_.on_lane(request));
-  if (!relocation_.has_planned_work()) {
-    if (plan.needs_reserve) TRY_DO(store.layout().release_reserve());
-    relocation_.schedule(survey, plan);
-  }
+  io_class_ = is_nearly_full ? IoClass::kHigh : IoClass::kBackground;
+  TRY_DO(schedule_relocation(survey, plan, pressure));
   if (plan.rolls) follows_up_ = true;
   return plan.rewrites_internal_topics || catalog_is_bloated ? rewrite_catalog(access_) : protocol::ok();
+}
+
+Result<void> Cleaner::schedule_relocation(const Survey& survey, RelocationPlan plan, DiskPressure pressure) {
+  pressure.full = reclaiming_.is_active();  // a quota refuses writes while the disk shows free space
+  const ScatterPlanner::Round round{survey, shared_files_, pressure, appended_, now_ms()};
+  for (const PartitionId partition : relocation_.take_failed()) scatter_->note_failure(partition, round.now_ms);
+  backlog_bytes_ = scatter_->backlog_bytes(round);
+  const bool gives_way = has_optional_moves_ && (pressure.eager || pressure.full);
+  if (relocation_.has_planned_work() && !gives_way) return protocol::ok();
+  const bool is_extended = scatter_->extend(plan, round);
+  if (plan.needs_reserve) TRY_DO(access_.store().layout().release_reserve());
+  has_optional_moves_ = is_extended;
+  relocation_.schedule(survey, plan);
+  return protocol::ok();
 }
 
 Result<void> Cleaner::announce_grace_period(const Survey& survey) {

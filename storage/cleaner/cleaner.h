@@ -17,8 +17,11 @@
 #include "storage/cleaner/retention.h"
 #include "storage/cleaner/space_report.h"
 #include "storage/cleaner/store_access.h"
+#include "storage/env/io_class.h"
 
 namespace braid::storage {
+
+class ScatterPlanner;
 
 /// The state after the latest round.
 struct CleanerStatus {
@@ -26,6 +29,7 @@ struct CleanerStatus {
   SpaceReport space;
   std::int64_t grace_left_ms = 0;
   std::int64_t shortfall_bytes = 0;  // see Reclaiming
+  std::int64_t backlog_bytes = 0;    // see ScatterPlanner
 };
 
 /// Frees disk space. A round surveys the partitions, applies retention, and schedules compaction and relocation. These
@@ -34,6 +38,7 @@ class Cleaner {
  public:
   /// Runs on the lane before the store is served, and does not use the disk. The arguments must outlive this object.
   Cleaner(RelocatingStore& store, CleanerHost& host, const protocol::Clock& clock);
+  ~Cleaner();
 
   /// The cleaner's thread: calls tick() until the host shuts down.
   void run();
@@ -53,11 +58,14 @@ class Cleaner {
   std::int64_t uptime_ms() const;
   std::int64_t now_ms() const;
   std::int64_t tick_interval_ms() const;
+  bool is_relocation_due();
+  Result<void> await_tick();
   Result<void> run_round_if_due();
   Result<void> run_round(Due due);
   Result<void> run_step();
   Result<void> publish_status();
   Result<void> free_shared_files(const Survey& survey);
+  Result<void> schedule_relocation(const Survey& survey, RelocationPlan plan, DiskPressure pressure);
   Result<void> load_shared_files();
   Result<void> announce_grace_period(const Survey& survey);
   void advance_grace_period(std::int64_t elapsed_ms);
@@ -75,6 +83,7 @@ class Cleaner {
   Retention retention_;
   CompactionJob compaction_;
   RelocationJob relocation_;
+  const std::unique_ptr<ScatterPlanner> scatter_;
   Reclaiming reclaiming_;
   ArrivalTimes arrivals_;
   GracePeriod grace_;
@@ -87,6 +96,11 @@ class Cleaner {
   std::int64_t tick_at_ms_ = 0;
   std::int64_t saved_at_ms_ = 0;
   std::uint64_t deletions_ = 0;
+  AppendedBytes appended_;             // at the last check for a round
+  std::int64_t idle_small_bytes_ = 0;  // appended when the last wait began
+  std::int64_t backlog_bytes_ = 0;
+  IoClass io_class_ = IoClass::kBackground;
+  bool has_optional_moves_ = false;
   bool relocation_is_next_ = false;
   bool was_disk_full_ = false;
   bool follows_up_ = true;  // the last round left work for the next tick

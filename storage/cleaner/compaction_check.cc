@@ -5,6 +5,24 @@
 
 namespace braid::storage {
 
+namespace {
+
+/// Automatic relocation must not make records cleanable any sooner.
+bool is_in_active_file(const SurveyedPartition& partition, const Span& span) {
+  if (span.place == Span::Place::kActive) return true;
+  if (partition.duplicates.empty() || partition.policy.relocate_after_ms >= 0) return false;
+  return partition.duplicates.back().place == Span::Place::kActive && span.end > partition.duplicates.back().begin;
+}
+
+std::int64_t active_bytes(const SurveyedPartition& partition, const Span& first) {
+  std::int64_t bytes = 0;
+  for (const Span& span : partition.spans)
+    if (span.begin >= first.begin) bytes += span.bytes;
+  return bytes;
+}
+
+}  // namespace
+
 CompactionCheck::CompactionCheck(StoreAccess& access, const SurveyedPartition& partition, std::int64_t now_ms)
     : access_(access),
       partition_(partition),
@@ -47,7 +65,7 @@ Result<Offset> CompactionCheck::take_spans() {
   for (const Span& span : partition_.spans) {
     if (span.end <= cleanable_end_) continue;
     // Kafka leaves the active segment alone. Records in an active file are cleanable once Kafka would have rolled it.
-    if (span.place == Span::Place::kActive && span.bytes < policy_.segment_bytes) {
+    if (is_in_active_file(partition_, span) && active_bytes(partition_, span) < policy_.segment_bytes) {
       TRY(const std::int64_t age_ms, load_age_ms(cleanable_end_));
       if (age_ms < std::min(policy_.segment_ms, policy_.compaction_lag_ms_max)) break;
     }

@@ -20,6 +20,7 @@ CompactionPass::Range::Range(StoreAccess& access, const SurveyedPartition& parti
     : begin(from),
       target{.key = partition.entry.key, .generation = partition.entry.generation + 1},
       spans(partition.spans),
+      watch(access.store().relocated_files().file_system()),
       writer(access.store().relocated_files(), target, std::min(partition.policy.segment_bytes, access.range_bytes()),
              partition.live_bytes()),
       tracker(spans, from) {}
@@ -142,6 +143,7 @@ Result<void> CompactionPass::replace_range() {
   const PartitionKey key = partition_.entry.key;
   TRY(const std::vector<RelocatedSegment> written, range_->writer.finish());
   if (!written.empty()) TRY_DO(access_.store().relocated_files().sync(key, written));
+  TRY_DO(range_->watch.verify());
   TRY_DO(access_.change_each(1, [&](std::size_t) { return commit(written); }));
   access_.counters().compaction_written_bytes += range_->writer.written_bytes();
   range_.reset();

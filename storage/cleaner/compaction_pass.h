@@ -8,6 +8,7 @@
 
 #include "storage/cleaner/store_access.h"
 #include "storage/compaction/compactor.h"
+#include "storage/env/sync_watch.h"
 #include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
@@ -49,6 +50,7 @@ class CompactionPass {
     const Offset begin;
     const RelocationEntry target;  // names the new files
     const std::vector<Span> spans;
+    const SyncWatch watch;
     RelocatedWriter writer;
     CutTracker tracker;
     std::int64_t read_bytes = 0;

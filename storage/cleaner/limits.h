@@ -19,6 +19,8 @@ inline constexpr std::size_t kCleanedPerLaneJob = 128;
 /// Size of the cleaner's reads. The first of a scan is small because many scans need only a batch or two.
 inline constexpr std::size_t kCleanerReadBytesMin = std::size_t{4} << 10;
 inline constexpr std::size_t kCleanerReadBytesMax = std::size_t{1} << 20;
+/// One read for many partitions takes about this much.
+inline constexpr std::size_t kJointReadBytesMax = std::size_t{16} << 20;
 
 /// Cutting inside a file means reading its batches. These reads average at most 8 MiB/s, in bursts of 256 MiB. Beyond
 /// that, retention deletes a file at a time, and at such a rate files expire quickly.

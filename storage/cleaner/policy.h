@@ -10,6 +10,7 @@ struct CleaningPolicy {
   std::int64_t retention_ms = -1;
   std::int64_t retention_bytes = -1;
   std::int64_t relocate_after_ms = -1;
+  bool relocates_scattered = false;  // commitlog.relocate=auto
 
   bool compacts = false;
   double dirty_ratio_min = 0.5;

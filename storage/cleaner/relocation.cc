@@ -7,115 +7,27 @@
 #include <vector>
 
 #include "storage/cleaner/limits.h"
-#include "storage/relocation/relocated_writer.h"
 
 namespace braid::storage {
 namespace {
 
-/// Copies partitions one after the other and commits them in groups, which share their fsyncs.
-class RelocationRun {
- public:
-  RelocationRun(StoreAccess& access, std::int64_t now_ms) : access_(access), now_ms_(now_ms) {}
-
-  /// Copies the batches below `boundary`, and those after it that are old enough.
-  Result<Work> copy(SurveyedPartition& partition, Offset boundary);
-  bool is_full() const { return copies_.size() >= kRelocatedPerCommit; }
-  /// The offset after the last batch copied.
-  Offset end() const { return copies_.back().boundary.offset; }
-  Result<void> commit();
-
- private:
-  struct Copy {
-    SurveyedPartition partition;
-    std::vector<RelocatedSegment> segments;
-    Cut boundary;
-  };
-
-  Result<void> sync_segments();
-
-  StoreAccess& access_;
-  const std::int64_t now_ms_;
-  bool prepared_ = false;
-  std::vector<Copy> copies_;
-  std::int64_t bytes_ = 0;
-};
-
-Result<Work> RelocationRun::copy(SurveyedPartition& partition, Offset boundary) {
-  bool exists = false;
-  const auto refresh = [&] {
-    exists = access_.exists(partition);
-    if (exists) access_.refresh(partition);
-  };
-  TRY_DO(access_.host().on_lane(refresh));
-  if (!exists) return Work::kDone;
-
-  const RelocationEntry& entry = partition.entry;
-  const CleaningPolicy& policy = partition.configured;
-  const std::int64_t after_ms = policy.relocate_after_ms;
-  // Compaction replaces whole segments, so their size decides how much free space it needs.
-  RelocatedWriter writer(
-      access_.store().relocated_files(), entry,
-      policy.compacts ? std::min(policy.segment_bytes, access_.range_bytes()) : policy.segment_bytes);
-  bool is_interrupted = false;
-  CutTracker tracker(partition.spans, entry.boundary);
-  const auto append = [&](const protocol::RecordBatch& batch) -> Result<ScanStep> {
-    const Offset next{batch.next_offset()};
-    if (next > boundary && later_by(partition.age_from_ms(next, batch.max_timestamp(), now_ms_), after_ms) > now_ms_)
-      return ScanStep::kStop;
-    if (!prepared_) TRY_DO(access_.prepare_segments());
-    prepared_ = true;
-    access_.sweep_later(entry.key);
-    TRY_DO(writer.append(batch.bytes()));
-    tracker.pass(batch);
-    access_.spend(2 * batch.bytes().size());
-    is_interrupted = access_.step_is_over();
-    return continue_if(!is_interrupted);
-  };
-  const Offset end = after_ms < 0 ? boundary : std::max(boundary, partition.stable_end);
-  TRY_DO(access_.scan(partition, entry.boundary, end, append));
-  if (writer.written_bytes() == 0) return Work::kDone;
-  TRY(std::vector<RelocatedSegment> segments, writer.finish());
-  copies_.push_back({partition, std::move(segments), tracker.cut()});
-  bytes_ += writer.written_bytes();
-  return done_if(!is_interrupted);
-}
-
-Result<void> RelocationRun::sync_segments() {
-  RelocatedFiles& files = access_.store().relocated_files();
-  if (copies_.size() > kRelocatedSyncedSinglyMax) return files.file_system().sync_all();
-  for (const Copy& each : copies_) {
-    const RelocationEntry& before = each.partition.entry;
-    TRY_DO(
-        files.sync(before.key, std::span(each.segments).subspan(std::max<std::size_t>(before.segments.size(), 1) - 1)));
-  }
-  return protocol::ok();
-}
-
-Result<void> RelocationRun::commit() {
-  if (copies_.empty()) return protocol::ok();
-  TRY_DO(sync_segments());
-  const auto record = [&](std::size_t index) -> Result<LogPosition> {
-    const Copy& each = copies_[index];
-    if (!access_.exists(each.partition)) return LogPosition{0};
-    RelocationEntry changed = each.partition.entry;
-    changed.segments = each.segments;
-    changed.boundary = each.boundary.offset;
-    return access_.store().commit(each.partition.id, std::move(changed), each.boundary.dead_bytes);
-  };
-  TRY_DO(access_.change_each(copies_.size(), record));
-  access_.counters().relocated_bytes += bytes_;
-  return access_.sync();
-}
+/// A pass takes fewer partitions rather than less than this of each, so that segments are not fragmented.
+constexpr std::int64_t kPassBytesPerPartitionMin = std::int64_t{128} << 10;
 
 }  // namespace
 
 void RelocationJob::schedule(const Survey& survey, const RelocationPlan& plan) {
   cancel();
+  std::int64_t planned_bytes = 0;
+  for (const auto& [index, boundary] : plan.boundaries) planned_bytes += survey[index].unmoved_bytes(boundary);
+  const std::int64_t passes = 1 + planned_bytes / access_.range_bytes();
   for (std::size_t index = 0; index < survey.size(); ++index) {
     const SurveyedPartition& partition = survey[index];
     if (const auto planned = plan.boundaries.find(index); planned != plan.boundaries.end()) {
+      const std::int64_t bytes = partition.unmoved_bytes(planned->second);
       planned_.put(partition);
-      boundaries_[partition.id] = planned->second;
+      targets_[partition.id] = {planned->second,
+                                1 + bytes / std::clamp<std::int64_t>(bytes / kPassBytesPerPartitionMin, 1, passes)};
     } else if (partition.policy.relocate_after_ms >= 0 && partition.is_in_shared_files()) {
       by_age_.put(partition);
     }
@@ -123,26 +35,107 @@ void RelocationJob::schedule(const Survey& survey, const RelocationPlan& plan) {
 }
 
 Result<void> RelocationJob::step(std::int64_t now_ms, std::optional<PartitionId> excluded) {
+  const bool is_planned = has_planned_work();
+  if (is_planned && pass_.empty()) TRY_DO(begin_pass(excluded));
+  while (!scans_.empty()) {
+    TRY_DO(access_.advance_scans(scans_, "relocation"));
+    if (access_.step_is_over()) return protocol::ok();
+  }
   RelocationRun run(access_, now_ms);
-  do {
-    const bool is_planned = has_planned_work();
-    SurveyedPartition partition = (is_planned ? planned_ : by_age_).take();
-    if (partition.id == excluded) continue;
-    const Offset boundary = is_planned ? boundaries_.at(partition.id) : Offset{0};
-    const Result<Work> work = run.copy(partition, boundary);
-    if (work.has_error()) TRY_DO(access_.contain(work.error(), "relocation", partition));
-    if (is_disk_full(work)) cancel();
-    if (work.has_value() && *work == Work::kRemains)
-      (is_planned && run.end() < boundary ? planned_ : by_age_).put(partition);
-  } while (has_work() && !run.is_full() && !access_.step_is_over());
+  TRY_DO(is_planned ? copy_pass(run, excluded) : copy_by_age(run, excluded));
   const Result<void> committed = run.commit();
   if (committed.has_error()) cancel();
   return committed;
 }
 
+Result<void> RelocationJob::begin_pass(std::optional<PartitionId> excluded) {
+  std::vector<PartitionMove*> moves;
+  for (std::int64_t bytes = 0;
+       !planned_.empty() && bytes < access_.range_bytes() && moves.size() < kRelocatedPerCommit;) {
+    SurveyedPartition partition = planned_.take();
+    if (partition.id == excluded) continue;
+    const Target& target = targets_.at(partition.id);
+    bytes += target.pass_bytes;
+    moves.push_back(&pass_.emplace_back(PartitionMove{std::move(partition), target.boundary}));
+  }
+  TRY_DO(access_.visit_each(moves.size(), [&](std::size_t index) {
+    PartitionMove& move = *moves[index];
+    move.is_readable = access_.is_current(move.partition);
+    if (move.is_readable) access_.refresh(move.partition);
+  }));
+  for (PartitionMove& move : pass_)
+    if (move.is_readable) begin_reading(move, targets_.at(move.partition.id).pass_bytes);
+  return protocol::ok();
+}
+
+void RelocationJob::begin_reading(PartitionMove& move, std::int64_t bytes) {
+  // The size is an estimate. The margin saves a further pass for a few batches.
+  const auto bytes_max = std::max(static_cast<std::size_t>(bytes + bytes / 8), kCleanerReadBytesMin);
+  const auto reads = 1 + static_cast<std::size_t>(access_.range_bytes() - 1) / kJointReadBytesMax;
+  move.read_end = move.partition.entry.boundary;
+  move.batches.reserve(bytes_max);
+  const auto keep = [&move, bytes_max](const protocol::RecordBatch& batch) {
+    if (batch.next_offset() > move.boundary.value) {
+      move.boundary = move.read_end;  // a follower's high watermark can lie inside a gap batch
+      return ScanStep::kStop;
+    }
+    if (!move.batches.empty() && move.batches.size() + batch.bytes().size() > bytes_max) return ScanStep::kStop;
+    move.batches.insert(move.batches.end(), batch.bytes().begin(), batch.bytes().end());
+    move.read_end = Offset{batch.next_offset()};
+    return ScanStep::kContinue;
+  };
+  const auto give_up = [this, &move](const boost::system::error_code& error) {
+    move.is_readable = false;
+    if (error == make_error_code(StorageErrc::corrupt)) failed_.push_back(move.partition.id);
+  };
+  const std::size_t read_bytes = std::min(bytes_max / reads + kCleanerReadBytesMin, kCleanerReadBytesMax);
+  scans_.push_back({&move.partition, move.read_end, move.boundary, keep, read_bytes, give_up});
+}
+
+Result<Work> RelocationJob::copy(RelocationRun& run, PartitionMove& move) {
+  const Result<Work> work = run.copy(move);
+  if (work.has_value()) return work;
+  move.is_readable = false;
+  if (is_disk_full(work)) cancel();
+  failed_.push_back(move.partition.id);
+  TRY_DO(access_.contain(work.error(), "relocation", move.partition));
+  return Work::kDone;
+}
+
+Result<void> RelocationJob::copy_pass(RelocationRun& run, std::optional<PartitionId> excluded) {
+  while (!pass_.empty()) {
+    PartitionMove move = std::move(pass_.front());
+    pass_.pop_front();
+    if (move.partition.id == excluded) continue;
+    TRY(const Work work, copy(run, move));
+    if (work == Work::kRemains && move.partition.entry.boundary < move.read_end) {
+      pass_.push_back(std::move(move));
+    } else if (work == Work::kRemains) {
+      by_age_.put(move.partition);
+    } else if (move.is_readable && move.read_end < move.boundary) {
+      planned_.put(move.partition);
+    }
+    if (work == Work::kRemains || access_.step_is_over()) break;
+  }
+  return protocol::ok();
+}
+
+Result<void> RelocationJob::copy_by_age(RelocationRun& run, std::optional<PartitionId> excluded) {
+  for (std::size_t count = 0; count < kRelocatedPerCommit && !by_age_.empty(); ++count) {
+    PartitionMove move{by_age_.take()};
+    if (move.partition.id == excluded) continue;
+    TRY(const Work work, copy(run, move));
+    if (work == Work::kRemains) by_age_.put(move.partition);
+    if (work == Work::kRemains || access_.step_is_over()) break;
+  }
+  return protocol::ok();
+}
+
 void RelocationJob::cancel() {
   planned_.clear();
-  boundaries_.clear();
+  targets_.clear();
+  scans_.clear();
+  pass_.clear();
   by_age_.clear();
 }
 

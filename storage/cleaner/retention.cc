@@ -1,12 +1,16 @@
 #include "storage/cleaner/retention.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <utility>
 #include <vector>
 
 namespace braid::storage {
 namespace {
+
+/// Partitions that share their reads. Each of them reads at least one batch, whatever is left of the allowance.
+constexpr std::size_t kJointSearchesMax = 1024;
 
 /// Retention waits for an open transaction only while that holds back little. Kafka does not wait at all.
 Offset deletable_end(const SurveyedPartition& partition) {
@@ -78,27 +82,30 @@ void Retention::elapsed(std::int64_t duration_ms) {
 }
 
 Result<void> Retention::measure(Survey& survey) {
+  std::deque<std::pair<SurveyedPartition*, Cut>> cuts;
+  std::vector<StoreAccess::JointScan> scans;
+  std::int64_t planned_bytes = 0;
   for (SurveyedPartition& partition : survey) {
-    for (std::size_t index = 0; index < partition.spans.size() && allowance_bytes_ > 0; ++index) {
-      if (partition.spans[index].dead_bytes) continue;
-      TRY_DO(access_.contain(measure_span(partition, partition.spans[index]), "measuring the size", partition));
+    for (const Span& span : partition.spans) {
+      if (span.dead_bytes || planned_bytes >= allowance_bytes_) continue;
+      planned_bytes += span.bytes;
+      Cut& cut = cuts.emplace_back(&partition, Cut{span.begin, span.bytes}).second;
+      const auto subtract = [this, &cut](const protocol::RecordBatch& batch) {
+        *cut.dead_bytes -= std::ssize(batch.bytes());
+        allowance_bytes_ -= std::ssize(batch.bytes());
+        return ScanStep::kContinue;
+      };
+      const auto discard = [&cut](const boost::system::error_code& /*error*/) { cut.dead_bytes.reset(); };
+      scans.push_back(
+          {.partition = &partition, .from = span.begin, .end = span.end, .visit = subtract, .on_error = discard});
     }
   }
-  return protocol::ok();
-}
-
-Result<void> Retention::measure_span(SurveyedPartition& partition, Span span) {
-  std::int64_t dead_bytes = span.bytes;
-  const auto subtract = [&](const protocol::RecordBatch& batch) {
-    dead_bytes -= std::ssize(batch.bytes());
-    allowance_bytes_ -= std::ssize(batch.bytes());
-    return ScanStep::kContinue;
-  };
-  TRY_DO(access_.scan(partition, span.begin, span.end, subtract));
-  return access_.host().on_lane([&] {
-    if (!access_.exists(partition)) return;
-    access_.store().measured(partition.id, {span.begin, dead_bytes});
-    access_.refresh(partition);
+  TRY_DO(access_.complete_scans(std::move(scans), "measuring the size"));
+  return access_.visit_each(cuts.size(), [&](std::size_t index) {
+    const auto& [partition, cut] = cuts[index];
+    if (!cut.dead_bytes || !access_.exists(*partition)) return;
+    access_.store().measured(partition->id, cut);
+    access_.refresh(*partition);
   });
 }
 
@@ -116,43 +123,57 @@ Result<void> Retention::mark_ages(Survey& survey, std::int64_t now_ms) {
   });
 }
 
-Result<void> Retention::find_cut(const SurveyedPartition& partition, std::int64_t now_ms, Cut& cut) {
-  Expiry expiry(partition, now_ms);
+/// The search for one partition's new log start. The cut is valid at every point, also after an error.
+struct Retention::Search {
+  SurveyedPartition& partition;
+  Expiry expiry;
+  Cut cut;
+};
+
+std::optional<StoreAccess::JointScan> Retention::begin_search(Search& search) {
+  const SurveyedPartition& partition = search.partition;
   auto span = partition.spans.begin();
-  for (; span != partition.spans.end() && expiry.take_span(*span); ++span)
-    cut = {span->end, span->dead_bytes.value_or(0) + span->bytes};
-  if (span == partition.spans.end() || allowance_bytes_ <= 0) return protocol::ok();
+  for (; span != partition.spans.end() && search.expiry.take_span(*span); ++span)
+    search.cut = {span->end, span->dead_bytes.value_or(0) + span->bytes};
+  if (span == partition.spans.end() || allowance_bytes_ <= 0) return std::nullopt;
 
   FirstBatch& first = first_batches_[partition.id];
   const bool is_known =
-      first.batch.bytes > 0 && first.start == cut.offset && first.generation == partition.entry.generation;
-  if (is_known && !expiry.is_due(first.batch)) return protocol::ok();
-  CutTracker tracker(partition.spans, span->begin);
-  return access_.scan(partition, span->begin, std::min(span->end, expiry.end()),
-                      [&](const protocol::RecordBatch& batch) {
-                        first = {cut.offset, partition.entry.generation, span_of(batch)};
-                        allowance_bytes_ -= first.batch.bytes;
-                        // The span as a whole is not due, so its size may be an upper bound for its last batch too.
-                        if (first.batch.end >= span->end && !span->dead_bytes) return ScanStep::kStop;
-                        if (!expiry.take_batch(first.batch)) return ScanStep::kStop;
-                        tracker.pass(batch);
-                        cut = tracker.cut();
-                        return continue_if(allowance_bytes_ > 0);
-                      });
+      first.batch.bytes > 0 && first.start == search.cut.offset && first.generation == partition.entry.generation;
+  if (is_known && !search.expiry.is_due(first.batch)) return std::nullopt;
+
+  auto take = [this, &search, &first, span,
+               tracker = CutTracker(partition.spans, span->begin)](const protocol::RecordBatch& batch) mutable {
+    first = {search.cut.offset, search.partition.entry.generation, span_of(batch)};
+    allowance_bytes_ -= first.batch.bytes;
+    // The span as a whole is not due, so its size may be an upper bound for its last batch too.
+    if (first.batch.end >= span->end && !span->dead_bytes) return ScanStep::kStop;
+    if (!search.expiry.take_batch(first.batch)) return ScanStep::kStop;
+    tracker.pass(batch);
+    search.cut = tracker.cut();
+    return continue_if(allowance_bytes_ > 0);
+  };
+  return StoreAccess::JointScan{&partition, span->begin, std::min(span->end, search.expiry.end()), take};
 }
 
 Result<void> Retention::expire(Survey& survey, std::int64_t now_ms) {
   if (first_batches_.size() > 2 * survey.size()) first_batches_.clear();  // mostly of removed partitions
-  std::vector<std::pair<SurveyedPartition*, Cut>> cuts;
+  std::deque<Search> searches;
+  std::vector<StoreAccess::JointScan> scans;
   for (std::size_t count = 0, index = first_; count < survey.size(); ++count, ++index) {
     SurveyedPartition& partition = survey[index % survey.size()];
     if (partition.policy.retention_ms < 0 && partition.policy.retention_bytes < 0) continue;
     if (!partition.applies_retention) continue;
+    searches.push_back({partition, Expiry(partition, now_ms), {.offset = partition.entry.start}});
     if (allowance_bytes_ > 0) first_ = (index + 1) % survey.size();
-    Cut cut{.offset = partition.entry.start};
-    TRY_DO(access_.contain(find_cut(partition, now_ms, cut), "retention", partition));
-    if (cut.offset > partition.entry.start) cuts.emplace_back(&partition, cut);
+    if (auto scan = begin_search(searches.back())) scans.push_back(*std::move(scan));
+    if (scans.size() == kJointSearchesMax) TRY_DO(access_.complete_scans(std::exchange(scans, {}), "retention"));
   }
+  TRY_DO(access_.complete_scans(std::move(scans), "retention"));
+
+  std::vector<std::pair<SurveyedPartition*, Cut>> cuts;
+  for (const Search& search : searches)
+    if (search.cut.offset > search.partition.entry.start) cuts.emplace_back(&search.partition, search.cut);
   if (cuts.empty()) return protocol::ok();
 
   const auto trim = [&](std::size_t index) -> Result<LogPosition> {

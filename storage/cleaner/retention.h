@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <unordered_map>
 
 #include "storage/cleaner/limits.h"
@@ -26,9 +27,10 @@ class Retention {
   bool would_expire(const SurveyedPartition& partition, std::int64_t now_ms);
 
  private:
-  Result<void> measure_span(SurveyedPartition& partition, Span span);
-  /// Advances `cut`, which remains valid after an error.
-  Result<void> find_cut(const SurveyedPartition& partition, std::int64_t now_ms, Cut& cut);
+  struct Search;
+
+  /// Takes the whole spans that are due. Returns the scan that continues batch by batch, if one is needed.
+  std::optional<StoreAccess::JointScan> begin_search(Search& search);
 
   StoreAccess& access_;
   std::int64_t allowance_bytes_ = kScanBytesMax;

@@ -13,6 +13,32 @@
 
 namespace braid::storage {
 
+namespace {
+
+std::vector<Span> find_duplicates(const LayoutSpace& layout, const SurveyedPartition& partition) {
+  const RelocationEntry& entry = partition.entry;
+  if (!partition.policy.relocates_scattered || entry.segments.empty()) return {};
+  std::vector<Span> spans = layout.shared_spans(partition.id, entry.start);
+  std::erase_if(spans, [&](const Span& span) { return span.begin >= entry.boundary; });
+  for (Span& span : spans) span = part_of(span, entry.start, entry.boundary);
+  return spans;
+}
+
+/// Visits the batches of one read, and moves `from` past them.
+Result<ScanStep> visit_batches(const ReadBatches& found, const StoreAccess::Visitor& visit, Offset& from) {
+  if (found.batches.empty() && !found.limited)
+    return make_error_code(StorageErrc::not_yet);  // appended, but not written yet
+  for (const ByteView stored : found.batches) {
+    const protocol::RecordBatch batch(stored);
+    TRY(const ScanStep step, visit(batch));
+    if (step == ScanStep::kStop) return step;
+    from = Offset{batch.next_offset()};
+  }
+  return ScanStep::kContinue;
+}
+
+}  // namespace
+
 bool is_shutdown(const boost::system::error_code& error) { return error == boost::system::errc::operation_canceled; }
 
 Result<Survey> StoreAccess::survey() {
@@ -37,6 +63,7 @@ Result<Survey> StoreAccess::survey() {
       partition.high_watermark = std::max(cleanable->high_watermark, cleanable->stable_end);
       partition.retained_from = cleanable->retained_from;
       partition.applies_retention = cleanable->applies_retention;
+      partition.duplicates = find_duplicates(store_.layout(), partition);
     }
   };
   TRY_DO(visit_each(ids.size(), add));
@@ -70,13 +97,58 @@ Result<ReadBatches> StoreAccess::read(PartitionId partition, const ReadRequest& 
 Result<void> StoreAccess::scan(const SurveyedPartition& partition, Offset from, Offset end, const Visitor& visit) {
   for (std::size_t bytes = kCleanerReadBytesMin; from < end; bytes = std::min(4 * bytes, kCleanerReadBytesMax)) {
     TRY(const ReadBatches found, read(partition.id, {from, end, bytes}));
-    if (found.batches.empty()) return make_error_code(StorageErrc::not_yet);  // appended, but not written yet
-    for (const ByteView stored : found.batches) {
-      const protocol::RecordBatch batch(stored);
-      TRY(const ScanStep step, visit(batch));
-      if (step == ScanStep::kStop) return protocol::ok();
-      from = Offset{batch.next_offset()};
-    }
+    TRY(const ScanStep step, visit_batches(found, visit, from));
+    if (step == ScanStep::kStop) break;
+  }
+  return protocol::ok();
+}
+
+Result<void> StoreAccess::advance_scans(std::vector<JointScan>& scans, std::string_view activity) {
+  const auto has_ended = [](const JointScan& each) { return each.from >= each.end; };
+  std::erase_if(scans, has_ended);
+  std::vector<ReadPlan> plans;
+  std::vector<boost::system::error_code> refusals(scans.size());
+  // A first batch may exceed its scan's limit. Scans that find the budget used up by those get their turn next time.
+  ReadBudget budget{.bytes_left = kJointReadBytesMax, .first_batch_bytes_max = kJointReadBytesMax};
+  const auto plan_read = [&](std::size_t index) {
+    const JointScan& each = scans[index];
+    Result<ReadPlan> plan = make_error_code(StorageErrc::stale_read);
+    if (exists(*each.partition)) plan = store_.plan_read(each.partition->id, {each.from, each.end, each.read_bytes});
+    refusals[index] = plan.error();
+    if (plan.has_value()) plans.push_back(*std::move(plan));
+    budget.bytes_left += each.read_bytes;
+  };
+  TRY_DO(visit_each(scans.size(), plan_read));
+
+  const ReadResults results = store_.read_many(plans, budget);
+  auto result = results.begin();
+  for (std::size_t index = 0; index < scans.size(); ++index) {
+    JointScan& each = scans[index];
+    const auto visit = [&]() -> Result<ScanStep> {
+      if (refusals[index]) return refusals[index];
+      const Result<ReadBatches>& found = *result++;
+      if (found.has_value()) return visit_batches(*found, each.visit, each.from);
+      damage_ = store_.find_damage(each.partition->id, each.from);
+      return found.error();
+    };
+    const Result<ScanStep> step = visit();
+    if (step.has_error() || *step == ScanStep::kStop) each.end = each.from;
+    if (step.has_value()) continue;
+    if (each.on_error) each.on_error(step.error());
+    TRY_DO(contain(step.error(), activity, *each.partition));
+  }
+  std::erase_if(scans, has_ended);
+  return protocol::ok();
+}
+
+Result<void> StoreAccess::complete_scans(std::vector<JointScan> scans, std::string_view activity) {
+  std::vector<JointScan> active;
+  for (auto next = scans.begin(); next != scans.end() || !active.empty();) {
+    while (next != scans.end() && active.size() < kJointReadBytesMax / kCleanerReadBytesMin)
+      active.push_back(std::move(*next++));
+    const std::size_t share_bytes = std::min(kJointReadBytesMax / active.size(), kCleanerReadBytesMax);
+    for (JointScan& each : active) each.read_bytes = std::clamp(4 * each.read_bytes, kCleanerReadBytesMin, share_bytes);
+    TRY_DO(advance_scans(active, activity));
   }
   return protocol::ok();
 }

@@ -7,6 +7,7 @@
 #include <set>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "protocol/base/clock.h"
 #include "protocol/records/record_batch.h"
@@ -58,6 +59,20 @@ class StoreAccess {
   /// Calls `visit` for each batch of [from, end) until it returns kStop.
   using Visitor = std::function<Result<ScanStep>(const protocol::RecordBatch&)>;
   Result<void> scan(const SurveyedPartition& partition, Offset from, Offset end, const Visitor& visit);
+  /// A scan that shares its reads with others, so that a part of the CommitLog is read once, in position order.
+  struct JointScan {
+    const SurveyedPartition* partition = nullptr;
+    Offset from = {};
+    Offset end = {};
+    Visitor visit = {};
+    std::size_t read_bytes = 0;
+    std::function<void(const boost::system::error_code&)> on_error = {};
+  };
+  /// Advances each scan by one read, and removes those that have ended. Errors are handled as by contain().
+  Result<void> advance_scans(std::vector<JointScan>& scans, std::string_view activity);
+  /// Runs the scans to their ends, with reads that begin small and grow.
+  Result<void> complete_scans(std::vector<JointScan> scans, std::string_view activity);
+
   /// Calls `visit` on the lane for each index below `count`, in short jobs.
   Result<void> visit_each(std::size_t count, const std::function<void(std::size_t)>& visit);
   /// The same for a change, which is retried while the log has no space for it.
@@ -84,8 +99,10 @@ class StoreAccess {
 
   /// Confines an error to its partition: reports it unless a concurrent deletion caused it. Only shutdown is returned.
   Result<void> contain(const Result<void>& outcome, std::string_view activity, const SurveyedPartition& partition);
-  /// The partition's directory may get files that are never committed.
-  void sweep_later(const PartitionKey& key) { unswept_.insert(key); }
+  /// The partition's directory may get files that are never committed. Returns false if it may have some already.
+  bool sweep_later(const PartitionKey& key) { return unswept_.insert(key).second; }
+  /// Everything that was written since sweep_later() returned true has been committed.
+  void skip_sweep(const PartitionKey& key) { unswept_.erase(key); }
   /// The partition has uncommitted files that are needed beyond this step. It is swept only afterwards.
   void set_writing(const std::optional<PartitionKey>& key);
   /// Deletes the segment files that no durable catalog entry lists.

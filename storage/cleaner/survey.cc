@@ -15,6 +15,16 @@ std::int64_t SurveyedPartition::live_bytes() const {
   return bytes;
 }
 
+std::int64_t SurveyedPartition::unmoved_bytes(Offset end) const {
+  std::int64_t bytes = 0;
+  for (auto span = std::ranges::upper_bound(spans, entry.boundary, {}, &Span::end);
+       span != spans.end() && span->begin < end; ++span) {
+    const Span part = part_of(*span, entry.boundary, end);
+    bytes += part.bytes + part.framing_bytes;
+  }
+  return bytes;
+}
+
 bool SurveyedPartition::has_unusable_timestamps(Offset from, std::int64_t now_ms) const {
   if (from >= high_watermark) return false;
   return undated_end > from || std::ranges::any_of(spans, [&](const Span& span) {

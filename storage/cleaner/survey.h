@@ -28,6 +28,8 @@ struct SurveyedPartition {
   std::uint32_t truncations = 0;
   RelocationEntry entry = {};
   std::vector<Span> spans = {};
+  /// With relocates_scattered: what the CommitLog still holds of the live records that have been relocated.
+  std::vector<Span> duplicates = {};
   Offset undated_end = {};  // after the last batch without a timestamp that was appended since startup
 
   // From ArrivalTimes.
@@ -37,6 +39,8 @@ struct SurveyedPartition {
   /// "topic-partition", for messages.
   std::string name() const;
   std::int64_t live_bytes() const;
+  /// About how much of the layout's own files the records from the boundary to `end` take.
+  std::int64_t unmoved_bytes(Offset end) const;
   Offset dirty_begin() const { return std::max(entry.start, entry.compaction.clean_end); }
   bool is_in_shared_files() const { return !spans.empty() && spans.back().log_file; }
 

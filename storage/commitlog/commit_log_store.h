@@ -62,6 +62,7 @@ class CommitLogStore final : public LogStore {
   /// Live log files, for tests and for those who ask where the bytes are.
   const ShardState& state() const { return shard_.state; }
   LogBrowser browser() { return {shard_.geometry, shard_.identity.seed, shard_.tail, shard_.log_files, shard_.queues}; }
+  std::int64_t tail_bytes() const { return shard_.options.tail_bytes; }
   const Identity& identity() const { return shard_.identity; }
   /// Appends the partition's kept state to the log. Fails like reserve().
   Result<LogPosition> persist_state(PartitionId partition);

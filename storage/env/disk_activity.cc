@@ -8,6 +8,12 @@
 namespace braid::storage {
 namespace {
 
+/// False also for a sync that could not open its directory.
+bool may_have_lost_writes(const Result<void>& synced) {
+  return synced.has_error() && !is_missing(synced.error()) && synced.error() != file_error(EMFILE) &&
+         synced.error() != file_error(ENFILE);
+}
+
 class TrackedFile final : public PassingFile {
  public:
   TrackedFile(std::unique_ptr<File> file, std::shared_ptr<DiskActivity> activity)
@@ -15,6 +21,9 @@ class TrackedFile final : public PassingFile {
 
   Result<void> sync() override {
     return activity_->run_sync([&] { return PassingFile::sync(); });
+  }
+  Result<void> write_back(FileRange range) override {
+    return activity_->note_sync_result(activity_->run(0, [&] { return PassingFile::write_back(range); }));
   }
   Result<void> truncate(std::uint64_t size_bytes) override {
     return activity_->run(0, [&] { return PassingFile::truncate(size_bytes); });
@@ -56,11 +65,10 @@ class TrackedFileSystem final : public PassingFileSystem {
     return activity_->run(0, [&] { return files_->remove_directory(path); });
   }
   Result<void> sync_directory(std::string_view path) override {
-    return activity_->run(0, [&] { return files_->sync_directory(path); });
+    return activity_->note_sync_result(activity_->run(0, [&] { return files_->sync_directory(path); }));
   }
-  Result<void> sync_all() override {
-    return activity_->run_sync([&] { return files_->sync_all(); });
-  }
+  Result<void> sync_all() override { return activity_->run_sync_all(*files_); }
+  SyncFailures sync_failures() const override { return activity_->sync_failures(); }
   Result<DiskSpace> space() override {
     return activity_->run(0, [&] { return files_->space(); });
   }
@@ -77,6 +85,27 @@ DiskActivity::Sample DiskActivity::sample() const {
   Sample sample{calls_.empty() ? 0 : calls_.front().id, 0, sync_count_, sync_time_};
   for (const Call& call : calls_) sample.writing_bytes += call.bytes;
   return sample;
+}
+
+Result<void> DiskActivity::run_sync_all(FileSystem& files) {
+  const std::lock_guard one_at_a_time(sync_all_mutex_);
+  const Result<void> result = run_sync([&] { return files.sync_all(); });
+  const std::lock_guard lock(mutex_);
+  if (may_have_lost_writes(result)) ++failures_.sync_all_count;
+  return result;
+}
+
+Result<void> DiskActivity::note_sync_result(const Result<void>& result) {
+  if (!may_have_lost_writes(result)) return result;
+  const std::lock_guard lock(mutex_);
+  ++failures_.count;
+  failures_.last = result.error();
+  return result;
+}
+
+SyncFailures DiskActivity::sync_failures() const {
+  const std::lock_guard lock(mutex_);
+  return failures_;
 }
 
 std::uint64_t DiskActivity::begin(std::int64_t bytes) {

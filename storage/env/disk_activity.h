@@ -38,8 +38,13 @@ class DiskActivity {
     const protocol::Instant began = clock_.now();
     const Result<void> result = run(0, call);
     synced(clock_.now() - began);
-    return result;
+    return note_sync_result(result);
   }
+  /// The same for syncfs. Calls run one at a time, so each returns only after the failures of earlier ones are counted.
+  Result<void> run_sync_all(FileSystem& files);
+  /// Counts a failure. Returns its argument.
+  Result<void> note_sync_result(const Result<void>& result);
+  SyncFailures sync_failures() const;
 
  private:
   struct Call {
@@ -52,7 +57,9 @@ class DiskActivity {
   void synced(std::chrono::nanoseconds duration);
 
   const protocol::Clock& clock_;
+  std::mutex sync_all_mutex_;  // taken before mutex_
   mutable std::mutex mutex_;
+  SyncFailures failures_;
   std::vector<Call> calls_;  // oldest first; at most one per thread
   std::uint64_t last_id_ = 0;
   std::uint64_t sync_count_ = 0;

@@ -8,6 +8,7 @@
 
 #include "protocol/base/check.h"
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/env/read_progress.h"
 #include "storage/limits.h"
 
@@ -93,7 +94,24 @@ Result<std::size_t> File::read(std::uint64_t at, MutableBytes into) {
 
 Result<void> File::write(std::uint64_t at, ByteView bytes) { return write(at, std::span(&bytes, 1)); }
 
+Result<void> File::write_paced(std::uint64_t at, std::span<const ByteView> pieces) {
+  {
+    const IoScope into_page_cache(IoClass::kUnpaced);
+    TRY_DO(write(at, pieces));
+  }
+  std::uint64_t end = at;
+  for (const ByteView piece : pieces) end += piece.size();
+  while (at < end) {
+    const IoPermit permit(static_cast<std::int64_t>(end - at));
+    const FileRange range{at, static_cast<std::uint64_t>(permit.bytes())};
+    TRY_DO(write_back(range));
+    at += range.bytes;
+  }
+  return protocol::ok();
+}
+
 Result<void> File::write(std::uint64_t at, std::span<const ByteView> pieces) {
+  if (!direct_ && IoScope::is_paced()) return write_paced(at, pieces);
   check(!direct_ || (is_aligned(at) && std::ranges::all_of(pieces, [](ByteView piece) { return is_aligned(piece); })),
         "a direct write is aligned");
   Remainder remainder(pieces);

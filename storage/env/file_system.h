@@ -71,6 +71,9 @@ class File {
 
   /// Bytes and size of the file are durable when it returns; its name is not (FileSystem::sync_directory).
   virtual Result<void> sync() = 0;
+  /// Sends the dirty pages of the range to the disk and waits, which does not make them durable. write() does this on a
+  /// paced thread, so that no later sync floods the disk. An error counts as a failed sync().
+  virtual Result<void> write_back(FileRange /*range*/) { return protocol::ok(); }
   /// Cuts the file, or grows it by a hole that reads as zeros.
   virtual Result<void> truncate(std::uint64_t size_bytes) = 0;
   /// Takes space for [at, at + bytes) and grows the file to its end; new bytes read as zeros. EOPNOTSUPP where the file
@@ -83,7 +86,8 @@ class File {
   /// Has this read into the page cache, and does not wait for it: a hint. Fastest where on one File each range follows
   /// the last, and nothing else is read.
   virtual void read_ahead(std::uint64_t at, std::uint64_t bytes) = 0;
-  /// Hints that these scattered ranges are about to be read, so that the disk can work on them in parallel.
+  /// Hints that these scattered ranges are about to be read, so that the disk can work on them in parallel. Their
+  /// positions rise. A paced thread (IoScope) waits until they are in the page cache.
   virtual void prefetch(std::span<const FileRange> /*ranges*/) {}
   /// For MappedFile. Negative unless this is a file of the operating system.
   virtual int descriptor() const { return -1; }
@@ -99,6 +103,8 @@ class File {
   virtual Result<std::size_t> write_some(std::uint64_t at, std::span<const ByteView> pieces) = 0;
 
  private:
+  Result<void> write_paced(std::uint64_t at, std::span<const ByteView> pieces);
+
   const bool direct_;
 };
 
@@ -122,6 +128,13 @@ struct DirectoryEntry {
 struct DiskSpace {
   std::uint64_t total_bytes = 0;
   std::uint64_t available_bytes = 0;  // to this process: without what is kept for root
+};
+
+/// The failed syncs of a FileSystem, by any thread. See SyncWatch.
+struct SyncFailures {
+  std::uint64_t count = 0;
+  std::uint64_t sync_all_count = 0;  // the part of `count` that sync_all() has reported
+  boost::system::error_code last = {};
 };
 
 /// A directory tree. Paths are relative to its root (file_path.h), "" is the root where a directory is meant; any other
@@ -151,6 +164,8 @@ class FileSystem {
   virtual Result<void> sync_directory(std::string_view directory) = 0;
   /// Everything, of every file and directory, is durable when it returns. Of the whole mounted file system.
   virtual Result<void> sync_all() = 0;
+  /// Counted by track_disk_activity(). A file system with a single writer needs no count.
+  virtual SyncFailures sync_failures() const { return {}; }
   /// Makes the file when missing. EAGAIN while another holder, in this process or not, has it.
   virtual Result<std::unique_ptr<FileLock>> lock(std::string_view path) = 0;
   virtual Result<DiskSpace> space() = 0;

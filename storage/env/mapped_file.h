@@ -8,6 +8,7 @@
 #include <optional>
 #include <shared_mutex>
 #include <span>
+#include <vector>
 
 #include "protocol/base/recycled_memory.h"
 #include "storage/env/file_system.h"
@@ -56,7 +57,7 @@ class MappedFile {
   /// Those of these parts of bytes() that are not wholly in the page cache, with neighbours merged. Never waits for the
   /// disk. Parts at rising positions share system calls.
   protocol::RecycledVector<ByteView> find_missing(std::span<const ByteView> parts) const;
-  /// Starts reading these parts of bytes() from the disk, all at once.
+  /// Starts reading these parts of bytes() from the disk, all at once. A paced thread waits for them.
   void prefetch(std::span<const ByteView> parts) const;
   /// Unmaps the pages, which stay in the page cache. The next access maps them again.
   void release_pages() const;
@@ -112,5 +113,9 @@ bool evict_pages(File& file, std::uint64_t position);
 /// Whether the page cache holds the page of this byte. True if the kernel does not tell, and false for the files
 /// that evict_pages() always accepts.
 bool is_page_cached(const File& file, std::uint64_t position);
+
+/// The pages of these ranges, whose positions rise, that are not in the page cache. Never waits for the disk. If the
+/// kernel does not tell, that is all of them.
+std::vector<FileRange> find_uncached(const File& file, std::span<const FileRange> ranges);
 
 }  // namespace braid::storage

@@ -18,6 +18,7 @@ class PassingFile : public File {
   explicit PassingFile(std::unique_ptr<File> below) : File(below->direct()), below_(std::move(below)) {}
 
   Result<void> sync() override { return below_->sync(); }
+  Result<void> write_back(FileRange range) override { return below_->write_back(range); }
   Result<void> truncate(std::uint64_t size_bytes) override { return below_->truncate(size_bytes); }
   Result<void> allocate(std::uint64_t at, std::uint64_t bytes) override { return below_->allocate(at, bytes); }
   Result<std::uint64_t> size() override { return below_->size(); }
@@ -55,6 +56,7 @@ class PassingFileSystem : public FileSystem {
   Result<std::vector<DirectoryEntry>> list(std::string_view directory) override { return below_.list(directory); }
   Result<void> sync_directory(std::string_view directory) override { return below_.sync_directory(directory); }
   Result<void> sync_all() override { return below_.sync_all(); }
+  SyncFailures sync_failures() const override { return below_.sync_failures(); }
   Result<std::unique_ptr<FileLock>> lock(std::string_view path) override { return below_.lock(path); }
   Result<DiskSpace> space() override { return below_.space(); }
 

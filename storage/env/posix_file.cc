@@ -11,6 +11,8 @@
 #include <utility>
 
 #include "protocol/base/check.h"
+#include "storage/env/io_scheduler.h"
+#include "storage/env/posix_paced_reads.h"
 #include "storage/env/read_progress.h"
 #include "storage/limits.h"
 
@@ -44,6 +46,8 @@ PosixFile::~PosixFile() {
 }
 
 Result<std::size_t> PosixFile::read_some(std::uint64_t at, MutableBytes into) {
+  if (!direct() && IoScope::is_paced())
+    load_paced(*this, std::array{FileRange{at, std::min(into.size(), kPreadBytesMax)}});
   return count(
       ::pread(descriptor_.number(), into.data(), std::min(into.size(), kPreadBytesMax), static_cast<off_t>(at)));
 }
@@ -59,6 +63,17 @@ Result<std::size_t> PosixFile::write_some(std::uint64_t at, std::span<const Byte
 
 // Not tried again when interrupted: a second sync proves nothing about the bytes of the first.
 Result<void> PosixFile::sync() { return outcome(::fdatasync(descriptor_.number())); }
+
+Result<void> PosixFile::write_back(FileRange range) {
+  constexpr unsigned kWriteAndWait = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+  if (::sync_file_range(descriptor_.number(), static_cast<off_t>(range.at), static_cast<off_t>(range.bytes),
+                        kWriteAndWait) == 0)
+    return protocol::ok();
+  // Some sandboxes lack the call. The next fsync then writes the pages.
+  if (errno == ENOSYS || errno == EPERM || errno == EINVAL) return protocol::ok();
+  // The call has consumed an error that may concern earlier writes, so it must not look like one that can be retried.
+  return file_error(is_disk_full(file_error(errno)) ? EIO : errno);
+}
 
 Result<void> PosixFile::truncate(std::uint64_t size_bytes) {
   return outcome(uninterrupted([&] { return ::ftruncate(descriptor_.number(), static_cast<off_t>(size_bytes)); }));
@@ -82,6 +97,7 @@ std::uint64_t PosixFile::skip_hole(std::uint64_t at) {
 }
 
 void PosixFile::prefetch(std::span<const FileRange> ranges) {
+  if (IoScope::is_paced()) return load_paced(*this, ranges);
   if (ranges.empty() || are_cached(descriptor_.number(), {ranges.back().at, ranges[ranges.size() / 2].at})) return;
   for (const FileRange& range : ranges) {  // if the hint is refused, the reads are only slower
     ReadProgress::step();

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "storage/env/io_scheduler.h"
 #include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/mapping_registry.h"
@@ -75,17 +76,22 @@ bool uses_page_cache(const File& file) {
   return seals < 0 || (seals & F_SEAL_SEAL) != 0;
 }
 
-/// Whether any of at most kResidencyPagesMax pages is in the page cache. True if the kernel does not tell.
-bool is_any_page_cached(const File& file, std::uint64_t first_page, std::size_t count) {
-  const std::size_t bytes = count * page_bytes();
+/// Looks up at most kResidencyPagesMax pages of a file that need not be mapped. False if the kernel does not tell.
+bool load_page_states(const File& file, std::uint64_t first_page, std::span<unsigned char> states) {
+  const std::size_t bytes = states.size() * page_bytes();
   void* const address =
       ::mmap(nullptr, bytes, PROT_READ, MAP_SHARED, file.descriptor(), static_cast<off_t>(first_page * page_bytes()));
-  if (address == MAP_FAILED) return true;
-  ResidencyWindow window({static_cast<const std::byte*>(address), bytes});
-  bool is_cached = !window.move_to(0, count);
-  for (std::size_t page = 0; page < count && !is_cached; ++page) is_cached = window.is_resident(page);
+  if (address == MAP_FAILED) return false;
+  const bool is_known = ::mincore(address, bytes, states.data()) == 0;
   static_cast<void>(::munmap(address, bytes));  // the range is valid
-  return is_cached;
+  return is_known;
+}
+
+/// Whether any of at most kResidencyPagesMax pages is in the page cache. True if the kernel does not tell.
+bool is_any_page_cached(const File& file, std::uint64_t first_page, std::size_t count) {
+  PageStates states{};
+  return !load_page_states(file, first_page, std::span(states).first(count)) ||
+         std::ranges::any_of(states, [](unsigned char state) { return (state & 1) != 0; });
 }
 
 thread_local std::atomic<sigjmp_buf*> sigbus_target{nullptr};
@@ -179,6 +185,12 @@ protocol::RecycledVector<ByteView> MappedFile::find_missing(std::span<const Byte
 }
 
 void MappedFile::prefetch(std::span<const ByteView> parts) const {
+  if (IoScope::is_paced()) {
+    protocol::RecycledVector<FileRange> ranges;
+    ranges.reserve(parts.size());
+    for (const ByteView part : parts) ranges.push_back({position_of(part), part.size()});
+    return file_->prefetch(ranges);
+  }
   for (const ByteView part : parts) {
     const std::size_t end = position_of(part) + part.size();
     for (std::size_t at = position_of(part) / page_bytes() * page_bytes(); at < end; at += kPrefetchBytesMax) {
@@ -231,6 +243,32 @@ bool evict_pages(File& file, std::uint64_t position) {
 
 bool is_page_cached(const File& file, std::uint64_t position) {
   return uses_page_cache(file) && is_any_page_cached(file, position / page_bytes(), 1);
+}
+
+std::vector<FileRange> find_uncached(const File& file, std::span<const FileRange> ranges) {
+  const auto end_page = [](const FileRange& range) {
+    return (range.at + range.bytes + page_bytes() - 1) / page_bytes();
+  };
+  std::vector<FileRange> uncached;
+  PageStates states{};
+  std::uint64_t window_begin = 0;
+  std::uint64_t window_end = 0;
+  std::uint64_t page = 0;
+  for (auto range = ranges.begin(); range != ranges.end(); ++range) {
+    for (page = std::max(page, range->at / page_bytes()); page < end_page(*range); ++page) {
+      if (page >= window_end) {
+        window_begin = page;
+        for (auto last = range; last != ranges.end() && last->at / page_bytes() < page + states.size(); ++last)
+          window_end = std::clamp(end_page(*last), window_end, page + states.size());
+        if (!load_page_states(file, page, std::span(states).first(window_end - page))) states.fill(0);
+      }
+      if ((states[page - window_begin] & 1) != 0) continue;
+      if (uncached.empty() || uncached.back().at + uncached.back().bytes < page * page_bytes())
+        uncached.push_back({page * page_bytes(), 0});
+      uncached.back().bytes += page_bytes();
+    }
+  }
+  return uncached;
 }
 
 }  // namespace braid::storage

@@ -34,6 +34,9 @@ class ReportingFile final : public PassingFile {
       : PassingFile(std::move(file)), path_(path), filter_(std::move(filter)) {}
 
   Result<void> sync() override { return filter_("fsync", path_, PassingFile::sync()); }
+  Result<void> write_back(FileRange range) override {
+    return filter_("sync_file_range", path_, PassingFile::write_back(range));
+  }
   Result<void> truncate(std::uint64_t size_bytes) override {
     return filter_("truncate", path_, PassingFile::truncate(size_bytes));
   }

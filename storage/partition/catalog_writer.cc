@@ -113,7 +113,7 @@ Result<void> CatalogWriter::sync(const SegmentList& segments, std::size_t partit
   for (std::size_t i = 0; i < segments.size(); ++i) {
     TRY(versions[i], segments[i]->flush());
   }
-  TRY_DO(files_.sync_all());
+  TRY_DO(sync_watch_.sync_all());
   for (std::size_t i = 0; i < segments.size(); ++i) segments[i]->mark_synced(versions[i]);
   return protocol::ok();
 }

@@ -10,6 +10,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "storage/env/sync_watch.h"
 #include "storage/partition/catalog.h"
 #include "storage/partition/io_pool.h"
 #include "storage/partition/write_queue.h"
@@ -63,6 +64,7 @@ class CatalogWriter {
   std::mutex commit_mutex_;  // held while waiting for the disk; taken before mutex_
   bool applying_ = false;    // a full disk has interrupted apply()
   std::uint64_t retired_ = 0;
+  SyncWatch sync_watch_{files_};
 
   mutable std::mutex mutex_;  // never held during a system call
   std::unordered_set<std::shared_ptr<PartitionLog>> changed_;

@@ -149,7 +149,7 @@ Result<void> PartitionWriter::sync(SyncReason reason, std::int64_t position_min)
   lock.unlock();
   SegmentList segments(taken.begin(), taken.end());
   if (reason == SyncReason::kPeriodic && segments.size() > parts_.options.separate_syncs_max) {
-    TRY_DO(fail_on_error(parts_.files.sync_all()));
+    TRY_DO(fail_on_error(sync_watch_.sync_all()));
   } else {
     std::ranges::sort(segments, {}, &Segment::log_path);  // the same operations cause the same system calls
     TRY_DO(fail_on_error(parts_.pool.run(segments.size(), [&](std::size_t i) { return segments[i]->sync_log(); })));

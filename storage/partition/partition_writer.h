@@ -11,6 +11,7 @@
 #include "storage/background_work.h"
 #include "storage/commitlog/maintenance/space_reserve.h"
 #include "storage/concurrent_work.h"
+#include "storage/env/sync_watch.h"
 #include "storage/partition/catalog_writer.h"
 #include "storage/partition/partition_options.h"
 #include "storage/partition/write_budget.h"
@@ -87,6 +88,7 @@ class PartitionWriter final : public ConcurrentWork {
   protocol::Instant retry_at_{};
 
   std::mutex sync_mutex_;  // held during a round of fsyncs
+  SyncWatch sync_watch_{parts_.files};
 
   std::mutex unsynced_mutex_;
   std::unordered_set<std::shared_ptr<Segment>> unsynced_;

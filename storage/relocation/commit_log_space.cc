@@ -5,9 +5,9 @@
 namespace braid::storage {
 namespace {
 
-std::vector<Span> spans_of(const ShardPartition& partition, LogPosition active_file) {
+std::vector<Span> spans_of(const ShardPartition& partition, Offset start, LogPosition active_file) {
   std::vector<Span> all;
-  for (const Slice& slice : partition.slices.living(partition.start.decided())) {
+  for (const Slice& slice : partition.slices.living(start)) {
     all.push_back({.begin = slice.first,
                    .end = Offset{slice.last.value + 1},
                    .bytes = slice.bytes,
@@ -27,8 +27,12 @@ class CommitLogSpace final : public LayoutSpace {
   FileSystem& file_system() const override { return files_; }
   bool contains(PartitionId partition) const override { return store_.state().partition(partition) != nullptr; }
   std::vector<Span> spans(PartitionId partition) const override {
-    return spans_of(*store_.state().partition(partition), geometry_.file_of(store_.progress().written));
+    return shared_spans(partition, store_.state().partition(partition)->start.decided());
   }
+  std::vector<Span> shared_spans(PartitionId partition, Offset start) const override {
+    return spans_of(*store_.state().partition(partition), start, geometry_.file_of(store_.progress().written));
+  }
+  std::int64_t tail_bytes() const override { return store_.tail_bytes(); }
   bool begins_below(PartitionId partition, Offset start) const override {
     const auto living = store_.state().partition(partition)->slices.living(start);
     return !living.empty() && living.front().first < start;

@@ -44,6 +44,10 @@ class LayoutSpace {
   virtual std::optional<FilePosition> find_damage(const ReadPlan& plan) const = 0;
   /// The files that partitions share, oldest first. Only the active file has its size, until load() is called.
   virtual std::vector<SharedFile> shared_files() const { return {}; }
+  /// As spans(), but from `start` on, which may be below the layout's own log start. Only for shared files.
+  virtual std::vector<Span> shared_spans(PartitionId /*partition*/, Offset /*start*/) const { return {}; }
+  /// Any thread. How much of the end of the shared files is also in memory.
+  virtual std::int64_t tail_bytes() const { return 0; }
   /// Any thread. Reads the size and the creation time of a sealed file from the disk.
   virtual Result<SharedFile> load(const SharedFile& file) const { return file; }
   /// Starts a new shared file soon, so that the active one can be freed.

@@ -11,7 +11,7 @@ inline constexpr std::size_t kDeferredTrimsPerTurn = 256;
 /// Open files of relocated segments, however many there are.
 inline constexpr std::size_t kOpenRelocatedFilesMax = 32;
 /// Segments whose read position is remembered, at about 1 KiB each.
-inline constexpr std::size_t kRelocatedReadersMax = 1024;
+inline constexpr std::size_t kRelocatedReadersMax = 8192;
 
 /// Batches are written to a segment in pieces of this size, and fsynced at this interval, so that the CommitLog's own
 /// fsync never waits behind a large writeback.
@@ -22,6 +22,9 @@ inline constexpr std::int64_t kRelocatedSyncBytes = std::int64_t{4} << 20;
 /// limits both the dead bytes and the number of files.
 inline constexpr std::int64_t kRelocatedSegmentBytesMin = std::int64_t{1} << 20;
 inline constexpr std::int64_t kRelocatedSegmentBytesMax = std::int64_t{1} << 30;
+
+/// A partition is scattered if its consecutive batches in the CommitLog average less than this.
+inline constexpr std::int64_t kScatteredRunBytes = std::int64_t{8} << 10;
 
 /// Failed reads whose file and position are remembered until they have been logged.
 inline constexpr std::size_t kRecentDamageMax = 64;

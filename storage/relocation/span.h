@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -29,6 +30,17 @@ inline Span span_of(const SegmentInfo& segment, Span::Place place) {
           .bytes = segment.bytes,
           .timestamp_max = segment.timestamp_max,
           .place = place};
+}
+
+/// The part of the span within [begin, end), which may be empty. Its sizes are estimates.
+inline Span part_of(Span span, Offset begin, Offset end) {
+  const auto offsets = static_cast<double>(std::max<std::int64_t>(span.end.value - span.begin.value, 1));
+  span.begin = std::max(span.begin, begin);
+  span.end = std::max(span.begin, std::min(span.end, end));
+  const double share = static_cast<double>(span.end.value - span.begin.value) / offsets;
+  span.bytes = static_cast<std::int64_t>(share * static_cast<double>(span.bytes));
+  span.framing_bytes = static_cast<std::int64_t>(share * static_cast<double>(span.framing_bytes));
+  return span;
 }
 
 /// An offset at which a partition is cut, with the size of the batches before it in the same file, if known.

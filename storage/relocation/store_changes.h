@@ -9,9 +9,16 @@
 
 #include "storage/errors.h"
 #include "storage/log_store.h"
+#include "storage/relocation/limits.h"
 #include "storage/relocation/relocated_files.h"
 
 namespace braid::storage {
+
+/// The batches that have been appended since the store was opened.
+struct AppendedBytes {
+  std::int64_t all = 0;
+  std::int64_t small = 0;  // of batches below kScatteredRunBytes
+};
 
 /// The events in a RelocatingStore that the cleaner polls for. Used on the lane, except where noted.
 class StoreChanges {
@@ -33,6 +40,16 @@ class StoreChanges {
   /// Any thread. True if a reservation has failed with disk_full since the last call.
   bool take_disk_full() { return disk_full_.exchange(false); }
 
+  /// Any thread.
+  AppendedBytes appended() const {
+    return {appended_bytes_.load(std::memory_order_relaxed), small_bytes_.load(std::memory_order_relaxed)};
+  }
+
+  void note_append(std::int64_t batch_bytes) {
+    const AppendedBytes before = appended();
+    appended_bytes_.store(before.all + batch_bytes, std::memory_order_relaxed);
+    if (batch_bytes < kScatteredRunBytes) small_bytes_.store(before.small + batch_bytes, std::memory_order_relaxed);
+  }
   /// Returns its argument, which is the result of a change.
   Result<LogPosition> note(Result<LogPosition> position) {
     if (position.has_value()) end_ = std::max(end_, *position);
@@ -58,6 +75,8 @@ class StoreChanges {
   std::unordered_map<PartitionId, Offset> undated_ends_;
   std::set<PartitionKey> unswept_;
   std::atomic<bool> disk_full_{false};
+  std::atomic<std::int64_t> appended_bytes_{0};
+  std::atomic<std::int64_t> small_bytes_{0};
 };
 
 }  // namespace braid::storage

@@ -124,6 +124,8 @@ class Segment {
   void index_timestamp(SegmentInfo& state);
   static void extend(SegmentInfo& state, const BatchSummary& batch);
   static bool follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch);
+  /// Replaces the kernel's read-ahead on a paced thread, before a read of `bytes` at `position`.
+  static void read_ahead_if_paced(File& file, const SegmentInfo& state, std::int64_t position, std::size_t bytes);
   Cursor seek(BatchScanner& scanner, Offset from);
   Offset seek_time(std::int64_t timestamp);
   /// As locate(). `position` is the last one that was examined.

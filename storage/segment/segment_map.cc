@@ -51,6 +51,7 @@ std::optional<SegmentRead> Segment::read_mapped(const ReadRequest& request, Mapp
   if (file == nullptr) return std::nullopt;
   const ByteView range = file->bytes().subspan(begin, bytes_max);
   const std::size_t trusted_bytes = verified_bytes(*file, truncations, range);
+  if (trusted_bytes < bytes_max) read_ahead_if_paced(**opened, state, first.position, bytes_max);
 
   Cursor at{first.batch.base, first.position};
   bool is_intact = true;

@@ -1,8 +1,11 @@
 // Finding and reading batches in a Segment.
 #include <algorithm>
+#include <array>
 #include <iterator>
 
 #include "protocol/records/record_batch.h"
+#include "storage/env/io_scheduler.h"
+#include "storage/env/mapping_limits.h"
 #include "storage/errors.h"
 #include "storage/segment/limits.h"
 #include "storage/segment/segment.h"
@@ -29,6 +32,15 @@ std::size_t bytes_to_read(Segment& segment, const SegmentInfo& state, const Loca
 /// The CRC does not cover the base offset, so it is checked against the neighbouring batch.
 bool Segment::follows(const SegmentInfo& state, Offset previous_end, const BatchSummary& batch) {
   return batch.end <= state.end && (state.has_gaps ? batch.base >= previous_end : batch.base == previous_end);
+}
+
+// Rounding up makes a sequential reader load whole pieces, including the header at which its next read begins.
+void Segment::read_ahead_if_paced(File& file, const SegmentInfo& state, std::int64_t position, std::size_t bytes) {
+  if (!IoScope::is_paced()) return;
+  std::int64_t end = position + static_cast<std::int64_t>(bytes + kSegmentSeekWindowBytes);
+  if (bytes >= kMappedReadBytesMin) end += kIoPieceBytes - end % kIoPieceBytes;
+  file.prefetch(std::array{FileRange{static_cast<std::uint64_t>(position),
+                                     static_cast<std::uint64_t>(std::min(end, state.bytes) - position)}});
 }
 
 /// A place at or before the batch that holds `from`. If the index is unusable, that is the start of the file.
@@ -97,6 +109,7 @@ Result<SegmentRead> Segment::read(const ReadRequest& request, protocol::Recycled
 
   TRY(const std::shared_ptr<File> file, open_log());
   out.resize(begin + std::max(first_bytes, bytes_to_read(*this, state, *first, request.end, budget)));
+  read_ahead_if_paced(*file, state, first->position, out.size() - begin);
   const auto count = file->read(static_cast<std::uint64_t>(first->position), MutableBytes(out).subspan(begin));
   ByteView rest = ByteView(out).subspan(begin, count.has_value() ? *count : 0);
   Cursor at{first->batch.base, first->position};

@@ -58,7 +58,7 @@ boost::asio::awaitable<protocol::Result<storage::Offset>> CoordinatorLog::load_s
 
   const auto plan = partition_->store().plan_read(*partition_, {from, end, kCoordinatorLoadBytes});
   if (plan.has_error()) co_return plan.error();
-  auto reading = read_on_disk(partition_->store(), *plan);
+  auto reading = read_on_disk(partition_->store(), *plan, storage::IoClass::kHigh);
   const protocol::Result<storage::ReadBatches> read = co_await std::move(reading);
   if (has_resigned()) co_return from;
   if (read.has_error()) co_return read.error();

@@ -66,6 +66,7 @@ Outcome<std::unique_ptr<DataDirectory>> open_data_directory(Volumes& volumes, co
   auto files = volumes.open(shard);
   if (files.has_error()) return Failure{explain_failed_opening(files.error(), files.error().message(), shard)};
   auto data = std::make_unique<DataDirectory>();
+  data->scheduler = std::make_unique<storage::IoScheduler>(clock);
   data->activity = std::make_shared<storage::DiskActivity>(clock);
   *files = apply_disk_simulation(std::move(*files), shard, clock);
   data->files = log_disk_errors(storage::track_disk_activity(std::move(*files), data->activity), shard, clock);

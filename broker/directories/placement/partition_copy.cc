@@ -85,7 +85,7 @@ asio::awaitable<Result<std::size_t>> PartitionCopy::step() {
   const auto plan = origin_.plan_read(**original, {next_, end, kMoveStepBytes});
   Result<storage::ReadBatches> read = storage::ReadBatches{};
   if (plan.has_value()) {
-    auto reading = read_on_disk(origin_, *plan);
+    auto reading = read_on_disk(origin_, *plan, storage::IoClass::kBackground);
     read = co_await std::move(reading);
   }
   const boost::system::error_code error = plan.has_error() ? plan.error() : read.error();

@@ -66,7 +66,7 @@ asio::awaitable<Result<storage::ReadBatches>> StoredCopy::read(Offset from) cons
   auto plan = store_.log().plan_read(stored_, {from, extent_.end, kMoveStepBytes});
   if (plan.has_error()) co_return plan.error();
   plan->store = &store_.log();
-  auto reading = read_on_disk(store_, *plan);
+  auto reading = read_on_disk(store_, *plan, storage::IoClass::kBackground);
   Result<storage::ReadBatches> batches = co_await std::move(reading);
   if (!exists()) co_return make_error_code(StorageErrc::unknown_partition);
   co_return batches;

@@ -10,11 +10,11 @@
 
 namespace braid::broker {
 
-boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_on_disk(HostedStore& store,
-                                                                            storage::ReadPlan plan) {
+boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_on_disk(HostedStore& store, storage::ReadPlan plan,
+                                                                            storage::IoClass io_class) {
   const auto read = std::make_shared<protocol::Result<storage::ReadBatches>>();
   Job work = [read, owned = std::move(plan)] { *read = read_planned(owned); };
-  auto running = store.disk().run(DiskQueue::Kind::kOwning, std::move(work));
+  auto running = store.disk().run(DiskQueue::Kind::kOwning, std::move(work), io_class);
   const boost::system::error_code error = co_await std::move(running);
   if (error) co_return error;
   co_return std::move(*read);

@@ -3,6 +3,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <span>
 
+#include "storage/env/io_class.h"
 #include "storage/log_store.h"
 
 /// Carries out the plans of HostedStore::plan_read(), each in its own store. Any thread that may wait for the disk,
@@ -17,7 +18,8 @@ inline protocol::Result<storage::ReadBatches> read_planned(const storage::ReadPl
 }
 
 /// The same on a reader thread of the store. Also fails as DiskQueue says. Lane.
-boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_on_disk(HostedStore& store, storage::ReadPlan plan);
+boost::asio::awaitable<protocol::Result<storage::ReadBatches>> read_on_disk(
+    HostedStore& store, storage::ReadPlan plan, storage::IoClass io_class = storage::IoClass::kForeground);
 
 /// As LogStore::read_many(). The plans of one store are read together, and the stores use up the budget in the order of
 /// their first plans.

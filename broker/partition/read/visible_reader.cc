@@ -127,6 +127,7 @@ VisibleReader::Round VisibleReader::plan_round(std::size_t bytes_max) {
   if (round_end_ == reads_.size() || totals_.full) return Round::kNone;
   budget_ = {bytes_max - std::min(bytes_max, totals_.read_bytes), totals_.read_bytes == 0,
              totals_.first_batch_bytes_max};
+  budget_.aligns_slices = totals_.first_batch_bytes_max > 0;
   round_begin_ = round_end_;
   if (reads_[round_begin_].filtered) {
     ++round_end_;

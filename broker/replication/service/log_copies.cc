@@ -16,6 +16,7 @@
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
 #include "protocol/wire/frame.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 
 namespace braid::broker {
@@ -104,7 +105,11 @@ void LogCopies::report(LogLevel level, const Copy& copy, std::string_view messag
 
 asio::awaitable<protocol::Result<void>> LogCopies::on_worker(std::function<protocol::Result<void>()> job) {
   protocol::Result<void> result = protocol::ok();
-  const auto run = [&] { result = job(); };
+  storage::IoScheduler* const scheduler = registry_.stores().metadata_store().disk().scheduler();
+  const auto run = [&] {
+    const storage::IoScope scope(scheduler, storage::IoClass::kForeground);
+    result = job();
+  };
   co_await worker_jobs_.enter();
   co_await workers_.finish(lane_.loop(), run);
   worker_jobs_.leave();

@@ -7,6 +7,7 @@
 
 #include "broker/logging/log.h"
 #include "broker/partition/hosted_store.h"
+#include "broker/partition/limits.h"
 #include "broker/partition/read/disk_reads.h"
 #include "broker/partition/read/mapped_reads.h"
 #include "broker/partition/remote/remote_state.h"
@@ -153,17 +154,21 @@ void ShardLogs::start_read(std::uint64_t read_id, std::vector<CatchUpRange> rang
   auto read = std::make_shared<Read>();
   read->id = read_id;
   read->ranges = std::move(ranges);
+  // The partitions share the chunk, so that a shared log is read once and not once for each of them.
+  const std::size_t slice_bytes =
+      std::min(bytes_max, std::max(bytes_max / std::max<std::size_t>(read->ranges.size(), 1), kFetchSliceBytesMin));
+  const storage::ReadBudget budget{.bytes_left = bytes_max, .first_batch_bytes_max = bytes_max, .aligns_slices = true};
   DiskReads<storage::ReadBatches>::Plans plans;
   for (std::size_t index = 0; index < read->ranges.size(); ++index) {
     const CatchUpRange& range = read->ranges[index];
     const Partition& partition = replica(range.key).partition();
-    auto plan = partition.store().plan_read(partition, {range.from, range.end, bytes_max});
+    auto plan = partition.store().plan_read(partition, {range.from, range.end, slice_bytes});
     if (plan.has_error()) continue;  // the log start is moving; the Replicator tries again
     if (!plan->from_memory) plan->mappings = mapped_reads_.mappings(partition.store());
     plans.push_back(*std::move(plan));
     read->planned.push_back(index);
   }
-  DiskReads<storage::ReadBatches>::start(registry_.stores(), std::move(plans), {.bytes_left = bytes_max},
+  DiskReads<storage::ReadBatches>::start(registry_.stores(), std::move(plans), budget,
                                          [this, read](storage::ReadResults results) {
                                            read->results = std::move(results);
                                            finish(*read);

@@ -33,7 +33,7 @@ boost::asio::awaitable<void> read_for_upload(std::shared_ptr<UploadChannel> chan
   protocol::Result<storage::ReadPlan> plan = make_error_code(PartitionErrc::not_leader);
   if (partition != nullptr) plan = partition->store().plan_read(*partition, request);
   if (plan.has_value()) {
-    channel->read = co_await read_on_disk(partition->store(), *std::move(plan));
+    channel->read = co_await read_on_disk(partition->store(), *std::move(plan), storage::IoClass::kBackground);
   } else {
     channel->read = plan.error();
   }
@@ -54,7 +54,14 @@ struct LogUploader {
   ObjectStore& store;
   ObjectContent content;
 
+  /// Records that were relocated during a read are found by planning it again.
   protocol::Result<storage::ReadBatches> read(const storage::ReadRequest& request) const {
+    protocol::Result<storage::ReadBatches> batches = read_once(request);
+    if (batches.error() == make_error_code(storage::StorageErrc::stale_read)) return read_once(request);
+    return batches;
+  }
+
+  protocol::Result<storage::ReadBatches> read_once(const storage::ReadRequest& request) const {
     if (channel->control.is_cancelled()) return make_error_code(PartitionErrc::not_leader);
     boost::asio::io_context& loop = context.lane.loop();
     post_to(loop, [&loop, shared = channel, request] { spawn(loop, read_for_upload(shared, request)); });

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "storage/env/aligned_buffer.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -35,8 +36,11 @@ Result<void> write_zeros(File& file, const BlockPreparation& preparation) {
   while (at < preparation.end) {
     std::size_t count = 0;
     const std::uint64_t begin = place(preparation, at);
-    while (count < pieces.size() && at < preparation.end) {
-      const auto left = static_cast<std::size_t>(preparation.end.value - at.value);
+    const IoPermit permit(preparation.end.value - at.value);
+    const IoScope permitted(IoClass::kUnpaced);
+    const LogPosition end{at.value + permit.bytes()};
+    while (count < pieces.size() && at < end) {
+      const auto left = static_cast<std::size_t>(end.value - at.value);
       const ByteView piece = zeros().first(std::min(left, zeros().size()));
       pieces[count++] = piece;
       at.value += static_cast<std::int64_t>(piece.size());
@@ -96,6 +100,7 @@ Result<void> reuse_file(FileSystem& files, LogPosition pooled, const BlockPrepar
 
 Result<void> zero_blocks(FileSystem& files, const BlockPreparation& preparation) {
   TRY(const std::unique_ptr<File> file, open(files, preparation));
+  const IoScope scope(IoClass::kHigh);
   return write_zeros(*file, preparation);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/commitlog/state/checkpoint.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/limits.h"
 
 namespace braid::storage {
@@ -25,6 +26,7 @@ std::unique_ptr<StoreChore> Checkpointer::next_chore(bool is_awaited) {
   const int slot = 1 - slot_;
   auto chore = std::make_unique<FunctionChore>(
       [&files = shard_.files, slot, is_awaited, bytes = std::exchange(pending_, {})]() -> Result<void> {
+        const IoScope scope(IoClass::kHigh);
         const auto done = store_checkpoint(files, slot, bytes);
         // The files that wait would make room. An old checkpoint may end in one of them: the log alone says all of it
         // too.

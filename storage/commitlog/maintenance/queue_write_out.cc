@@ -4,6 +4,8 @@
 
 #include "storage/consumequeue/consume_queue_format.h"
 #include "storage/consumequeue/limits.h"
+#include "storage/env/io_scheduler.h"
+#include "storage/env/sync_watch.h"
 #include "storage/gap_batch.h"
 #include "storage/limits.h"
 
@@ -67,6 +69,7 @@ void QueueWriteOut::grown(const ShardPartition& partition, std::size_t from_byte
 
 void QueueWriteOut::begin_round_if_due() {
   if (!round_.empty() || (gathered_bytes_ < shard_.options.queue_round_bytes && gathered_units_ < kRoundUnits)) return;
+  is_behind_ = gathered_bytes_ >= 2 * shard_.options.queue_round_bytes || gathered_units_ >= 2 * kRoundUnits;
   round_.assign(full_.begin(), full_.end());
   full_.clear();
   // Before the write-out, so that a queue that is still busy keeps its memory.
@@ -106,19 +109,25 @@ std::unique_ptr<StoreChore> QueueWriteOut::next_chore() {
   if (items.empty()) return nullptr;
   is_closed_ = is_closing_;
   const auto taken = std::make_shared<const std::vector<Item>>(std::move(items));
-  auto chore = std::make_unique<FunctionChore>([this, taken] { return write(*taken); });
+  // Producers wait for a write-out that falls far behind.
+  const IoClass io_class = is_behind_ ? IoClass::kUnpaced : IoClass::kHigh;
+  auto chore = std::make_unique<FunctionChore>([this, taken, io_class] {
+    const IoScope scope(io_class);
+    return write(*taken);
+  });
   chore->then([this, taken](bool disk_full) { finish(*taken, disk_full); });
   return chore;
 }
 
 Result<void> QueueWriteOut::write(const std::vector<Item>& items) const {
+  SyncWatch watch(shard_.files);
   for (const Item& item : items) {
     const QueueName name = item.identity->queue_name();
     TRY_DO(shard_.queues.write(name, item.units));
     // Below the first file's end there is none to remove.
     if (item.begin.value >= kQueueFileUnits) TRY_DO(shard_.queues.trim(name, item.begin));
   }
-  return shard_.files.sync_all();
+  return watch.sync_all();
 }
 
 void QueueWriteOut::finish(const std::vector<Item>& items, bool disk_full) {

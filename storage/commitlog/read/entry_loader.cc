@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/commitlog/read/limits.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 #include "storage/resource_shortage.h"
 
@@ -53,6 +54,7 @@ void EntryLoader::load(std::span<WantedEntry> entries) {
 
 void EntryLoader::load_from_one_file(Entries entries) {
   prefetch_if_sparse(entries);
+  const IoScope prefetched(IoClass::kUnpaced);
   while (!entries.empty()) {
     const Entries group = mergeable_prefix(entries);
     // After a failed read each entry is tried alone, so that a bad sector costs only the entries on it.
@@ -63,11 +65,11 @@ void EntryLoader::load_from_one_file(Entries entries) {
   }
 }
 
-// The kernel's read-ahead serves dense reads. Sparse ones would each wait for the disk in turn.
+// The kernel's read-ahead serves dense reads, unless they are paced. Sparse ones would each wait for the disk in turn.
 void EntryLoader::prefetch_if_sparse(Entries entries) {
   std::int64_t bytes = 0;
   for (const WantedEntry& entry : entries) bytes += entry.extent.size_bytes;
-  if (spanned_bytes(entries) < 2 * bytes) return;
+  if (spanned_bytes(entries) < 2 * bytes && !IoScope::is_paced()) return;
   protocol::RecycledVector<FileRange> ranges;
   for (Entries rest = entries; !rest.empty();) {
     const Entries group = mergeable_prefix(rest);

@@ -8,6 +8,7 @@
 
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/mapped_loader.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/errors.h"
 #include "storage/limits.h"
 #include "storage/resource_shortage.h"
@@ -62,7 +63,8 @@ ReadResults LogReader::read_many(std::span<const ReadPlan> plans, ReadBudget bud
 
   MappedLoader mapped({options_.geometry, options_.seed, tail_.begin()}, log_files_, plans.size());
   if (!std::ranges::all_of(plans, &ReadPlan::from_memory)) {
-    fetch_ahead(selections);
+    if (budget.aligns_slices) align(selections);
+    if (!IoScope::is_paced()) fetch_ahead(selections);
     for (std::size_t i = 0; i < plans.size(); ++i)
       mapped.add(i, plans[i], *planned_of(plans[i]).identity, selections[i].from, selections[i].extents);
     mapped.load();
@@ -225,6 +227,24 @@ bool LogReader::is_possible(const Extent& entry) const {
   const std::int64_t place = options_.geometry.place_in_file(entry.begin);
   return entry.size_bytes >= kEntryHeaderBytes && entry.size_bytes <= options_.entry_bytes_max &&
          place >= kSuperblockBytes && entry.size_bytes <= file_bytes - place;
+}
+
+// Slices of equal size drift apart in the log, and the partitions in front then read it a batch at a time. Each keeps a
+// quarter of its slice, so that one that is far ahead of the others is not starved.
+void LogReader::align(std::span<Selection> selections) {
+  protocol::RecycledVector<LogPosition> ends;
+  for (const Selection& selection : selections)
+    if (selection.limited && !selection.extents.empty()) ends.push_back(selection.extents.back().begin);
+  if (ends.size() < kAlignedSlicesMin) return;
+  const auto median = std::next(ends.begin(), std::ssize(ends) / 2);
+  std::ranges::nth_element(ends, median);
+  for (Selection& selection : selections) {
+    if (!selection.limited || selection.extents.empty()) continue;
+    Extents& extents = selection.extents;
+    const auto kept_min = std::next(extents.begin(), std::ssize(extents) / 4);
+    const auto last = std::ranges::lower_bound(kept_min, std::prev(extents.end()), *median, {}, &Extent::begin);
+    extents.erase(std::next(last), extents.end());
+  }
 }
 
 void LogReader::fetch_ahead(std::span<const Selection> selections) {

@@ -101,6 +101,8 @@ class LogReader {
   Result<Extents> extents_in_files(const ReadPlan& plan, const PlannedRead& planned, bool& complete);
   /// An entry can lie there.
   bool is_possible(const Extent& entry) const;
+  /// Shortens the slices that end beyond most others.
+  static void align(std::span<Selection> selections);
   /// Has the disk fetch what readers will come to next, where they take all of the log.
   void fetch_ahead(std::span<const Selection> selections);
 

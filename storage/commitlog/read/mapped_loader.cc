@@ -5,6 +5,7 @@
 
 #include "storage/commitlog/format/commit_log_format.h"
 #include "storage/commitlog/read/limits.h"
+#include "storage/env/io_scheduler.h"
 #include "storage/env/mapping_limits.h"
 
 namespace braid::storage {
@@ -81,7 +82,7 @@ ReadPattern MappedLoader::pattern_of(std::span<const Entry> entries) const {
   const bool is_dense = end - entries.front().extent.begin.value < 2 * bytes;
   const bool is_near_tail =
       log_.geometry.next_file(last.begin) > log_.tail_begin && end + kReadAheadMarginBytes > log_.tail_begin.value;
-  return is_dense && !is_near_tail ? ReadPattern::kSequential : ReadPattern::kScattered;
+  return is_dense && !is_near_tail && !IoScope::is_paced() ? ReadPattern::kSequential : ReadPattern::kScattered;
 }
 
 void MappedLoader::load_from_one_file(std::span<const Entry> entries) {

@@ -1,0 +1,75 @@
+#include "storage/env/posix_paced_reads.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+#include <algorithm>
+
+#include "storage/env/io_scheduler.h"
+#include "storage/env/mapped_file.h"
+#include "storage/env/mapping_limits.h"
+#include "storage/env/read_progress.h"
+
+namespace braid::storage {
+namespace {
+
+constexpr std::uint64_t kSmallestPageBytes = 4096;
+constexpr auto kOperationBytesMax = static_cast<std::uint64_t>(kIoPieceBytes);
+constexpr auto kReadGapBytesMax = static_cast<std::uint64_t>(kIoOperationBytes);
+
+std::int64_t cost_of(const FileRange& operation) {
+  return std::max(static_cast<std::int64_t>(operation.bytes), kIoOperationBytes);
+}
+
+/// The kernel may cut a hint short, so the rest is named again. That is free if the first hint covered it.
+void start_reading(int descriptor, const FileRange& operation) {
+  for (std::uint64_t done = 0; done < operation.bytes; done += kPrefetchBytesMax)
+    static_cast<void>(::posix_fadvise(descriptor, static_cast<off_t>(operation.at + done),
+                                      static_cast<off_t>(operation.bytes - done), POSIX_FADV_WILLNEED));
+}
+
+/// Returns false after an error or at the end of the file.
+bool await_reading(int descriptor, const FileRange& operation) {
+  ReadProgress::step();
+  std::byte sample{};
+  return ::pread(descriptor, &sample, 1, static_cast<off_t>(operation.at)) == 1 &&
+         ::pread(descriptor, &sample, 1, static_cast<off_t>(operation.at + operation.bytes - kSmallestPageBytes)) == 1;
+}
+
+}  // namespace
+
+std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges) {
+  std::vector<FileRange> operations;
+  std::uint64_t covered_end = 0;
+  for (const FileRange& range : ranges) {
+    const std::uint64_t end =
+        (range.at + range.bytes + kSmallestPageBytes - 1) / kSmallestPageBytes * kSmallestPageBytes;
+    for (std::uint64_t at = std::max(range.at / kSmallestPageBytes * kSmallestPageBytes, covered_end); at < end;
+         at = covered_end) {
+      const bool continues =
+          !operations.empty() && at - covered_end < kReadGapBytesMax && at - operations.back().at < kOperationBytesMax;
+      FileRange& operation = continues ? operations.back() : operations.emplace_back(FileRange{at, 0});
+      operation.bytes = std::min(end - operation.at, kOperationBytesMax);
+      covered_end = operation.at + operation.bytes;
+    }
+  }
+  return operations;
+}
+
+void load_paced(const File& file, std::span<const FileRange> ranges) {
+  const std::vector<FileRange> operations = plan_read_operations(find_uncached(file, ranges));
+  std::int64_t wanted_bytes = 0;
+  for (const FileRange& operation : operations) wanted_bytes += cost_of(operation);
+  for (auto next = operations.begin(); next != operations.end();) {
+    const IoPermit permit(wanted_bytes);
+    const auto first = next;
+    for (std::int64_t left = permit.bytes(); next != operations.end() && cost_of(*next) <= left; ++next) {
+      start_reading(file.descriptor(), *next);
+      left -= cost_of(*next);
+      wanted_bytes -= cost_of(*next);
+    }
+    for (const FileRange& operation : std::span(first, next))
+      if (!await_reading(file.descriptor(), operation)) return;
+  }
+}
+
+}  // namespace braid::storage

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "storage/env/file_system.h"
+
+namespace braid::storage {
+
+/// The disk operations that read these ranges, whose positions rise. An operation covers whole pages and at most
+/// kIoPieceBytes, and spans a gap that is cheaper than another operation. A pure function.
+std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges);
+
+/// Reads what the page cache lacks of these ranges, under IoPermits, and waits for it. The kernel reads nothing ahead,
+/// neither now nor when the pages are accessed. Errors are left to that access.
+void load_paced(const File& file, std::span<const FileRange> ranges);
+
+}  // namespace braid::storage
