@@ -110,7 +110,7 @@ std::span<const ConfigKey> config_keys() {{ return kKeys; }}
 
 
 RESOURCES = ("topic", "group", "client_metrics")
-OWN_TOPIC_KEYS = ("commitlog.relocate.after.ms", "consumequeue.format", "flush.mode", "index.enable", "replication.mode", "tag.header",
+OWN_TOPIC_KEYS = ("commitlog.relocate", "commitlog.relocate.after.ms", "consumequeue.format", "flush.mode", "index.enable", "replication.mode", "tag.header",
                   "remote.upload.bytes", "remote.upload.ms",
                   "schedule.delay.ms", "schedule.header", "schedule.max.delay.ms", "schedule.target", "view.index", "view.source", "view.tags")
 OWN_GROUP_KEYS = {"share.redelivery.backoff.max.ms", "share.redelivery.backoff.ms", "share.redelivery.backoff.multiplier"}

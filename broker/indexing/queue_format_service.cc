@@ -38,12 +38,19 @@ std::vector<storage::QueueFormats*> open_queue_formats(const StoreSet& stores) {
   return all;
 }
 
-void warn_of_partition_layout(const MetadataImage& image) {
-  constexpr std::string_view kMessage =
-      "consumequeue.format has no effect with storage.layout=partition, which has no ConsumeQueues";
-  if (derive_queue_setting({}, *image.broker) == storage::QueueSetting::kCompact) return warn_once("config", kMessage);
+void warn_of_commit_log_key(const MetadataImage& image, std::string_view key, bool is_set_on_broker,
+                            std::string_view message) {
+  if (is_set_on_broker) return warn_once("config", message);
   for (const auto& topic : image.by_id)
-    if (topic->configs.contains("consumequeue.format")) return warn_once("config", kMessage, {{"topic", topic->name}});
+    if (topic->configs.contains(key)) return warn_once("config", message, {{"topic", topic->name}});
+}
+
+void warn_of_partition_layout(const MetadataImage& image) {
+  warn_of_commit_log_key(image, "consumequeue.format",
+                         derive_queue_setting({}, *image.broker) == storage::QueueSetting::kCompact,
+                         "consumequeue.format has no effect with storage.layout=partition, which has no ConsumeQueues");
+  warn_of_commit_log_key(image, "commitlog.relocate", image.broker->given("commitlog.relocate"),
+                         "commitlog.relocate has no effect with storage.layout=partition, which has no CommitLog");
 }
 
 /// With the default settings the result lists no topic, so a new topic is no change for the stores.

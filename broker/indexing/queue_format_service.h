@@ -21,7 +21,7 @@ void keep_queue_format(const HostedStore& origin, const HostedStore& target, con
                        storage::QueueId queue);
 
 /// Passes consumequeue.format on to the stores and logs their conversions. It warns about topics whose queues outgrow
-/// their data without being converted, and about the key on the partition layout. Belongs to the lane.
+/// their data without being converted, and about the CommitLog's keys on the partition layout. Belongs to the lane.
 class QueueFormatService {
  public:
   /// The arguments must outlive this object, and this object the lane's work. The metadata must have been loaded.

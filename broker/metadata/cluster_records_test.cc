@@ -105,6 +105,16 @@ TEST_F(ClusterRecords, TheQueueFormatAutoIsStoredOnlyFromLevelThree) {
   EXPECT_FALSE(error("auto"));
 }
 
+TEST_F(ClusterRecords, TheRelocationKeyIsStoredOnlyFromLevelFive) {
+  const auto error = [&](const char* value) {
+    return feature_level_config_error(*state_.image(), {{"commitlog.relocate", value}}).value_or("");
+  };
+  apply({record_of_feature_level(FeatureLevel::kTiering)});
+  for (const char* const value : {"auto", "space"}) EXPECT_NE(error(value).find("feature level 5"), std::string::npos);
+  apply({record_of_feature_level(FeatureLevel::kRelocation)});
+  EXPECT_EQ(error("space"), "");
+}
+
 TEST_F(ClusterRecords, TheFeatureLevelRisesOnceEveryRegisteredBrokerSupportsIt) {
   const auto announce = [&](BrokerId id, FeatureLevel level) {
     apply({record_of_broker({.id = id, .status = {id, id, id, true}, .supported_level = level})});

@@ -214,6 +214,9 @@ std::optional<ApiError> group_level_objection(const MetadataImage& image, const 
 }
 
 std::optional<std::string> feature_level_config_error(const MetadataImage& image, const OwnConfigs& own) {
+  if (own.contains("commitlog.relocate") && !all_brokers_support(image, FeatureLevel::kRelocation))
+    return "commitlog.relocate needs feature level 5, which the cluster reaches once every broker has been upgraded. "
+           "Until then, set it in the configuration files of the upgraded brokers.";
   const auto format = own.find("consumequeue.format");
   if (format == own.end() || trimmed(format->second) != "auto" || all_brokers_support(image, FeatureLevel::kScheduling))
     return std::nullopt;

@@ -162,11 +162,17 @@ storage::FlushSettings flush_settings(const Values& values, const Config& broker
   return flush;
 }
 
+/// Tag hashes exist only in the ConsumeQueue, so a view would have to read every relocated record.
+bool relocates_scattered(const Values& values) {
+  return trimmed(values.text("commitlog.relocate")) == "auto" && trimmed(values.text("tag.header")).empty();
+}
+
 storage::CleaningPolicy cleaning_policy(const Values& values) {
   const bool deletes = values.deletes();
   return {.retention_ms = deletes ? values.integer("retention.ms") : -1,
           .retention_bytes = deletes ? values.integer("retention.bytes") : -1,
           .relocate_after_ms = values.integer("commitlog.relocate.after.ms"),
+          .relocates_scattered = relocates_scattered(values),
           .compacts = values.compacts(),
           .dirty_ratio_min = parse_number(values.text("min.cleanable.dirty.ratio")).value_or(1),
           .compaction_lag_ms_min = values.integer("min.compaction.lag.ms"),

@@ -36,7 +36,7 @@ from rules import findings
 from security.token_client import TokenClient, token_settings
 
 PREVIOUS_RELEASE = "8c9d365"
-PREVIOUS_LEVEL, LEVEL = 1, 4
+PREVIOUS_LEVEL, LEVEL = 1, 5
 LATEST_RELEASE, LATEST_RELEASE_LEVEL = "8810ecb7", 4
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
 LEVEL_RAISED = "a higher feature level"
@@ -55,6 +55,13 @@ def feature_levels(cluster):
     software = {"client_software_name": "test", "client_software_version": "1"}
     responses = [call(broker.port, "api_versions", 4, software) for broker in cluster.brokers.values()]
     return {response["finalized_features_epoch"] for response in responses}
+
+
+def store_relocation_key(broker):
+    """The error codes for a new topic, an existing one, one broker and all brokers."""
+    admin, auto, space = Admin(broker.port), {"commitlog.relocate": "auto"}, {"commitlog.relocate": "space"}
+    return [admin.create("shared", 1, 3, configs=space), admin.configure(TOPIC, "compacted", space),
+            admin.configure(BROKER, broker.id, auto), admin.configure(BROKER, "", auto)]
 
 
 class RollingUpgrade(unittest.TestCase):
@@ -81,6 +88,8 @@ class RollingUpgrade(unittest.TestCase):
         def inject(cluster, _victim):
             self.delete_a_key(cluster)
             self.assertEqual(feature_levels(cluster), {self.old_level}, "the level rose in a mixed cluster")
+            if cluster.brokers[1].program == PROGRAM:
+                self.assertEqual(store_relocation_key(cluster.brokers[1]), [INVALID_CONFIG] * 4)
             self.assertEqual(cluster.brokers[node].stop(), 0)
             cluster.brokers[node].program = program
         return Fault(f"{name} of broker {node}", inject, stays_writable=True)
@@ -96,6 +105,7 @@ class RollingUpgrade(unittest.TestCase):
         if self.old_level < LEVEL:
             for broker in cluster.brokers.values():
                 broker.logged(LEVEL_RAISED)
+        self.assertEqual(store_relocation_key(cluster.brokers[1]), [0] * 4)
         self.delete_a_key(cluster)
 
     def steps(self, previous):

@@ -16,8 +16,9 @@ enum class FeatureLevel : std::int16_t {
   kMigration = 2,      // what docs/operations/upgrading.md lists for level 2
   kScheduling = 3,     // what docs/operations/upgrading.md lists for level 3
   kTiering = 4,        // tiered storage
+  kRelocation = 5,     // the key commitlog.relocate
 };
 
-inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kTiering;
+inline constexpr FeatureLevel kSupportedFeatureLevel = FeatureLevel::kRelocation;
 
 }  // namespace braid::broker

@@ -8,6 +8,7 @@
 
 #include "broker/cluster/model/cluster_image.h"
 #include "broker/coordinator/groups/group_coordinator.h"
+#include "broker/metadata/features.h"
 #include "broker/metadata/producer_id_floor.h"
 #include "broker/metadata/topics/replica_assignment.h"
 #include "broker/mirror/topics/topic_configs.h"
@@ -30,6 +31,7 @@ bool is_in_catalog(const MetadataImage& image, const TopicImage& topic) {
 SavedTopics topics_to_save(const MetadataImage& image, const MetadataState& state) {
   SavedTopics saved{state.cluster_id(), producer_id_floor(state.next_producer_id()),
                     topic_config_defaults(*image.broker)};
+  if (!all_brokers_support(image, FeatureLevel::kRelocation)) saved.defaults.erase("commitlog.relocate");
   for (const auto* const index : {&image.tiered, &image.views}) {
     for (const auto& topic : *index) {
       if (!is_in_catalog(image, *topic)) continue;
