@@ -97,7 +97,12 @@ boost::asio::awaitable<Result<Offset>> RecordFinder::scan(std::int32_t index, st
   options.awaits_remote = true;
   ScanIndex candidates(indexer_, {&keys_, tags_ ? &*tags_ : nullptr});
   PartitionScan reader(indexer_.registry(), candidates, options, std::move(visit));
-  const Result<void> read = co_await reader.run();
+  Result<void> read = co_await reader.run();
+  // Records that were relocated during a read are found by planning it again.
+  const Partition* const current = partition(index);
+  if (read.error() == make_error_code(StorageErrc::stale_read) && current != nullptr &&
+      LogVersion::of(*current) == version)
+    read = co_await reader.run();
   const bool log_changed = read.error() == make_error_code(StorageErrc::stale_read) ||
                            read.error() == make_error_code(StorageErrc::offset_out_of_range);
   if (read.has_error() && !log_changed) co_return read.error();

@@ -175,17 +175,22 @@ boost::asio::awaitable<HttpReply> get_trace(const ExplorerSources& sources, UrlQ
     trace["remote"] = json::object{{"folder", *folder}};
     co_return json_response(trace);
   }
-  const Locator locator = prepare_locator(sources, topic, index, offset);
-  if (!trace.empty() && locator) trace["directory"] = directory_number(sources, *sources.find(topic, index));
-  if (trace.empty() || !locator)
-    co_return error_response(HttpStatus::kNotFound, "offset " + std::to_string(offset.value) +
-                                                        " is a transaction marker, or was compacted or deleted");
+  // The record may be relocated while its ConsumeQueue is read. The second attempt then finds it in a segment.
+  constexpr int kLocateAttempts = 2;
   Result<void> located = protocol::ok();
-  const auto locate = [&] { located = locator(trace); };
-  const boost::system::error_code error = co_await sources.find(topic, index)->store().disk().finish(locate);
-  if (error) co_return read_error_response(error);
-  if (located.has_error()) co_return read_error_response(located.error());
-  co_return json_response(trace);
+  for (int attempt = 0; attempt < kLocateAttempts; ++attempt) {
+    const Locator locator = prepare_locator(sources, topic, index, offset);
+    if (trace.empty() || !locator)
+      co_return error_response(HttpStatus::kNotFound, "offset " + std::to_string(offset.value) +
+                                                          " is a transaction marker, or was compacted or deleted");
+    json::object completed = trace;
+    completed["directory"] = directory_number(sources, *sources.find(topic, index));
+    const auto locate = [&] { located = locator(completed); };
+    const boost::system::error_code error = co_await sources.find(topic, index)->store().disk().finish(locate);
+    if (error) co_return read_error_response(error);
+    if (located.has_value()) co_return json_response(completed);
+  }
+  co_return read_error_response(located.error());
 }
 
 }  // namespace braid::broker

@@ -8,7 +8,7 @@
 #include "broker/logging/log.h"
 #include "broker/metadata/topics/topics.h"
 #include "broker/partition/hosted_store.h"
-#include "broker/partition/read/planned_reads.h"
+#include "broker/partition/read/partition_reads.h"
 #include "broker/runtime/random_uuid.h"
 #include "broker/runtime/spawn.h"
 #include "broker/runtime/timer.h"
@@ -18,6 +18,7 @@
 #include "broker/tiering/admin/restore.h"
 #include "broker/tiering/admin/verification.h"
 #include "broker/tiering/store/retrying_store.h"
+#include "storage/errors.h"
 
 namespace braid::broker {
 namespace {
@@ -104,13 +105,12 @@ class LaneCluster final : public JobCluster {
     sample = {partition->view().start, partition->view().end};
     const storage::Offset end = std::min(limit, sample.end);
     if (end <= sample.start) co_return;
-    auto plan = partition->store().plan_read(*partition, {storage::Offset{end.value - 1}, end, 1});
-    protocol::Result<storage::ReadBatches> read;
-    if (plan.has_value()) {
-      read = co_await read_on_disk(partition->store(), *std::move(plan));
-    } else {
-      read = plan.error();
-    }
+    const storage::ReadRequest request{storage::Offset{end.value - 1}, end, 1};
+    protocol::Result<storage::ReadBatches> read = co_await read_batches(*partition, request);
+    // A batch that was relocated during the read is found by planning it again.
+    const Partition* const current = registry_.find(topic, index);
+    if (current != nullptr && read.error() == make_error_code(storage::StorageErrc::stale_read))
+      read = co_await read_batches(*current, request);
     if (read.has_error()) outcome_ = Failure{"the local log cannot be read: " + read.error().message()};
     if (read.has_value() && !read->batches.empty())
       sample.batch.assign(read->batches.front().begin(), read->batches.front().end());
