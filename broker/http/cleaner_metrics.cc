@@ -56,6 +56,9 @@ void add_cleaner(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(counters.errors);
   page.counter("braid_cleaner_expired_bytes_total", "bytes deleted by retention").add(counters.expired_bytes);
   page.counter("braid_cleaner_relocated_bytes_total", "bytes written by relocation").add(counters.relocated_bytes);
+  page.gauge("braid_cleaner_relocation_backlog_bytes",
+             "scattered bytes in the CommitLog that are waiting to be relocated")
+      .add(snapshot.cleaner->backlog_bytes);
   page.counter("braid_cleaner_compactions_total", "completed compaction passes").add(counters.compactions);
   page.counter("braid_cleaner_compaction_written_bytes_total", "bytes written by compaction")
       .add(counters.compaction_written_bytes);

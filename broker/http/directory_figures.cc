@@ -5,6 +5,7 @@
 
 #include "broker/directories/directory.h"
 #include "broker/partition/data_directory.h"
+#include "storage/env/io_scheduler.h"
 
 namespace braid::broker {
 namespace {
@@ -49,6 +50,7 @@ std::shared_ptr<const storage::CleanerStatus> with_status(storage::CleanerStatus
          {&Use::live_bytes, &Use::relocated_bytes, &Use::dead_bytes, &Use::pinned_bytes})
       total.space.topics[topic].*bytes += use.*bytes;
   total.space.files.clear();
+  total.backlog_bytes += more.backlog_bytes;
   total.grace_left_ms = std::max(total.grace_left_ms, more.grace_left_ms);
   return std::make_shared<const storage::CleanerStatus>(std::move(total));
 }
@@ -67,6 +69,11 @@ void add_directory(const Directory& directory, MetricsSnapshot& snapshot) {
   own.size_bytes = footprint.bytes;
   own.written = figures.progress.written;
   if (directory.cleaner() != nullptr) own.cleaner = directory.cleaner()->status();
+  if (const auto& scheduler = store->parts().directory->scheduler) {
+    const auto statistics = scheduler->statistics();
+    own.io_limit_bytes = statistics.limit_bytes;
+    own.io_waited = statistics.waited;
+  }
 
   add_log_figures(figures, snapshot.log);
   if (snapshot.directories.size() == 1) {

@@ -93,6 +93,15 @@ void add_disk_state(const MetricsSnapshot& snapshot, MetricFamilies& page) {
       .add(std::chrono::duration<double>(snapshot.disk_stall).count());
 }
 
+void add_io_scheduling(const MetricsSnapshot& snapshot, MetricFamilies& page) {
+  page.gauge("braid_directory_io_limit_bytes", "bytes of reads and write-back that may be in flight beside the log");
+  for (const DirectoryFigures& each : snapshot.directories)
+    if (each.online) page.add(each.io_limit_bytes, {{"logdirectory", each.path}});
+  page.counter("braid_directory_io_wait_seconds_total", "time that reads and write-back have waited for that limit");
+  for (const DirectoryFigures& each : snapshot.directories)
+    if (each.online) page.add(std::chrono::duration<double>(each.io_waited).count(), {{"logdirectory", each.path}});
+}
+
 }  // namespace
 
 void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
@@ -101,6 +110,7 @@ void add_log(const MetricsSnapshot& snapshot, MetricFamilies& page) {
   const storage::Progress& progress = log.progress;
   const MetricFamilies::Labels layout = {{"layout", snapshot.layout}};
   add_disk_state(snapshot, page);
+  add_io_scheduling(snapshot, page);
   page.counter("braid_commitlog_appended_position", "end position of the log in bytes").add(log.appended.value, layout);
   page.counter("braid_commitlog_written_position",
                "position up to which the log is written and survives a process crash")

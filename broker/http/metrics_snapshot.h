@@ -97,6 +97,8 @@ struct DirectoryFigures {
   std::int64_t set_aside_bytes = 0;
   storage::LogPosition written;
   std::shared_ptr<const storage::CleanerStatus> cleaner;  // may be null
+  std::int64_t io_limit_bytes = 0;
+  std::chrono::nanoseconds io_waited{0};
 };
 
 /// One bounded part of the memory.

@@ -37,13 +37,20 @@ class Turn {
   std::size_t looked_at_ = 0;
 };
 
+/// The offset below which the partition's records are in relocated segments and have no ConsumeQueue entries.
+storage::Offset relocation_boundary_of(const Partition& partition) {
+  const storage::RelocatingStore* const store = partition.store().parts().relocation;
+  const auto* const tracked = store != nullptr ? store->table().find(partition.place().stored) : nullptr;
+  return tracked != nullptr && tracked->entry != nullptr ? tracked->entry->boundary : storage::Offset{0};
+}
+
 void add_partition(const Partition& partition, const PartitionHealth& health, MetricsSnapshot& snapshot) {
   const storage::PartitionView view = partition.view();
   ++snapshot.partition_count;
   if (const HostedReplica* const replica = partition.replica())
     snapshot.replication.follower_lag_max = std::max(snapshot.replication.follower_lag_max, replica->lag());
   snapshot.partition_bytes += view.size_bytes;
-  snapshot.queue_units += view.end.value - view.start.value;
+  snapshot.queue_units += view.end.value - std::max(view.start, relocation_boundary_of(partition)).value;
   if (snapshot.detail != MetricsDetail::kPartitions) return;
   snapshot.partitions.push_back(
       {.topic = snapshot.topics.size() - 1,

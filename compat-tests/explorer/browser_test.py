@@ -312,10 +312,11 @@ class Pages(unittest.TestCase):
         self.expect("CommitLog files", "empty")
         self.broker.create("archive", 1, {"commitlog.relocate.after.ms": "1"})
         self.broker.produce("archive", 0, batch([(b"key", b"value", None)]))
-        self.expect("Relocated segments")
+        self.expect("Relocated segments", "outlined: moved to a segment")
         self.assertEqual(self.broker.stop(), 0)
         self.expect("The broker is not responding")
         self.assertEqual(self.count(".bar .relocated"), 1)
+        self.assertEqual(self.count(".map .relocated[href]"), 1)
 
     def test_a_broker_of_a_cluster_says_what_is_elsewhere_and_follows_a_broker_that_stops(self):
         cluster = self.enterContext(Cluster(3, {"broker.rack": "zone-{id}"}, {3: {"broker.rack": MARKUP}}))

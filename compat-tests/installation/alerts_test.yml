@@ -145,6 +145,17 @@ tests:
             exp_annotations: {summary: "Retention or compaction fails on b1, so its disk may fill up."}
   - interval: 1m
     input_series:
+      - series: braid_cleaner_relocation_backlog_bytes{job="braid", instance="b1"}
+        values: 50000000+0x19 2000000000+0x70
+    alert_rule_test:
+      - {alertname: BraidRelocationBacklog, eval_time: 79m}
+      - alertname: BraidRelocationBacklog
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b1, job: braid}
+            exp_annotations: {summary: "b1 has had over 1 GiB waiting for relocation for an hour, so reads of old records are slow. Check the disk's load and free space."}
+  - interval: 1m
+    input_series:
       - series: kafka_server_replicamanager_partitionswithlatetransactionscount{job="braid", instance="b1"}
         values: 0+0x19 1+0x20
     alert_rule_test:

@@ -72,6 +72,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Retention or compaction fails on {{ $labels.instance }}, so its disk may fill up."
+      - alert: BraidRelocationBacklog
+        expr: braid_cleaner_relocation_backlog_bytes{job="braid"} > 2^30
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has had over 1 GiB waiting for relocation for an hour, so reads of old records are slow. Check the disk's load and free space."
       - alert: BraidLateTransactions
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="braid"} > 0
         for: 5m

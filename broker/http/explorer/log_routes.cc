@@ -13,6 +13,7 @@
 #include "broker/runtime/pacer.h"
 #include "storage/commitlog/commit_log_store.h"
 #include "storage/inspect/entry_text.h"
+#include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {
 namespace {
@@ -42,12 +43,21 @@ json::object file_json(const storage::CommitLogStore& store, LogPosition file, c
           {"topics", std::move(topics)}};
 }
 
-json::object entry_json(const storage::ShardState& state, const storage::EntryHeader& header) {
+/// Whether the batch that ends at `end` is served from a relocated segment.
+bool is_in_relocated_segment(const HostedStore& store, storage::PartitionId partition, storage::Offset end) {
+  const storage::RelocatingStore* const relocation = store.parts().relocation;
+  const auto* const tracked = relocation != nullptr ? relocation->table().find(partition) : nullptr;
+  return tracked != nullptr && tracked->owns_start() && tracked->entry->start < end && end <= tracked->entry->boundary;
+}
+
+json::object entry_json(const HostedStore& store, const storage::ShardState& state,
+                        const storage::EntryHeader& header) {
   json::object entry{{"position", header.position.value},
                      {"size_bytes", header.size_bytes},
                      {"type", storage::name_of(header.type)},
                      {"topic", nullptr},
-                     {"live", false}};
+                     {"live", false},
+                     {"relocated", false}};
   if (header.type != storage::EntryType::kBatch) return entry;
   const storage::Offset end{header.base.value + header.count};
   entry["partition"] = header.queue.value;
@@ -56,14 +66,17 @@ json::object entry_json(const storage::ShardState& state, const storage::EntryHe
   if (const auto id = state.find(header.topic, header.queue)) {
     const storage::ShardPartition& partition = *state.partition(*id);
     entry["topic"] = partition.identity->name;
-    entry["live"] = end > partition.start.decided() && end <= partition.queue.end();
+    const bool is_relocated = is_in_relocated_segment(store, *id, end);
+    entry["relocated"] = is_relocated;
+    entry["live"] = !is_relocated && end > partition.start.decided() && end <= partition.queue.end();
   }
   return entry;
 }
 
-HttpReply entries_response(const storage::ShardState& state, const LogBrowser::Entries& entries) {
+HttpReply entries_response(const HostedStore& store, const storage::ShardState& state,
+                           const LogBrowser::Entries& entries) {
   json::array items;
-  for (const storage::EntryHeader& header : entries.headers) items.emplace_back(entry_json(state, header));
+  for (const storage::EntryHeader& header : entries.headers) items.emplace_back(entry_json(store, state, header));
   json::value next;
   if (entries.next) next.emplace_object()["before"] = entries.next->value;
   return json_response({{"next", next}, {"items", std::move(items)}});
@@ -127,7 +140,7 @@ boost::asio::awaitable<HttpReply> get_log_entries(const ExplorerSources& sources
   const boost::system::error_code error = co_await hosted->disk().finish(read);
   if (error) co_return read_error_response(error);
   if (entries.has_error()) co_return read_error_response(entries.error());
-  co_return entries_response(store->state(), *entries);
+  co_return entries_response(*hosted, store->state(), *entries);
 }
 
 }  // namespace braid::broker

@@ -20,7 +20,7 @@
  *   last_stable_offset: number, segment_count: number, segments: Segment[], schedule: Schedule | null, tiering: Tiers | null}} Partition
  * @typedef {{file: string, position: number, end_position: number, live_bytes: number, topics: {topic: string, size_bytes: number}[]}} LogFile
  * @typedef {{position: number, size_bytes: number, type: string, topic: string | null, partition: number,
- *   base_offset: number, end_offset: number, live: boolean}} Entry
+ *   base_offset: number, end_offset: number, live: boolean, relocated: boolean}} Entry
  * @typedef {{encoding: "utf8" | "hex", data: string, size_bytes: number, truncated: boolean} | null} Bytes
  * @typedef {{partition: number, offset: number, timestamp: number, key: Bytes, value: Bytes, header_count: number,
  *   headers: {key: Bytes, value: Bytes}[], transaction: "open" | "committed" | "aborted" | null}} KafkaRecord

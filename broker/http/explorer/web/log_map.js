@@ -20,17 +20,21 @@ const POINTER_HEIGHT = 96;
 const QUEUE_HEIGHT = 68;
 
 /** @param {Entry} entry */
-const owner = (entry) => (entry.live ? `${entry.topic}-${entry.partition}` : "");
+export const isRetained = (entry) => entry.live || entry.relocated;
 
 /** @param {Entry} entry */
-const fill = (entry) => (entry.live && entry.topic ? colour(entry.topic, entry.partition) : "var(--line)");
+const owner = (entry) => (isRetained(entry) ? `${entry.topic}-${entry.partition}` : "");
+
+/** @param {Entry} entry */
+const fill = (entry) => (isRetained(entry) && entry.topic ? colour(entry.topic, entry.partition) : "var(--line)");
 
 /** @param {Entry} entry */
 function describe(entry) {
   const place = `${size(entry.size_bytes)} at position ${count(entry.position)}`;
   if (entry.type !== "batch") return `Control entry: ${entry.type}\n${place}`;
   if (!entry.topic) return `Batch of a deleted topic\n${place}`;
-  return `${entry.topic}-${entry.partition}, offsets ${offsets(entry)}${entry.live ? "" : " (deleted or relocated)"}\n${place}`;
+  const fate = entry.relocated ? " (moved to a segment)" : " (deleted)";
+  return `${entry.topic}-${entry.partition}, offsets ${offsets(entry)}${entry.live ? "" : fate}\n${place}`;
 }
 
 /**
@@ -41,8 +45,9 @@ function describe(entry) {
 function rectangle(entry, box) {
   const { topic, partition } = entry;
   const node = svg("a", { "data-owner": owner(entry), "data-position": entry.position },
-    svg("title", {}, describe(entry)), svg("rect", { ...box, rx: 2, fill: fill(entry) }));
-  if (entry.live && topic && isReadable(topic)) node.setAttribute("href", address("trace", { topic, partition, offset: entry.end_offset - 1 }));
+    svg("title", {}, describe(entry)), svg("rect", { ...box, rx: 2, fill: fill(entry), stroke: entry.relocated ? fill(entry) : "none" }));
+  node.classList.toggle("relocated", entry.relocated);
+  if (isRetained(entry) && topic && isReadable(topic)) node.setAttribute("href", address("trace", { topic, partition, offset: entry.end_offset - 1 }));
   return node;
 }
 
@@ -87,12 +92,12 @@ function drawQueue(blocks, { x, y, width }) {
 }
 
 /**
- * Draws the most recently written queues of a row.
+ * Draws the most recently written queues of a row's live entries.
  * @param {Block[]} row
  * @param {number} y
  */
 function drawQueues(row, y) {
-  const names = [...new Set(row.map((block) => owner(block.entry)).reverse())].filter(Boolean);
+  const names = [...new Set(row.map((block) => owner(block.entry)).reverse())];
   const shown = names.slice(0, QUEUES_MAX).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const step = (WIDTH - LEFT + 7) / shown.length;
   return [
@@ -127,7 +132,7 @@ export function logMap(entries, selected) {
     map.append(svg("text", { x: 0, y: y + 15 }, count(row[0].entry.position)));
     map.append(...row.map(({ entry, x, width }) => rectangle(entry, { x, y, width, height: ROW_HEIGHT - 4 })));
   });
-  map.append(...drawQueues(rows[rowCount - 1], queuesTop));
+  map.append(...drawQueues(rows[rowCount - 1].filter((block) => block.entry.live), queuesTop));
   for (const node of map.querySelectorAll(`[data-position="${selected}"]`)) node.classList.add("selected");
   map.addEventListener("pointerover", (event) => highlight(map, event.target));
   map.addEventListener("pointerleave", () => highlight(map, null));

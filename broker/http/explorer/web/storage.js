@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { address, badge, bar, button, card, code, empty, html, isReadable, link, pager, stateBadge, stats, swatch, table, topicLink } from "./components.js";
 import { colour, count, offsets, size } from "./format.js";
-import { MAP_ENTRIES, logMap } from "./log_map.js";
+import { MAP_ENTRIES, isRetained, logMap } from "./log_map.js";
 
 /** @import { Broker, Partition, Query } from "./api.js" */
 
@@ -12,11 +12,12 @@ const LEGEND_TOPICS_MAX = 10;
 /** @param {Query} query */
 async function mapCard(query) {
   const { items, next } = await get("commitlog/entries", { directory: query.directory, before: query.before, limit: MAP_ENTRIES });
-  const topics = [...new Set(items.flatMap((entry) => (entry.live && entry.topic ? [entry.topic] : [])))].sort();
+  const topics = [...new Set(items.flatMap((entry) => (isRetained(entry) && entry.topic ? [entry.topic] : [])))].sort();
   const legend = html("div", { class: "legend" },
     ...topics.slice(0, LEGEND_TOPICS_MAX).map((topic) => (isReadable(topic) ? topicLink(topic) : html("span", {}, swatch(colour(topic)), topic))),
     topics.length > LEGEND_TOPICS_MAX && html("span", {}, `${topics.length - LEGEND_TOPICS_MAX} more topics`),
-    html("span", { class: "muted" }, swatch("var(--line)"), "control, deleted or relocated"));
+    html("span", { class: "muted" }, swatch("var(--line)"), "control or deleted"),
+    items.some((entry) => entry.relocated) && html("span", { class: "muted" }, "filled: in the log; outlined: moved to a segment"));
   return card("CommitLog", "All partitions share one log. Each block is a batch, coloured by topic and shaded by partition. Select one to follow it to its record.",
     items.length > 0 ? html("div", { class: "scroll" }, logMap(items, Number(query.selected))) : empty("No entry starts in this part of the log."),
     html("div", { class: "row" }, legend,
@@ -65,7 +66,7 @@ async function segmentsCard(query, sharedLog) {
   if (sharedLog && page.total === 0) return null;
   const scale = Math.max(...page.items.map((item) => item.segments.reduce((sum, segment) => sum + segment.size_bytes, 0)));
   const hint = sharedLog
-    ? "Long-lived and compacted records move out of the CommitLog into segments of their own partition."
+    ? "Scattered, long-lived and compacted records move out of the CommitLog into segments of their own partition."
     : "Each partition has its own log. Each block is a segment file; the cleaner wrote the striped ones.";
   return card(sharedLog ? "Relocated segments" : "Segments", hint,
     table(page.items, [
