@@ -8,7 +8,7 @@ from harness.cluster import Cluster
 from harness.http_pages import Page
 from harness.records_on_the_wire import record_batch
 
-SETTINGS = {"commitlog.tail.bytes": 1 << 20, "flush.mode": "async", "socket.send.buffer.bytes": 65536}
+SETTINGS = {"commitlog.tail.bytes": 1 << 20, "commitlog.relocate": "space", "flush.mode": "async", "socket.send.buffer.bytes": 65536}
 LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "partition"}}
 SMALL, LARGE = record_batch(value=b"s" * 1000), record_batch(value=b"l" * 200_000)
 

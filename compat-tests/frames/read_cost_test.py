@@ -20,6 +20,7 @@ BATCH = record_batch(value=b"x" * 954)  # 1 KiB
 LONG_MS = 600_000  # a fetch that waits this long fails the test by timeout
 CORRUPT_MESSAGE = 2
 LARGE_RESPONSES = {"fetch.memory.bytes": 128 * MIB}
+SHARED_LOG = {"commitlog.relocate": "space"}
 COPYING = {"fetch.zero.copy.enable": "false"}  # rchar does not count mapped reads
 
 
@@ -97,7 +98,7 @@ class ReadCost(unittest.TestCase):
         rounds = max(2, int(total_bytes) // len(BATCH) // partitions)
         idempotent = record_batch(value=b"x" * 954, producer=7, sequence=0)
         with tempfile.TemporaryDirectory(prefix="braid-") as directory:
-            settings = {"log.dirs": directory, "flush.mode": "async", **LARGE_RESPONSES, **COPYING}
+            settings = {"log.dirs": directory, "flush.mode": "async", **LARGE_RESPONSES, **COPYING, **SHARED_LOG}
             with Broker(settings) as broker, Client(broker.port) as client:
                 create_topic(broker.port, "t", partitions)
                 interleave(broker, partitions, rounds)
@@ -123,7 +124,7 @@ class ReadCost(unittest.TestCase):
             self.assertLess(calls, sent_bytes // 65536 + len(partitions), "neighbouring entries are read together")
 
     def test_async_writes_are_read_back_from_the_page_cache(self):
-        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async", **LARGE_RESPONSES}) as broker, Client(broker.port) as client:
+        with Broker({"commitlog.tail.bytes": MIB, "flush.mode": "async", **LARGE_RESPONSES, **SHARED_LOG}) as broker, Client(broker.port) as client:
             create_topic(broker.port, "t", 40)
             interleave(broker, 40, 1024)
             before = io_counter(broker, "read_bytes")

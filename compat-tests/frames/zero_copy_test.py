@@ -39,7 +39,8 @@ KIB, MIB = 1 << 10, 1 << 20
 OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE = 1, 2
 SMALL, MEDIUM, LARGE = (record_batch(value=b"t" * size) for size in (1000, 16_000, 300_000))
 FILLER = record_batch(value=b"f" * 250_000)
-SETTINGS = {**ON, "flush.mode": "async", "commitlog.tail.bytes": MIB, "commitlog.file.bytes": 8 * MIB, "log.segment.bytes": 8 * MIB}
+SETTINGS = {**ON, "flush.mode": "async", "commitlog.tail.bytes": MIB, "commitlog.file.bytes": 8 * MIB, "log.segment.bytes": 8 * MIB,
+            "commitlog.relocate": "space"}
 CLEANING = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 50, "log.cleaner.backoff.ms": 50, "log.retention.ms": -1}
 SMALL_SOCKETS = {"socket.send.buffer.bytes": 32 * KIB}
 

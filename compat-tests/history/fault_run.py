@@ -13,16 +13,29 @@ from frames_calls import Connection
 from harness.cluster import Cluster
 from harness.cluster_faults import FAULTS, Fault, repair
 from harness.group_calls import Refused
+from harness.http_pages import Page
 from harness.schema_client import Fields, call
 from harness.server_process import wait_until
 from recorder import Parties, Recorder
+from scattered_load import SCATTERED, SMALL_TAIL, ScatteredLoad
 
 MODES = ["sync", "async", "majority"]  # and the names of the topics
 PARTITIONS = 3  # each broker is the preferred leader of one
 WRITER, READER = "confluent-writer-slow", "confluent-reader-slow"
 SETTINGS = {"min.insync.replicas": 2, "offsets.topic.num.partitions": 3, "commitlog.file.bytes": 1 << 22, "replica.lag.time.max.ms": 1500,
-            "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 2000, "leader.imbalance.check.interval.seconds": 2}
+            "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 2000, "leader.imbalance.check.interval.seconds": 2, **SMALL_TAIL}
 FAULT_SECONDS_MAX = 2.5  # of a fault that is not held until writes resume
+
+
+def read_log(port: int, key: Partition, start: int) -> Fields | None:
+    """A replica's records from `start` on, or None if it does not serve them all now. A response ends where a relocated segment does."""
+    records: list[object] = []
+    while log := fetch(port, {key: start}).get(key):
+        if not log["records"]:
+            return log | {"records": records} if start >= log["high_watermark"] else None
+        records += log["records"]
+        start = log["records"][-1][0] + 1
+    return None
 
 
 class FaultRun:
@@ -35,6 +48,7 @@ class FaultRun:
         self.seen = Observations()
         self.stopped = threading.Event()
         self.described: dict[Partition, Fields] = {}  # as of the last look at the ISRs
+        self.scattered = ScatteredLoad([broker.port for broker in cluster.brokers.values()])
 
     def run(self, faults: Sequence[Fault]) -> None:
         with contextlib.ExitStack() as stack:
@@ -47,6 +61,8 @@ class FaultRun:
             self._inject_under_load(faults, writers)
             for writer in writers:
                 writer.stop()
+            self._await_relocation()
+            self.scattered.check()
             for mode in MODES:
                 for index in range(PARTITIONS):
                     self._read_replicas(mode, index)
@@ -59,6 +75,12 @@ class FaultRun:
         created = call(self.port, "create_topics", 5, {"topics": topics})["topics"]
         assert not any(topic["error_code"] for topic in created), created
         wait_until(self._is_replicated, "the topics")
+
+    def _await_relocation(self) -> None:
+        for broker in self.cluster.brokers.values():
+            if broker.settings.get("storage.layout") != "partition":
+                for mode in MODES:
+                    self.scattered.await_relocation(mode, lambda of=broker: Page(of.http_get("/metrics")))
 
     def _inject_under_load(self, faults: Sequence[Fault], writers: list[Parties]) -> None:
         probes = [BrokerProbe(broker.id, broker.port, self.recorders, self.seen) for broker in self.cluster.brokers.values()]
@@ -86,6 +108,7 @@ class FaultRun:
         self._at_coordinator(mode, lambda connection: connection.commit(mode, mode, {0: number}))
         self.recorders[mode].say(f="commit", type="ok", v=[number])
 
+        self.scattered.write_half_a_tail()
         is_first_round = number < len(FAULTS)
         self._inject(fault, f"{number + 1}/{count}", hit_every_mode=is_first_round)
         if fault.stays_writable and (is_first_round or self.chance.random() < 0.5):
@@ -121,7 +144,7 @@ class FaultRun:
 
     def _is_replicated(self) -> bool:
         time.sleep(0.05)  # polling any faster only takes CPU from the brokers
-        views = (describe(broker.port, [*MODES, "__consumer_offsets"]) for broker in self.cluster.brokers.values())
+        views = (describe(broker.port, [*MODES, SCATTERED, "__consumer_offsets"]) for broker in self.cluster.brokers.values())
         self.described = next(views)
         complete = all(len(each["isr_nodes"]) == 3 and each["leader_id"] > 0 for each in self.described.values())
         return complete and len(self.described) >= len(MODES) * PARTITIONS and all(view == self.described for view in views)
@@ -157,7 +180,7 @@ class FaultRun:
         logs = {}
 
         def have_settled() -> bool:
-            logs.update({node_id: fetch(broker.port, {key: start}).get(key) for node_id, broker in self.cluster.brokers.items()})
+            logs.update({node_id: read_log(broker.port, key, start) for node_id, broker in self.cluster.brokers.items()})
             end = recorder.reached[READER, index]
             return end > acknowledged and all(log and (log["log_start_offset"], log["high_watermark"]) == (start, end) for log in logs.values())
 

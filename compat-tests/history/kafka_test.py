@@ -23,6 +23,8 @@ except fetched.NotRun as missing:
 
 
 class KilledKafka(KilledBroker):
+    relocates = False
+
     def _start(self):
         self.broker = NodeProcess(Kafka, self.broker.node if self.broker else self._new_node())
         self.broker.start()

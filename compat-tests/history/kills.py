@@ -7,11 +7,13 @@ import time
 
 from frames_calls import Connection
 from frames_parties import GROUP
-from harness.broker import Broker, eventually
+from harness.broker import LAYOUT, Broker, eventually
 from harness.group_calls import Refused
+from harness.http_pages import ON, scrape
 from harness.records_on_the_wire import create_topic
 from history import TIMESTAMP
 from recorder import Parties, Recorder
+from scattered_load import SMALL_TAIL, ScatteredLoad
 
 TOPIC, PARTITIONS = "history", 2
 WRITERS = ("confluent-writer-0", "confluent-writer-1", "confluent-writer-2", "frames-writer-0", "frames-writer-1")
@@ -25,6 +27,8 @@ LOOKED_UP = 20  # times in each partition
 
 class KilledBroker:
     """One run. What it leaves in `directory`: the broker's data and log, the history, and what the clients complained of."""
+
+    relocates = LAYOUT != "partition"
 
     def __init__(self, directory, mode, seed):
         self.directory, self.mode, self.seed = pathlib.Path(directory), mode, seed
@@ -40,6 +44,7 @@ class KilledBroker:
             self._start()
             create_topic(self.broker.port, TOPIC, PARTITIONS)
             eventually(self._has_coordinator, "the group's coordinator")
+            scattered = ScatteredLoad([self.broker.port]) if self.relocates else None
 
             def parties(*names):
                 return stack.enter_context(Parties(self.recorder, complaints, self.broker.port, TOPIC, PARTITIONS, self.seed, names))
@@ -51,12 +56,17 @@ class KilledBroker:
                     self._write_some(writers)
                     self._until_all_is_read(READERS)
                     self._trim(self.chance.randrange(PARTITIONS))
+                if scattered:
+                    scattered.write_half_a_tail()
                 self._write_some(writers)
                 self._kill_and_start()
             self._write_some(writers)
             writers.stop()
             self._until_all_is_read(READERS)
             readers.stop()
+            if scattered:
+                scattered.await_relocation(TOPIC, lambda: scrape(self.broker))
+                scattered.check()
             self._look_up()
             fresh = parties(*FRESH)
             self._until_all_is_read(FRESH)
@@ -66,7 +76,7 @@ class KilledBroker:
     def _start(self):
         port = self.broker.port if self.broker else 0
         self.broker = Broker({"log.dirs": self.directory / "data", "listeners": f"PLAINTEXT://127.0.0.1:{port}", "flush.mode": self.mode,
-                              "commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 1})
+                              "commitlog.file.bytes": 1 << 20, "offsets.topic.num.partitions": 1, **SMALL_TAIL, **ON})
 
     def _kill(self):
         if self.broker:

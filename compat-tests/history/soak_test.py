@@ -1,5 +1,5 @@
 """Every feature at once, on three brokers with failing disks: both layouts, all replication modes, TLS, SASL and ACLs between brokers, transactions,
-group offsets, a streams group, a share group with back-off, a schedule topic, compaction, relocation, retention, tags, views, the key index,
+group offsets, a streams group, a share group with back-off, a schedule topic, compaction, all kinds of relocation, retention, tags, views, the key index,
 both ConsumeQueue formats, two data directories on each broker with moves between them, tiered storage, delegation tokens, client metrics,
 and mirroring from a source that is killed too.
 
@@ -35,12 +35,14 @@ from harness.cluster_admin import Admin
 from harness.cluster_faults import FAULTS, repair
 from harness.config_calls import TOPIC
 from harness.faults import Faults
+from harness.http_pages import Page
 from harness.records_on_the_wire import record_batch
 from harness.secure_broker import AUTHORIZER, SASL, TLS
 from harness.streams_member import keep_rebalancing
-from harness.tiered_topics import tiering_settings
+from harness.tiered_topics import TIERED, await_remote_only, tiering_settings
 from harness.transaction_calls import Session
 from mirrored_source import MirroredSource
+from scattered_load import SCATTERED, SMALL_TAIL, ScatteredLoad
 from schedule_workload import ScheduleWorkload
 from share_workload import BROKER_SETTINGS as SHARE_SETTINGS
 from share_workload import ShareWorkload
@@ -50,16 +52,18 @@ from transaction_workload import Workload
 
 SECONDS = int(os.environ.get("BRAID_SOAK_SECONDS") or (1800 if os.environ.get("BRAID_FULL") else 45))
 SEED = int(os.environ.get("BRAID_SEED") or random.SystemRandom().randrange(1 << 32))
-SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | TOKEN_SETTINGS | {
+SETTINGS = TLS | SASL | AUTHORIZER | SHARE_SETTINGS | TOKEN_SETTINGS | SMALL_TAIL | {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL,LOGIN:SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
     "super.users": "User:ANONYMOUS;User:alice",
     "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 50,
-    "commitlog.file.bytes": 1 << 20, "commitlog.relocate.after.ms": 2000,
+    "commitlog.file.bytes": 1 << 20,
     "log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200,
     "disk.stall.timeout.ms": 3000,
     "group.streams.session.timeout.ms": 600_000, "group.streams.num.standby.replicas": 1,
     "replica.lag.time.max.ms": 2000, "replica.socket.timeout.ms": 3000, "broker.session.timeout.ms": 3000, "leader.imbalance.check.interval.seconds": 2}
-LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact"}, 3: {"storage.layout": "partition"}}
+BY_AGE = {"commitlog.relocate.after.ms": 2000}
+LAYOUTS = {1: {"storage.layout": "commitlog"}, 2: {"storage.layout": "commitlog", "consumequeue.format": "compact", **BY_AGE},
+           3: {"storage.layout": "partition", **BY_AGE}}
 EXPIRING = "expiring"
 FAULT_SECONDS = (1, 6)
 SHARE_PRODUCE_SECONDS = 0.1  # between two batches; the history of every record stays in memory
@@ -187,6 +191,7 @@ class Soak(unittest.TestCase):
             victim = self.chance.choice(list(self.cluster.brokers.values()))
             print(f"{number + 1}: {name} (broker {victim.id}), {end - time.monotonic():.0f} s left", flush=True)
             self.set_queue_format("compact" if number % 4 == 2 else "rocketmq")
+            self.scattered.write_half_a_tail()
             inject(victim)
             if number % 3 == 1:
                 self.source.kill_and_restart()
@@ -197,9 +202,21 @@ class Soak(unittest.TestCase):
             self.source.check_replicas(self.ports)
             self.services.check_brokers()
 
+    def check_scattered_uploads(self):
+        """These records were uploaded while they were relocated."""
+        self.scattered.await_relocation(SCATTERED, lambda: Page(self.cluster.brokers[1].http_get("/metrics")))
+        self.scattered.check()
+        admin = Admin(self.ports[0])
+        self.assertEqual(admin.configure(TOPIC, SCATTERED, {"local.retention.bytes": 0}), 0)
+        for port in self.ports:
+            await_remote_only(port, SCATTERED)
+        self.scattered.check()
+        self.assertEqual(admin.delete(SCATTERED), 0)
+
     def soak(self):
         table, moves = CompactedTable(self.ports, SEED), DirectoryMoves(self.cluster.brokers.values(), SEED, self.stopped)
         tiered = TieredLog(self.ports, SEED, self.bucket)
+        self.scattered = ScatteredLoad(self.ports, TIERED | {"local.retention.bytes": 200_000})
         self.services.subscribe()
         with Workload(self.ports, SEED) as workload, contextlib.closing(ShareWorkload(self.ports, SEED, SHARE_PRODUCE_SECONDS, BACKOFF_MS)) as share_group, \
                 contextlib.closing(ScheduleWorkload(self.ports, SEED, SCHEDULE_PRODUCE_SECONDS)) as schedule, concurrent.futures.ThreadPoolExecutor(7) as pool:
@@ -222,6 +239,7 @@ class Soak(unittest.TestCase):
         self.assertEqual(findings(workload.history)[:20], [])
         table.check_replicas()
         tiered.check_replicas()
+        self.check_scattered_uploads()
         tiered.delete_topics()
         self.source.promote(self.ports)
         eventually(lambda: table.stored_records() < table.committed_records, "every replica to be compacted")

@@ -4,3 +4,5 @@ foreach(layout commitlog partition)
   braid_python_test(retention.space_on_${layout} space_test.py TIMEOUT 900 ENV BRAID_LAYOUT=${layout})
   braid_python_test(retention.streams_restore_on_${layout} streams_restore_test.py TIMEOUT 900 FULL ENV BRAID_LAYOUT=${layout})
 endforeach()
+braid_python_test(retention.automatic_relocation automatic_relocation_test.py)
+braid_python_test(retention.nearly_full_upgrade nearly_full_upgrade_test.py TIMEOUT 7200 FULL)  # may build the earlier release

@@ -117,6 +117,7 @@ FULL = {
     "packages": script("this build's .deb and tarball on a clean root", "installation/fresh_root_test.py", "packages"),
     "container image of this build": script("the Dockerfiles with this build's program", "installation/container_image_test.py", str(RELEASE / "braid")),
     "rolling upgrade": script("rolling upgrade from 8810ecb7, under load", "history/rolling_upgrade_test.py", "UpgradeFromTheLatestRelease"),
+    "upgrade on a full disk": registered_tests("a directory of 8810ecb7 that is 85 % full", "retention.nearly_full_upgrade"),
     "rolling upgrade from level 1": script("rolling upgrade from 8c9d365, and features in a mixed cluster", "history/rolling_upgrade_test.py",
                                            "-k", "RollingUpgrade", "-k", "InAMixedCluster", "-k", "TieredDirectories"),
     "security": registered_tests("TLS and SASL with every client, and on Apache Kafka", "security."),

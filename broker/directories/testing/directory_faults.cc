@@ -22,7 +22,10 @@ storage::DirectoryRecord record_on(const FaultyDisk& disk) {
 }  // namespace
 
 SimulatedSite::SimulatedSite(std::uint64_t seed, std::string storage_layout)
-    : layout(std::move(storage_layout)), random(seed), volumes(paths, random.next()) {}
+    : layout(std::move(storage_layout)),
+      relocates_scattered(layout == "commitlog" && seed % 4 != 3),
+      random(seed),
+      volumes(paths, random.next()) {}
 
 void SimulatedSite::start_broker(const std::string& lost) {
   // Small files and short intervals let a few seconds of load reach file reuse, relocation and timeouts.
@@ -41,6 +44,7 @@ void SimulatedSite::start_broker(const std::string& lost) {
                                  {"replica.alter.log.dirs.io.max.bytes.per.second", "600000"},
                                  {"transaction.state.log.num.partitions", "2"},
                                  {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"}};
+  if (layout == "commitlog" && !relocates_scattered) settings.emplace_back("commitlog.relocate", "space");
   if (!lost.empty()) settings.emplace_back("log.dirs.lost", lost);
   broker.start(settings);
 }

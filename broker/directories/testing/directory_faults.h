@@ -30,6 +30,7 @@ struct SimulatedSite {
 
   const std::vector<std::string> paths = {"/a", "/b", "/c"};  // the first holds the metadata
   const std::string layout;
+  const bool relocates_scattered;  // otherwise commitlog.relocate is space
   storage::SplitMix random;
   FaultyVolumes volumes;
   SimulatedBroker broker{volumes};

@@ -9,9 +9,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <map>
 #include <set>
 #include <sstream>
 #include <thread>
+#include <tuple>
 
 #include "broker/directories/testing/deterministic_threads.h"
 #include "broker/directories/testing/directory_faults.h"
@@ -24,6 +26,7 @@
 #include "protocol/records/record_batch.h"
 #include "storage/env/descriptor.h"
 #include "storage/limits.h"
+#include "storage/relocation/relocating_store.h"
 
 namespace braid::broker {
 namespace {
@@ -70,6 +73,7 @@ class DirectorySimulation {
   DirectorySimulation(std::uint64_t seed, const std::string& layout) : site_(seed, layout) {}
 
   void run() {
+    if (site_.relocates_scattered) count_event("runs with automatic relocation");
     site_.start_broker();
     site_.admin.add_topic(2);
     site_.admin.add_topic(2);
@@ -97,12 +101,37 @@ class DirectorySimulation {
       clients.emplace_back([own = std::move(producer)]() mutable { own.run(); });
     }
     clients.emplace_back([this] { administer(); });
-    pass_time(1500ms);
+    watch_relocation(1500ms);
     for (const NamedPartition& partition : std::set(site_.admin.partitions())) site_.consumer.stall(partition);
     faults_.inject_one();
-    pass_time(1200ms);
+    watch_relocation(1200ms);
     is_loaded_ = false;
     for (std::thread& client : clients) client.join();
+  }
+
+  /// Lets time pass, and counts the moves out of the active log file. Relocation for space empties only sealed files.
+  void watch_relocation(std::chrono::milliseconds duration) {
+    constexpr std::chrono::milliseconds kSampleInterval{50};
+    // By store, partition and file: an offset from which on the partition's records are in that file.
+    std::map<std::tuple<std::size_t, std::uint32_t, std::int64_t>, storage::Offset> marks;
+    for (; duration > 0ms; duration -= kSampleInterval) {
+      pass_time(kSampleInterval);
+      if (site_.layout != "commitlog") continue;
+      for (const Partition* const partition : site_.broker.node()->registry.partitions()) {
+        HostedStore& store = partition->store();
+        if (store.failed()) continue;
+        const storage::PartitionId stored = partition->place().stored;
+        const std::int64_t file = store.appended_end().value / store.log().file_bytes();
+        storage::Offset& mark =
+            marks.try_emplace(std::make_tuple(store.index(), stored.value, file), partition->view().end).first->second;
+        const auto* const tracked = store.parts().relocation->table().find(stored);
+        if (tracked == nullptr || tracked->segment_bytes == 0 || tracked->entry->boundary <= mark) continue;
+        mark = tracked->entry->boundary;
+        count_event("automatic relocations", partition->topic().name);
+        if (!site_.relocates_scattered)
+          report_violation("commitlog.relocate=space leaves the active file alone", partition->topic().name);
+      }
+    }
   }
 
   void administer() {

@@ -37,6 +37,7 @@ TEST_P(DirectorySimulation, KeepsItsInvariantsUnderFaults) {
   for (const auto& [what, count] : counts) storage::print_count(count, what.c_str());
   EXPECT_GT(counts["batches audited"], runs * 100);
   EXPECT_GT(counts["moves"], runs);
+  EXPECT_GE(counts["automatic relocations"], counts["runs with automatic relocation"]);
 }
 
 TEST(DirectorySimulationSeed, DeterminesTheWholeRun) {

@@ -92,8 +92,10 @@ bool SimulatedProducer::write(const NamedPartition& partition) {
   pass_time(std::chrono::milliseconds(random_.below(160)));
   const std::uint64_t serial = with_.history.next_serial();
   std::vector<std::string> values(1 + random_.below(3), "v");
+  // The batches of partition 0 tend to stay in the CommitLog, and the others are small enough to be relocated.
+  const std::uint64_t bytes_max = partition.index == 0 ? 24'000 : 4000;
   values.front() =
-      batch_label(partition, serial) + std::string(random_.below(random_.chance(1, 2) ? 200 : 24'000), '.');
+      batch_label(partition, serial) + std::string(random_.below(random_.chance(1, 2) ? 200 : bytes_max), '.');
   const protocol::Bytes batch = batch_of_values(values, {.producer_id = id_.value,
                                                          .producer_epoch = epoch_,
                                                          .base_sequence = sequences_[partition],
