@@ -54,6 +54,20 @@ class DiskQueueTest : public testing::Test {
   DiskQueue queue_{lane_, [] { return std::size_t{2}; }, [this] { gave_up_ = true; }};
 };
 
+TEST_F(DiskQueueTest, BackgroundWorkLeavesThreadsForConsumers) {
+  const auto submit_background = [this](const std::string& name, Job work) {
+    const auto done = [this, name](const error_code& error) { outcomes_[name] = error; };
+    queue_.submit(Kind::kOwning, std::move(work), done, storage::IoClass::kBackground);
+  };
+  submit_background("slow", [this] { released_.wait(); });
+  submit_background("next", [] {});
+  submit("consumer", Kind::kOwning, [] {});
+  await_outcomes(1);
+  EXPECT_EQ(outcomes_, (Outcomes{{"consumer", {}}}));
+  release();
+  await_outcomes(3);
+}
+
 TEST_F(DiskQueueTest, AFailureReleasesEveryCallerWhoseDataIsNotInUse) {
   const error_code failed = StorageErrc::failed;
   bool ran = false;

@@ -124,7 +124,7 @@ FULL = {
     "etcd snapshots": script("snapshots and compaction in a real etcd", "cluster/etcd_test.py", "-k", "snapshot"),
     "deployment": script("Compose file, Kubernetes manifest, alerts and dashboard", "installation/deployment_test.py"),
     "power cuts": random_test("power loss and I/O errors at every call", "storage/store_test", "*StoreCrash*:*StoreFault*"),
-    "cleaner power loss": random_test("power loss during relocation and compaction", "storage/cleaner_test", "*CleanerFaults*"),
+    "cleaner power loss": random_test("power loss during relocation and compaction", "storage/cleaner_test", "*CleanerFaults*:AutomaticRelocation.*:RelocationSimulation.*"),
     "random stores": random_test("random operations on stores", "storage/store_test", "*InRandomOperations*"),
     "random queues": random_test("random operations on queues", "storage/commitlog_test", "ConsumeQueueModel*"),
     "damage to stores": random_test("random corruption of stores", "storage/store_test", "StoreDamage*:StoreDerived*"),

@@ -218,8 +218,8 @@ Result<void> Cleaner::free_shared_files(const Survey& survey) {
     catalog_is_bloated = store.catalog().is_bloated();
   };
   TRY_DO(host_.on_lane(request));
-  io_class_ = is_nearly_full ? IoClass::kHigh : IoClass::kBackground;
   TRY_DO(schedule_relocation(survey, plan, pressure));
+  io_class_ = is_nearly_full && !has_optional_moves_ ? IoClass::kHigh : IoClass::kBackground;
   if (plan.rolls) follows_up_ = true;
   return plan.rewrites_internal_topics || catalog_is_bloated ? rewrite_catalog(access_) : protocol::ok();
 }
@@ -229,7 +229,7 @@ Result<void> Cleaner::schedule_relocation(const Survey& survey, RelocationPlan p
   const ScatterPlanner::Round round{survey, shared_files_, pressure, appended_, now_ms()};
   for (const PartitionId partition : relocation_.take_failed()) scatter_->note_failure(partition, round.now_ms);
   backlog_bytes_ = scatter_->backlog_bytes(round);
-  const bool gives_way = has_optional_moves_ && (pressure.eager || pressure.full);
+  const bool gives_way = has_optional_moves_ && ScatterPlanner::must_give_way(plan, pressure, 0);
   if (relocation_.has_planned_work() && !gives_way) return protocol::ok();
   const bool is_extended = scatter_->extend(plan, round);
   if (plan.needs_reserve) TRY_DO(access_.store().layout().release_reserve());

@@ -21,6 +21,8 @@ constexpr std::int64_t kCopyBytesPerCatalogByte = 32;
 constexpr std::int64_t kSmallBytesPerSurveyedPartition = std::int64_t{4} << 10;
 constexpr std::int64_t kExpiresSoonMs = std::int64_t{10} * 60 * 1000;
 constexpr std::int64_t kFailurePauseMs = 60'000;
+/// A large disk has room for optional copies even at the usage that makes the cleaner eager.
+constexpr std::int64_t kSpaceFloorBytesMax = std::int64_t{16} << 30;
 /// A file is emptied once duplicates take one byte in this many.
 constexpr std::int64_t kFileBytesPerDuplicateByte = 4;
 
@@ -95,6 +97,12 @@ bool ScatterPlanner::is_due(AppendedBytes appended) const {
          appended.small - planned_at_.small > small_bytes_min;
 }
 
+bool ScatterPlanner::must_give_way(const RelocationPlan& plan, const DiskPressure& disk, std::int64_t needed_bytes) {
+  const std::int64_t floor_bytes =
+      std::min(disk.total_bytes / 100 * std::int64_t{100 - kEagerDiskPercent}, kSpaceFloorBytesMax);
+  return disk.full || (disk.eager && !plan.boundaries.empty()) || disk.available_bytes - needed_bytes < floor_bytes;
+}
+
 bool ScatterPlanner::extend(RelocationPlan& plan, const Round& round) {
   const bool was_due = is_due(round.appended);
   if (was_due) planned_at_ = round.appended;
@@ -116,11 +124,9 @@ bool ScatterPlanner::extend(RelocationPlan& plan, const Round& round) {
   if (wanted.empty()) return false;
 
   for (const auto& [index, boundary] : plan.boundaries) wanted[index] = std::max(wanted[index], boundary);
-  const DiskPressure& disk = round.pressure;
-  const std::int64_t floor_bytes = disk.total_bytes / 100 * std::int64_t{100 - kEagerDiskPercent};
   const std::int64_t needed_bytes =
       unmoved_bytes(round.survey, wanted) + std::ssize(wanted) * kRelocationBytesPerPartition;
-  if (disk.full || disk.available_bytes - needed_bytes < floor_bytes) return false;
+  if (must_give_way(plan, round.pressure, needed_bytes)) return false;
   plan.boundaries = std::move(wanted);
   return true;
 }

@@ -27,6 +27,8 @@ class ScatterPlanner {
 
   /// Whether enough has been appended since the last plan for another one.
   bool is_due(AppendedBytes appended) const;
+  /// Whether the disk lacks the space for optional copies of this size, or urgently needs the plan's own moves.
+  static bool must_give_way(const RelocationPlan& plan, const DiskPressure& disk, std::int64_t needed_bytes);
   /// Adds its moves to those that free space. Returns false if it has none.
   bool extend(RelocationPlan& plan, const Round& round);
   /// The scattered bytes that are worth moving, whether or not the disk has space for that.

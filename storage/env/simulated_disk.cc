@@ -10,8 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include <array>
+#include "storage/env/io_scheduler.h"
+#include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/passing_file_system.h"
+#include "storage/env/posix_paced_reads.h"
 
 namespace braid::storage {
 namespace {
@@ -64,6 +68,14 @@ class DiskQueue {
     const std::lock_guard lock(mutex_);
     const auto file = unsynced_.extract(std::string(path));
     return enqueue_sync(file ? file.mapped() : Unsynced{});
+  }
+
+  protocol::Instant submit_write_back(const std::string& path, std::uint64_t bytes) {
+    const std::lock_guard lock(mutex_);
+    std::uint64_t& buffered_bytes = unsynced_[path].buffered_bytes;
+    bytes = std::min(bytes, buffered_bytes);
+    buffered_bytes -= bytes;
+    return enqueue(now(), bytes, 1, 0);
   }
 
   protocol::Instant submit_sync_of_all() {
@@ -129,14 +141,20 @@ class DiskQueue {
 
 class SimulatedFile final : public PassingFile {
  public:
-  SimulatedFile(std::unique_ptr<File> file, std::string_view path, std::shared_ptr<DiskQueue> queue)
-      : PassingFile(std::move(file)), path_(path), queue_(std::move(queue)) {}
+  /// `real` refers to `file`.
+  SimulatedFile(const File& real, std::unique_ptr<File> file, std::string_view path, std::shared_ptr<DiskQueue> queue)
+      : PassingFile(std::move(file)), real_(real), path_(path), queue_(std::move(queue)) {}
 
   Result<void> sync() override {
     return queue_->finish_at(queue_->submit_sync(path_), [this] { return PassingFile::sync(); });
   }
+  Result<void> write_back(FileRange range) override {
+    return queue_->finish_at(queue_->submit_write_back(path_, range.bytes),
+                             [&] { return PassingFile::write_back(range); });
+  }
   void read_ahead(std::uint64_t at, std::uint64_t bytes) override { queue_->wait_until(fetch({at, bytes})); }
   void prefetch(std::span<const FileRange> ranges) override {
+    if (IoScope::is_paced()) return fetch_paced(ranges);
     protocol::Instant end;
     for (const FileRange& range : ranges) end = std::max(end, fetch(range));
     queue_->wait_until(end);
@@ -155,7 +173,17 @@ class SimulatedFile final : public PassingFile {
     return queue_->submit_read(path_, range, thread_disk_read_bytes() - before, began);
   }
 
+  /// The permit must last until the simulated read is complete, and not only the real one.
+  void fetch_paced(std::span<const FileRange> ranges) {
+    for (const FileRange& operation : plan_read_operations(find_uncached(real_, ranges))) {
+      const IoPermit permit(static_cast<std::int64_t>(operation.bytes));
+      const IoScope permitted(IoClass::kUnpaced);
+      queue_->wait_until(fetch(operation));
+    }
+  }
+
   Result<std::size_t> read_some(std::uint64_t at, MutableBytes into) override {
+    if (!direct() && IoScope::is_paced()) fetch_paced(std::array{FileRange{at, into.size()}});
     const protocol::Instant began = queue_->now();
     const std::uint64_t before = thread_disk_read_bytes();
     const Result<std::size_t> count = PassingFile::read_some(at, into);
@@ -171,6 +199,7 @@ class SimulatedFile final : public PassingFile {
     return PassingFile::write_some(at, pieces);
   }
 
+  const File& real_;
   const std::string path_;
   const std::shared_ptr<DiskQueue> queue_;  // files may outlive their file system
 };
@@ -182,7 +211,8 @@ class SimulatedFileSystem final : public PassingFileSystem {
 
   Result<std::unique_ptr<File>> open(std::string_view path, OpenOptions options) override {
     TRY(std::unique_ptr<File> file, files_->open(path, options));
-    return std::make_unique<SimulatedFile>(std::move(file), path, queue_);
+    const File& real = *file;
+    return std::make_unique<SimulatedFile>(real, std::move(file), path, queue_);
   }
   Result<void> rename(std::string_view from, std::string_view to) override {
     queue_->forget(from);

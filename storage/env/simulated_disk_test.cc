@@ -53,6 +53,13 @@ TEST_F(SimulatedDisk, AnFsyncPaysOnceForTheBytesOfItsFileEvenAfterReopening) {
   EXPECT_NEAR(waited_ms(file->sync()), 5, 0.01);
 }
 
+TEST_F(SimulatedDisk, AnFsyncDoesNotPayAgainForWhatWasWrittenBack) {
+  const std::unique_ptr<File> file = written("a", 40 * kModel.operation_bytes_max);
+  EXPECT_NEAR(waited_ms(file->write_back({0, 30 * kModel.operation_bytes_max})), 30, 0.01);
+  now_ += std::chrono::seconds(1);
+  EXPECT_NEAR(waited_ms(file->sync()), 10, 0.01);
+}
+
 TEST_F(SimulatedDisk, SyncAllPaysForEveryWrittenFileThatStillExists) {
   for (char name = 'a'; name < 'k'; ++name) written(std::string(1, name), 10);
   ASSERT_TRUE(files_->remove_file("a").has_value());

@@ -410,10 +410,10 @@ class Adviser {
     const auto loses = [&](std::string_view id) {
       return !won_by(kColumnNames[kPartitionColumn], findings(id)).empty();
     };
-    if (std::ranges::none_of(
-            std::array{"cold_topic_rate", "replay_rate", "cold_one_rate", "cold_all_rate", "like_read_rate"}, loses))
-      return;
-    advice_.settings.push_back({"commitlog.relocate.after.ms=3600000", "on topics that are replayed from the disk"});
+    // The small batches of the site are relocated by default.
+    if (std::ranges::none_of(std::array{"cold_one_rate", "cold_all_rate", "like_read_rate"}, loses)) return;
+    advice_.settings.push_back(
+        {"commitlog.relocate.after.ms=3600000", "on topics with large batches that are replayed from the disk"});
   }
 
   /// Only where the default format does not solve the problem by itself.

@@ -1,0 +1,104 @@
+#include "storage/env/io_scheduler.h"
+#include <gtest/gtest.h>
+#include <algorithm>
+#include <array>
+#include <thread>
+#include <vector>
+#include "storage/env/disk_activity.h"
+#include "storage/env/mapped_file.h"
+#include "storage/env/passing_file_system.h"
+#include "storage/env/posix_file_system.h"
+#include "storage/env/posix_paced_reads.h"
+#include "storage/env/sync_watch.h"
+#include "storage/testing/env/memory_file_system.h"
+#include "storage/testing/env/temporary_directory.h"
+
+namespace braid::storage::io_scheduler_test {
+namespace {
+
+using Kib = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
+
+Kib in_kib(const std::vector<FileRange>& ranges) {
+  Kib converted;
+  for (const FileRange& range : ranges) converted.emplace_back(range.at >> 10, range.bytes >> 10);
+  return converted;
+}
+
+class RecordingFile final : public PassingFile {
+ public:
+  using PassingFile::PassingFile;
+  Result<void> write_back(FileRange range) override {
+    written_back.push_back(range);
+    return outcome;
+  }
+
+  std::vector<FileRange> written_back;
+  Result<void> outcome = protocol::ok();
+};
+
+class PacedIo : public testing::Test, public protocol::Clock {
+ protected:
+  void SetUp() override { scheduler_.note_durable_write(now_); }
+  protocol::Instant now() const override { return now_; }
+  protocol::WallTime wall_now() const override { return {}; }
+
+  protocol::Instant now_;
+  IoScheduler scheduler_{*this};
+};
+
+TEST_F(PacedIo, WritesAreSentToTheDiskInPiecesOnlyBesideDurableWrites) {
+  MemoryFileSystem files;
+  RecordingFile file(files.open("a", {.mode = OpenMode::kCreate}).value());
+  const protocol::Bytes bytes(600 << 10);
+  EXPECT_TRUE(file.write(0, bytes).has_value()) << "without a scope";
+  const IoScope scope(&scheduler_, IoClass::kBackground);
+  EXPECT_TRUE(file.write(1024, bytes).has_value());
+  EXPECT_EQ(in_kib(file.written_back), (Kib{{1, 256}, {257, 256}, {513, 88}}));
+  file.outcome = file_error(EIO);
+  EXPECT_EQ(file.write(0, bytes).error(), file_error(EIO));
+  now_ += std::chrono::seconds(3);
+  EXPECT_TRUE(file.write(0, bytes).has_value());
+}
+
+TEST_F(PacedIo, ReadsSpanShortGapsAndAreSplitIntoPieces) {
+  const auto planned = [](const std::vector<FileRange>& ranges) { return in_kib(plan_read_operations(ranges)); };
+  EXPECT_EQ(planned({{100, 10}, {200, 4000}, {44 << 10, 1}, {88 << 10, 1}}), (Kib{{0, 48}, {88, 4}}));
+  EXPECT_EQ(planned({{4096, 600 << 10}, {8192, 10}}), (Kib{{4, 256}, {260, 256}, {516, 88}}));
+}
+
+TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
+  const TemporaryDirectory directory;
+  const auto files = *open_posix_file_system(directory.path());
+  const auto file = *files->open("a", {.mode = OpenMode::kCreate});
+  constexpr std::uint64_t kMib = 1 << 20;
+  ASSERT_TRUE(file->write(0, protocol::Bytes(4 * kMib, std::byte{7})).has_value());
+  const auto uncached = [&] { return in_kib(find_uncached(*file, std::array{FileRange{0, 4 * kMib}})); };
+  EXPECT_EQ(uncached(), Kib{});
+  if (!evict_pages(*file, 0) || uncached().empty()) GTEST_SKIP() << "the temporary directory is in memory";
+  const auto read_half = [&](std::uint64_t at) {
+    const IoScope scope(&scheduler_, IoClass::kForeground);
+    protocol::Bytes bytes(kMib / 2);
+    EXPECT_EQ(file->read(at, bytes).value(), bytes.size());
+    EXPECT_EQ(std::ranges::count(bytes, std::byte{7}), std::ssize(bytes));
+  };
+  {
+    const std::array readers{std::jthread(read_half, 0), std::jthread(read_half, kMib),
+                             std::jthread(read_half, 2 * kMib)};
+  }
+  EXPECT_EQ(uncached(), (Kib{{512, 512}, {1536, 512}, {2560, 1536}}));
+}
+
+TEST_F(PacedIo, AJobLearnsOfASyncFailureThatAnotherJobReceived) {
+  auto memory = std::make_unique<MemoryFileSystem>();
+  memory->plan({.operation = Operation::kSyncAll});
+  const auto files = track_disk_activity(std::move(memory), std::make_shared<DiskActivity>(*this));
+  SyncWatch earlier(*files);
+  EXPECT_TRUE(earlier.verify().has_value());
+  EXPECT_EQ(files->sync_all().error(), file_error(EIO));
+  EXPECT_EQ(earlier.sync_all().error(), file_error(EIO));
+  EXPECT_EQ(earlier.verify().error(), file_error(EIO));
+  EXPECT_TRUE(SyncWatch(*files).sync_all().has_value());
+}
+
+}  // namespace
+}  // namespace braid::storage::io_scheduler_test
