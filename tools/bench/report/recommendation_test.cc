@@ -71,7 +71,7 @@ TEST(Recommendation, NamesTheLayoutTheCrossoverTheLossesTheCostAndTheSettings) {
   EXPECT_EQ(recommend(results).statements.size(), 7U);
   EXPECT_EQ(settings_of(results), (std::vector<std::string>{"storage.layout=commitlog", "consumequeue.format=compact",
                                                             "commitlog.relocate.after.ms=3600000"}));
-  EXPECT_TRUE(comparison_text(results).ends_with("on topics that are replayed from the disk.\n"));
+  EXPECT_TRUE(comparison_text(results).ends_with("on topics with large batches that are replayed from the disk.\n"));
 }
 
 TEST(Recommendation, WeighsTheWholeSiteFirstAndNamesTheLargestLoss) {
