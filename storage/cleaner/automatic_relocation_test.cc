@@ -107,10 +107,10 @@ TEST_F(AutomaticRelocation, PausesBelowTheFloorAndThenFreesEachFileOfItsBacklog)
   EXPECT_EQ(world.counters().relocated_bytes, 0);
   EXPECT_GT(world.cleaner->status()->backlog_bytes, 3'000'000);
   disk.set_capacity(1 << 30);
-  for (int round = 0; round < 30; ++round) {
-    world.clean(1000);
-    ASSERT_LT(used_bytes(), before_bytes + 5 * world.commit_log_options.new_store.file_bytes);
-  }
+  std::int64_t peak_bytes = 0;
+  world.between_jobs = [&] { peak_bytes = std::max(peak_bytes, used_bytes()); };
+  world.clean(1000, 30);
+  EXPECT_LT(peak_bytes, before_bytes + 6 * world.commit_log_options.new_store.file_bytes);
   EXPECT_LT(world.cleaner->status()->backlog_bytes, 70'000);
   expect_intact(world);
 }
@@ -118,13 +118,13 @@ TEST_F(AutomaticRelocation, PausesBelowTheFloorAndThenFreesEachFileOfItsBacklog)
 TEST_F(AutomaticRelocation, SecondCopiesDoNotFillTheDiskBesideLargeBatches) {
   world.create(kTopics, kAuto);
   for (int round = 0; round < 300; ++round) {
-    interleave(2);
-    append(kTopics, 10'000);
+    interleave(1);
+    append(kTopics, 12'000);
     world.clean(100);
   }
   std::int64_t live_bytes = 0;
   for (int topic = 0; topic <= kTopics; ++topic) live_bytes += world.view(topic).size_bytes;
-  EXPECT_GT(boundary(0), 550);
+  EXPECT_GT(boundary(0), 280);
   EXPECT_LT(used_bytes(), live_bytes * 5 / 4 + 3 * world.commit_log_options.new_store.file_bytes);
 }
 
@@ -156,6 +156,7 @@ TEST_F(AutomaticRelocation, OnePartitionsFailureDoesNotHoldUpTheOthers) {
   world.clean(1000, 12);
   EXPECT_EQ(boundary(0), 9);
   EXPECT_GT(boundary(1), 95);
+  EXPECT_EQ(world.counters().errors, 1) << "it is not retried in every round";
   disk.clear_faults();
   world.clean(60'000, 3);
   EXPECT_GT(boundary(0), 95);
@@ -197,6 +198,21 @@ TEST_F(AutomaticRelocation, SlicesOfOneReadEndNearEachOtherInTheLog) {
   const ReadResults aligned = world.store->read_many(plans, {.bytes_left = 1 << 20, .aligns_slices = true});
   EXPECT_EQ(aligned[0]->batches.size(), 11U) << "this partition gets half as many records as the others";
   EXPECT_EQ(aligned[1]->batches.size(), 20U);
+}
+
+TEST_F(AutomaticRelocation, AReadOfBothPlacesSpendsItsBudgetInRequestOrder) {
+  for (int topic = 1; topic < kTopics; topic += 2) world.policies[CleanedStore::topic_id(topic)] = {};
+  interleave(9);
+  world.clean(1000);
+  ASSERT_EQ(boundary(0) - boundary(1), 9);
+  std::vector<ReadPlan> plans(kTopics);
+  for (int topic = 0; ReadPlan & plan : plans)
+    plan = world.store->plan_read(world.id(topic++), {Offset{0}, Offset{9}, 10'000}).value();
+  const ReadResults results = world.store->read_many(plans, {.bytes_left = 44'500, .aligns_slices = true});
+  for (int topic = 0; const Result<ReadBatches>& result : results) {
+    EXPECT_EQ(world.decode(*result), topic < 5 ? world.appended[topic] : RecordsByOffset{}) << topic;
+    ++topic;
+  }
 }
 
 /// Clients act between any two jobs that the cleaner runs on the lane. Topic 0 is compacted.

@@ -12,8 +12,9 @@ namespace {
 
 using NewBoundaries = std::map<std::size_t, Offset>;
 
-/// A copy costs three writes and a catalog entry, whatever its size. A small tail lowers the minimum.
-constexpr std::int64_t kCopyBytesMin = std::int64_t{128} << 10;
+/// A copy costs three writes and a catalog entry, whatever its size. But this much of every partition stays
+/// scattered, which with thousands of them decides the speed of a replay. A small tail lowers the minimum.
+constexpr std::int64_t kCopyBytesMin = std::int64_t{48} << 10;
 constexpr std::int64_t kTailBytesPerCopyByte = 256;
 /// A catalog entry lists all segments of its partition.
 constexpr std::int64_t kCopyBytesPerCatalogByte = 32;

@@ -110,9 +110,9 @@ TEST(IoAdmission, AdmitsAHigherClassFirstAndEverythingAfterABoundedWait) {
   const Instant start;
   const auto consumer = admission.enqueue(IoClass::kForeground, kIoPieceBytes, start);
   const auto urgent = admission.enqueue(IoClass::kHigh, kIoPieceBytes, start + 1ms);
-  EXPECT_TRUE(admission.try_admit(consumer, start + 1ms));
+  ASSERT_TRUE(admission.try_admit(consumer, start + 1ms));
   EXPECT_FALSE(admission.try_admit(urgent, start + 1ms));
-  EXPECT_EQ(admission.try_admit(consumer, start + 2ms), start + kIoWaitMax);
+  ASSERT_EQ(admission.try_admit(consumer, start + 2ms), start + kIoWaitMax);
   EXPECT_FALSE(admission.try_admit(consumer, start + kIoWaitMax)) << "the urgent request hangs";
 }
 

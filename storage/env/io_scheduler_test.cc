@@ -86,6 +86,11 @@ TEST_F(PacedIo, ConcurrentColdReadsLoadExactlyTheirPages) {
                              std::jthread(read_half, 2 * kMib)};
   }
   EXPECT_EQ(uncached(), (Kib{{512, 512}, {1536, 512}, {2560, 1536}}));
+
+  std::vector<FileRange> sweep{{3 * kMib + 300'000, 1}, {3 * kMib + 500'000, 1}};
+  EXPECT_EQ(in_kib(plan_paced_load(*file, sweep)), (Kib{{3364, 4}, {3560, 4}}));
+  for (std::uint64_t i = 20; i > 0; --i) sweep.insert(sweep.begin(), {3 * kMib + i * 1000, 1});
+  EXPECT_EQ(in_kib(plan_paced_load(*file, sweep)), (Kib{{3072, 256}, {3328, 236}})) << "the thin end of a dense sweep";
 }
 
 TEST_F(PacedIo, AJobLearnsOfASyncFailureThatAnotherJobReceived) {

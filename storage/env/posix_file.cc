@@ -65,9 +65,14 @@ Result<std::size_t> PosixFile::write_some(std::uint64_t at, std::span<const Byte
 Result<void> PosixFile::sync() { return outcome(::fdatasync(descriptor_.number())); }
 
 Result<void> PosixFile::write_back(FileRange range) {
-  constexpr unsigned kWriteAndWait = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-  if (::sync_file_range(descriptor_.number(), static_cast<off_t>(range.at), static_cast<off_t>(range.bytes),
-                        kWriteAndWait) == 0)
+  // Waiting for every index page would leave the disk idle. A later wait covers them, because the disk works in order.
+  constexpr std::uint64_t kSmallWriteBytes = 4096;
+  constexpr int kUnawaitedWritesMax = 2;
+  thread_local int unawaited = 0;
+  unawaited = range.bytes < kSmallWriteBytes && unawaited < kUnawaitedWritesMax ? unawaited + 1 : 0;
+  const unsigned flags = SYNC_FILE_RANGE_WRITE | (unawaited == 0 ? SYNC_FILE_RANGE_WAIT_AFTER : 0);
+  if (::sync_file_range(descriptor_.number(), static_cast<off_t>(range.at), static_cast<off_t>(range.bytes), flags) ==
+      0)
     return protocol::ok();
   // Some sandboxes lack the call. The next fsync then writes the pages.
   if (errno == ENOSYS || errno == EPERM || errno == EINVAL) return protocol::ok();

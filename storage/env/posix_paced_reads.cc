@@ -20,6 +20,24 @@ std::int64_t cost_of(const FileRange& operation) {
   return std::max(static_cast<std::int64_t>(operation.bytes), kIoOperationBytes);
 }
 
+/// The aligned pieces that the ranges touch, within [begin, end).
+std::vector<FileRange> touched_pieces(std::span<const FileRange> ranges, std::uint64_t begin, std::uint64_t end) {
+  std::vector<FileRange> pieces;
+  for (const FileRange& range : ranges) {
+    const std::uint64_t at = std::max(range.at / kOperationBytesMax * kOperationBytesMax, begin);
+    begin = std::clamp((range.at + range.bytes + kOperationBytesMax - 1) / kOperationBytesMax * kOperationBytesMax,
+                       begin, end);
+    if (at < begin) pieces.push_back({at, begin - at});
+  }
+  return pieces;
+}
+
+std::int64_t total_cost(std::span<const FileRange> operations) {
+  std::int64_t bytes = 0;
+  for (const FileRange& operation : operations) bytes += cost_of(operation);
+  return bytes;
+}
+
 /// The kernel may cut a hint short, so the rest is named again. That is free if the first hint covered it.
 void start_reading(int descriptor, const FileRange& operation) {
   for (std::uint64_t done = 0; done < operation.bytes; done += kPrefetchBytesMax)
@@ -55,10 +73,21 @@ std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges) {
   return operations;
 }
 
+// A sweep over many partitions thins out at its ends. Single pages that were cached there would split the operations of
+// the next sweep, so a read that is dense as a whole loads whole pieces throughout.
+std::vector<FileRange> plan_paced_load(const File& file, std::span<const FileRange> ranges) {
+  std::vector<FileRange> missing = find_uncached(file, ranges);
+  if (missing.empty() || ranges.size() == 1) return plan_read_operations(missing);
+  const std::uint64_t begin = ranges.front().at;
+  const std::uint64_t end = ranges.back().at + ranges.back().bytes;
+  if (total_cost(ranges) >= total_cost(touched_pieces(ranges, begin, end)))
+    missing = find_uncached(file, touched_pieces(missing, begin, end));
+  return plan_read_operations(missing);
+}
+
 void load_paced(const File& file, std::span<const FileRange> ranges) {
-  const std::vector<FileRange> operations = plan_read_operations(find_uncached(file, ranges));
-  std::int64_t wanted_bytes = 0;
-  for (const FileRange& operation : operations) wanted_bytes += cost_of(operation);
+  const std::vector<FileRange> operations = plan_paced_load(file, ranges);
+  std::int64_t wanted_bytes = total_cost(operations);
   for (auto next = operations.begin(); next != operations.end();) {
     const IoPermit permit(wanted_bytes);
     const auto first = next;

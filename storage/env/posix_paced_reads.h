@@ -11,6 +11,9 @@ namespace braid::storage {
 /// kIoPieceBytes, and spans a gap that is cheaper than another operation. A pure function.
 std::vector<FileRange> plan_read_operations(std::span<const FileRange> ranges);
 
+/// The operations that load what the page cache lacks of these ranges.
+std::vector<FileRange> plan_paced_load(const File& file, std::span<const FileRange> ranges);
+
 /// Reads what the page cache lacks of these ranges, under IoPermits, and waits for it. The kernel reads nothing ahead,
 /// neither now nor when the pages are accessed. Errors are left to that access.
 void load_paced(const File& file, std::span<const FileRange> ranges);

@@ -12,7 +12,6 @@
 
 #include <array>
 #include "storage/env/io_scheduler.h"
-#include "storage/env/mapped_file.h"
 #include "storage/env/mapping_limits.h"
 #include "storage/env/passing_file_system.h"
 #include "storage/env/posix_paced_reads.h"
@@ -175,7 +174,7 @@ class SimulatedFile final : public PassingFile {
 
   /// The permit must last until the simulated read is complete, and not only the real one.
   void fetch_paced(std::span<const FileRange> ranges) {
-    for (const FileRange& operation : plan_read_operations(find_uncached(real_, ranges))) {
+    for (const FileRange& operation : plan_paced_load(real_, ranges)) {
       const IoPermit permit(static_cast<std::int64_t>(operation.bytes));
       const IoScope permitted(IoClass::kUnpaced);
       queue_->wait_until(fetch(operation));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <iterator>
 #include "protocol/records/record_batch.h"
 #include "storage/errors.h"
 
@@ -38,6 +39,19 @@ Appended RelocatingStore::append(PartitionId partition, const Batch& batch, Rese
 
 ReadResults RelocatingStore::read_many(std::span<const ReadPlan> plans, ReadBudget budget) {
   ReadResults results;
+  // Slices add up to about the budget, so reading all those of the log first, in one sweep, wastes little.
+  if (budget.aligns_slices && std::ranges::any_of(plans, RelocatedReader::is_relocated)) {
+    protocol::RecycledVector<ReadPlan> in_log;
+    std::ranges::remove_copy_if(plans, std::back_inserter(in_log), RelocatedReader::is_relocated);
+    ReadResults swept = read_many(in_log, budget);
+    auto next = swept.begin();
+    for (const ReadPlan& plan : plans) {
+      Result<ReadBatches>& result = results.emplace_back(
+          std::move(RelocatedReader::is_relocated(plan) ? LogStore::read_many({&plan, 1}, budget).front() : *next++));
+      if (result.has_value()) apply_budget(*result, plan.request.bytes_max, budget);
+    }
+    return results;
+  }
   // Consecutive plans of the same kind are read together, so that the budget is spent in request order.
   for (std::span<const ReadPlan> rest = plans; !rest.empty();) {
     const bool relocated = RelocatedReader::is_relocated(rest.front());

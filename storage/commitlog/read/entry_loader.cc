@@ -40,7 +40,7 @@ std::span<const WantedEntry> mergeable_prefix(std::span<const WantedEntry> entri
 }  // namespace
 
 void EntryLoader::load(std::span<WantedEntry> entries) {
-  const LogPosition tail_begin = tail_.begin();
+  LogPosition tail_begin = tail_.begin();
   Entries rest = entries;
   if (std::ranges::any_of(entries, [&](const WantedEntry& entry) { return entry.extent.begin < tail_begin; }))
     std::ranges::sort(entries, {}, position_of);
@@ -48,6 +48,7 @@ void EntryLoader::load(std::span<WantedEntry> entries) {
     const Entries in_file = entries_below(rest, std::min(tail_begin, geometry_.next_file(position_of(rest.front()))));
     load_from_one_file(in_file);
     rest = rest.subspan(in_file.size());
+    tail_begin = tail_.begin();  // what has left the tail meanwhile must not be read one entry at a time
   }
   for (const WantedEntry& entry : rest) load_alone(entry);
 }
